@@ -8,7 +8,7 @@ import { type CallArgument, type CallTarget, call } from "../replica/caller.ts";
 import { FULL } from "../replica/contract.ts";
 import type { ClientState, Transaction } from "./connection/client-state.ts";
 import { refusalOfSession } from "./connection/own-sessions.ts";
-import { redirection } from "./connection/redirect.ts";
+import { redirection, refusalWithoutCluster } from "./connection/redirect.ts";
 import { malformedRequest, subcommandOf } from "./connection/request-errors.ts";
 import { oversizedRequest } from "./connection/request-limits.ts";
 import type { ClientContext, ServerContext } from "./context.ts";
@@ -79,6 +79,17 @@ export class Admission {
   }
 
   /**
+   * Applies the rules that concern the client to a command that is sent to a shard through a link. The member
+   * that executes it applies all rules, including those about its memory and disk.
+   */
+  decideForwarded(client: ClientContext & Waiter, command: Command, args: Arguments): Decision {
+    if (this.#server.access.configured.holds(client)) return HOLD;
+    const refusal = this.denialOf(client, command, args) || refusalOfSubscriber(client, command);
+    if (refusal !== "") return refusal;
+    return this.#isPaused(client, command, args, client.state.transaction) ? HOLD : ADMIT;
+  }
+
+  /**
    * Applies the rules of the Sentinel port, and returns the error or "". Its commands read no data, and clients need them to find
    * the leader during a pause, so they need no permissions and are never held.
    */
@@ -132,7 +143,7 @@ export class Admission {
       !pause.isOn &&
       !access.configured.isStarting &&
       replica.trouble === undefined &&
-      (settings.redirect !== "moved" || replica.leads)
+      (settings.redirect !== "moved" || replica.leads || state.isLink)
     );
   }
 
@@ -169,6 +180,7 @@ export class Admission {
     const { transaction } = client.state;
     return (
       redirection(client, command, args) ||
+      refusalWithoutCluster(client, command) ||
       oversizedRequest(command, args, this.#server.replica.store.elementBytesMax) ||
       this.#outOfMemory(command, args, transaction) ||
       refusalOfSubscriber(client, command)

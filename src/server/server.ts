@@ -24,7 +24,7 @@ import { topologyOf } from "./cluster/topology.ts";
 import { endTracking } from "./commands/client/tracking.ts";
 import { localHandlers, promptHandlers } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
-import { Connection, type Port } from "./connection/connection.ts";
+import { type ClientRouter, Connection, type Port } from "./connection/connection.ts";
 import { dispatch } from "./connection/dispatch.ts";
 import type { LocalHandler, ServerContext, ServerParts } from "./context.ts";
 import { HistoryMaintenance } from "./history-maintenance.ts";
@@ -69,6 +69,8 @@ export class Server implements ServerContext {
   coarseMs: number;
   readonly clientPort: ClientPort;
   shards: Shards | undefined;
+  /** Routes commands to shards; undefined for a node without a peer port. */
+  router: ClientRouter | undefined;
 
   /** Notifies clients of key changes. */
   readonly watches: WatchHub;
@@ -277,6 +279,15 @@ export class Server implements ServerContext {
     return connection;
   }
 
+  /** Accepts a link from a member of any shard. `maxclients` limits the clients at that member instead. */
+  acceptLink(port: Port, stream: Stream): Connection {
+    const connection = this.connect(port, stream);
+    connection.state.isLink = true;
+    if (this.#isOpen) this.clients.set(connection.state.id, connection);
+    else connection.closeWhenSent();
+    return connection;
+  }
+
   /** Creates the connection for a client of any port, without adding it to `clients` (`accept` does that). */
   connect(port: Port, stream: Stream): Connection {
     return new Connection(this, port, stream, this.#nextId++);
@@ -367,6 +378,7 @@ export class Server implements ServerContext {
   /** Releases everything that a closed connection held. */
   forget(connection: Connection, error: Error | undefined): void {
     this.replica.waiting.leave(connection);
+    connection.state.forwarding?.leave();
     this.clientMemory.release(connection);
     if (this.clients.delete(connection.state.id)) {
       this.#connectionLimits.remove(connection);
@@ -429,9 +441,9 @@ export class Server implements ServerContext {
     if (idleMsMax === 0) return;
     for (const connection of this.clients.values()) {
       const idleMs = this.coarseMs - connection.state.lastActiveMs;
-      const { isSubscribed, isMonitor, keyWatches } = connection.state;
+      const { isSubscribed, isMonitor, keyWatches, isLink } = connection.state;
       const isExpected = connection.isWaiting || isSubscribed || isMonitor || keyWatches !== undefined;
-      if (idleMs > idleMsMax && !isExpected) connection.timeOut();
+      if (idleMs > idleMsMax && !isExpected && !isLink) connection.timeOut();
     }
   }
 

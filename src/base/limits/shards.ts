@@ -36,4 +36,17 @@ export const shardLimits = {
   machineSilenceMsMax: 8_000,
   /** Leaders are spread only after none has changed for this long, so that a failover can settle first. */
   leadersStableMs: 2_000,
+  /**
+   * The number of one client's forwarded commands that may await their replies, and their total size. A member
+   * keeps them in case a split rejects them. At either limit it stops reading the client's commands.
+   */
+  forwardedCommandsMax: 4_096,
+  forwardedBytesMax: 1_048_576,
+  /**
+   * The number of links that a member opens to one shard at the same time. Many members may do so at once, and
+   * a peer port accepts `peerGreetingsMax` concurrent handshakes.
+   */
+  linkDialsMax: 4,
+  /** An unused link is closed after this time. Opening one costs a TCP handshake and three round trips. */
+  linkIdleMs: 30_000,
 } as const;

@@ -25,6 +25,8 @@ export interface Stream {
   readonly socketPath?: string | undefined;
   /** The common name in the peer's certificate, if it presented one signed by a trusted CA. */
   readonly certifiedName?: string | undefined;
+  /** Set for an in-process client that cannot follow MOVED. Its commands are always forwarded to other shards. */
+  readonly ignoresRedirects?: boolean;
   /**
    * Sends bytes. Returns true if they were sent or copied, so the caller may reuse the buffer. Returns false
    * if the stream holds on to the buffer until it is sent.

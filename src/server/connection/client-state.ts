@@ -8,6 +8,7 @@ import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { Subscriptions } from "../../pubsub/subscriptions.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
+import type { Forwarding } from "../shards.ts";
 import type { KeyWatches } from "./key-watches.ts";
 import { slotOf } from "./redirect.ts";
 import { Watches } from "./watches.ts";
@@ -34,6 +35,12 @@ export class ClientState {
   lastCommand = "NULL";
   /** Whether the client has sent READONLY, as Redis Cluster clients do on connections to replicas. */
   isReadonly = false;
+  /** Whether the client has sent a command that only Redis Cluster clients use, such as CLUSTER SLOTS. */
+  isClusterAware = false;
+  /** Whether this is a link, through which a member forwards its clients' commands to this shard. */
+  isLink = false;
+  /** The client's forwarded commands; undefined until it sends the first. */
+  forwarding: Forwarding | undefined;
   /** Whether the client has sent CLIENT CAPA redirect. */
   followsRedirects = false;
   noEvict = false;
@@ -99,9 +106,8 @@ export class ClientState {
   get heldBytes(): number {
     const names = this.name.length + this.libraryName.length + this.libraryVersion.length;
     const subscriptions = this.subscriptions?.heldBytes ?? 0;
-    return (
-      limits.clientBytes + names + subscriptions + (this.transaction?.heldBytes ?? 0) + this.watched.heldBytes
-    );
+    const commands = (this.transaction?.heldBytes ?? 0) + (this.forwarding?.heldBytes ?? 0);
+    return limits.clientBytes + names + subscriptions + commands + this.watched.heldBytes;
   }
 }
 

@@ -43,6 +43,23 @@ export interface Port {
   closed?(connection: Connection): void;
 }
 
+/** Decides which shard executes a command. src/shards/routing implements this. */
+export interface Router {
+  /** Whether a single-key command (`Command.isPlain`) may take the fast path to this member's replica. */
+  isDirect(connection: Connection, args: Arguments): boolean;
+  /**
+   * Routes a well-formed command. Returns true if the router has taken it, false if it has to wait, an error
+   * to refuse it, and undefined if the connection executes it as usual.
+   */
+  route(connection: Connection, command: Command, args: Arguments): boolean | string | undefined;
+}
+
+/** The router of clients, as opposed to that of a link. */
+export interface ClientRouter extends Router {
+  /** Takes over a blocking command that a split has ended. Its reply is still outstanding. */
+  blockAgain(connection: Connection, args: Arguments, sinceMs: number): void;
+}
+
 /** A protocol error reported by the decoder. */
 interface ProtocolError {
   /**
@@ -96,6 +113,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   canUseFastPath = false;
   /** The client's user if it has restricted permissions, otherwise undefined. */
   restrictedUser: User | undefined = undefined;
+  /** Undefined while this shard is the only one and is not being split. `refreshFastPath` sets it. */
+  router: Router | undefined = undefined;
   /** Lets a local command such as WAIT reply later. */
   readonly late: DeferredReply;
 
@@ -111,6 +130,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #lifecycle: LifecycleState = OPEN;
   /** Whether the last command may block on a key indefinitely, as BLPOP does. */
   #mayWait = false;
+  /** A copy of the blocking command that the replica has, in case a split moves its keys. */
+  #blocked: { readonly args: Arguments; readonly sinceMs: number } | undefined;
+  /** Whether a split has ended that command, so that the next call of `answered` brings no reply. */
+  #wasDismissed = false;
   /** Whether a call of `flush` is scheduled for the end of this event loop iteration. */
   #isFlushing = false;
   /** Whether commands are being decoded and executed right now. */
@@ -191,6 +214,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.sendReplies();
     this.count();
     this.state.keyWatches?.resume();
+    this.state.forwarding?.resume();
     if (this.#waitsFor === "client") this.#continueSoon();
   }
 
@@ -219,15 +243,43 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   answered(): void {
+    if (this.#wasDismissed) {
+      this.#blockAgain();
+      return;
+    }
     this.#replies.answered();
     if (!this.isWaiting) {
       this.#mayWait = false;
+      this.#blocked = undefined;
       this.memory.submittedBytes = 0;
       this.out.answered();
       this.#text?.settled();
       this.#endCommand();
     }
     this.#flushSoon();
+  }
+
+  /**
+   * Called instead of writing the error that a split is moving a command's keys. Returns true if that is the
+   * blocking command, which is then sent again without the client's knowledge.
+   */
+  retriesBlocked(): boolean {
+    this.#wasDismissed = this.#blocked !== undefined && this.#replies.owed === 1;
+    return this.#wasDismissed;
+  }
+
+  #blockAgain(): void {
+    const { args, sinceMs } = this.#blocked!;
+    this.#wasDismissed = false;
+    this.#blocked = undefined;
+    if (this.isClosing) this.answered();
+    else this.server.router!.blockAgain(this, args, sinceMs);
+  }
+
+  /** Records that the router has taken a command, and calls `answered` once it has written the reply. */
+  forwarded(mayBlock: boolean): void {
+    this.#replies.owe();
+    this.#mayWait = mayBlock;
   }
 
   progressed(): void {
@@ -300,6 +352,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.sendReplies();
     this.count();
     this.state.keyWatches?.resume();
+    this.state.forwarding?.resume();
     if (!this.isWaiting && !this.isGone) this.#afterReplies();
   }
 
@@ -376,6 +429,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (!this.#mayWait) return;
     this.#advanceTo(CLOSING);
     this.server.replica.waiting.leave(this);
+    this.state.forwarding?.leave();
   }
 
   /** Closes the connection immediately, for CLIENT KILL. */
@@ -401,6 +455,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   get isBlocked(): boolean {
     const { replica, pause, throttle } = this.server;
+    if (this.#mayWait && this.state.forwarding?.isBusy) return true;
     return this.late.isBlocked || replica.waiting.has(this) || pause.has(this) || throttle.has(this);
   }
 
@@ -436,6 +491,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       if (mayWait(request.command, args)) {
         this.#mayWait = true;
         this.memory.submittedBytes = bytes * blockedBytesFactor;
+        if (this.server.router !== undefined && !this.state.isLink)
+          this.#blocked = { args: args.copy(), sinceMs: this.server.clock.monotonicMs() };
         this.waitForReplies();
       } else if (bytes > limits.wholeArgumentBytesMax) {
         this.memory.submittedBytes = bytes;

@@ -21,7 +21,9 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
     isShort(args) &&
     arityFits(top, args.count) &&
     (!top.denyOom || connection.server.admission.hasMemoryFor(top, args)) &&
-    (connection.restrictedUser === undefined || denialOf(connection.restrictedUser, top, args) === undefined)
+    (connection.restrictedUser === undefined ||
+      denialOf(connection.restrictedUser, top, args) === undefined) &&
+    (connection.router === undefined || connection.router.isDirect(connection, args))
   ) {
     const { request } = connection;
     request.command = top;
@@ -43,6 +45,9 @@ export function refreshFastPath(connection: Connection): void {
   const { access, admission } = server;
   const user = access.isOpen ? undefined : access.users.get(state.user);
   connection.restrictedUser = user?.isAll === true ? undefined : user;
+  if (!state.isLink)
+    connection.router =
+      server.replica.store.shard.isActive || state.forwarding?.isBusy ? server.router : undefined;
   connection.canUseFastPath =
     state.tracker === undefined &&
     state.replyMode === "on" &&
@@ -59,7 +64,9 @@ function admitAndRoute(connection: Connection, top: Command | undefined, args: A
     malformed !== "" && top?.parsesSubcommand && command !== top
       ? admission.denialOf(connection, command ?? top, args)
       : "";
-  const decision = denial || malformed || admission.decide(connection, command!, args, connection);
+  const routed = malformed === "" ? connection.router?.route(connection, command!, args) : undefined;
+  if (typeof routed === "boolean") return routed;
+  const decision = denial || malformed || routed || admission.decide(connection, command!, args, connection);
   if (decision === ADMIT) return route(connection, command!, args);
   if (decision === HOLD) {
     connection.waitForDrain();
@@ -80,6 +87,7 @@ function route(connection: Connection, command: Command, args: Arguments): boole
     return queueCommand(connection, state.transaction, command, args);
   server.leaseHolders.observe(state, command, args);
   if (command.route === "local") {
+    if (clusterClientCommands.has(command.fullName)) state.isClusterAware = true;
     if (connection.isWaiting && server.mayQueue(command)) return queueAfterWrites(connection, command, args);
     return connection.local.performInOrder(command, args);
   }
@@ -100,6 +108,15 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   request.db = state.db;
   return connection.submit();
 }
+
+/** The commands by which a Redis Cluster client is recognized. */
+const clusterClientCommands: ReadonlySet<string> = new Set([
+  "cluster|slots",
+  "cluster|shards",
+  "cluster|nodes",
+  "readonly",
+  "asking",
+]);
 
 /**
  * Queues a local command (PUBLISH) in the replication layer, which calls `Connection.perform` once the
@@ -129,9 +146,9 @@ function refuse(
     command === execCommand ||
     (command?.wrappedCommandAt && args.is(command.wrappedCommandAt, execCommand.name))
   ) {
-    // Pass MOVED, NOSESSION and TRYAGAIN on unchanged. EXECABORT would claim that nothing was applied, and
+    // Pass these errors on unchanged. EXECABORT would claim that nothing was applied, and
     // hide where or whether to retry.
-    if (/^(MOVED|NOSESSION|TRYAGAIN) /.test(refusal)) discardWithError(connection, refusal);
+    if (/^(MOVED|CROSSSLOT|NOSESSION|TRYAGAIN) /.test(refusal)) discardWithError(connection, refusal);
     else abort(connection, refusal);
     return;
   }

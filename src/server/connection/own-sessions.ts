@@ -28,8 +28,11 @@ export function refusalOfSession(client: ClientContext, command: Command, args: 
   const id = user === undefined ? undefined : args.integer(2);
   if (id === undefined) return "";
   const { store } = client.server.replica;
-  const { users } = store;
-  if (id > store.revision) return `TRYAGAIN this member has not yet applied the opening of session ${id}`;
-  if (!store.hasSession(Number(id)) || users.sessionOwners.find(Number(id)) === user) return "";
+  const { users, shard } = store;
+  // The ID of another shard's session is unrelated to this shard's revision, and it may become a guest at any time.
+  const isGuest = (shard.shardOfSession(Number(id)) ?? shard.ownership.shard) !== shard.ownership.shard;
+  if (!isGuest && id > store.revision)
+    return `TRYAGAIN this member has not yet applied the opening of session ${id}`;
+  if (store.hasSession(Number(id)) ? users.sessionOwners.find(Number(id)) === user : !isGuest) return "";
   return `NOSESSION session ${id} is not one of this user's: the write may have been applied before`;
 }

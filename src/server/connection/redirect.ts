@@ -2,7 +2,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { firstKeyOf } from "../../protocol/commands/keys.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
-import { topologyOf } from "../cluster/topology.ts";
+import { redisTopologyOf, topologyOf } from "../cluster/topology.ts";
 import type { ClientContext } from "../context.ts";
 
 /**
@@ -12,7 +12,7 @@ import type { ClientContext } from "../context.ts";
  */
 export function redirection(client: ClientContext, command: Command, args: Arguments): string {
   const { server, state, request } = client;
-  if (server.settings.redirect !== "moved" || server.replica.leads) return "";
+  if (server.settings.redirect !== "moved" || server.replica.leads || state.isLink) return "";
   // A message published at any member reaches the subscribers of all members.
   if (command.group === "pubsub") return "";
   const slot = command.insideMulti === "commit" ? (state.transaction?.slot ?? -1) : slotOf(command, args);
@@ -21,6 +21,12 @@ export function redirection(client: ClientContext, command: Command, args: Argum
   const { leader, self } = topologyOf(server) ?? {};
   if (leader?.client === undefined || leader === self) return "";
   return `MOVED ${slot} ${leader.client.host}:${leader.client.port}`;
+}
+
+/** Returns the error for a subcommand of CLUSTER that reads keys, if this node is not a cluster; otherwise "". */
+export function refusalWithoutCluster({ server }: ClientContext, { group, route }: Command): string {
+  const isRefused = group === "cluster" && route === "read" && !redisTopologyOf(server)?.isCluster;
+  return isRefused ? "ERR This instance has cluster support disabled" : "";
 }
 
 /** The cluster slot of a command's first key, by which clients route it; -1 if it has no key. */

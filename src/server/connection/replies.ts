@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { slotsMoving } from "../../engine/executor/slot-check.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -89,6 +90,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   override error(text: string): void {
+    if (text === slotsMoving && this.#depth === 0 && this.#connection.retriesBlocked()) return;
     super.error(text);
     this.#stats.noteError(text);
   }

@@ -102,7 +102,8 @@ export class TextProtocol {
     const { out, server, state } = this.#connection;
     const { verb } = this.#decoder;
     if ((verb !== "SET" && verb !== "DELETE") || !forwardsWrites(server)) return false;
-    if (server.mustAuthenticate(state)) return false;
+    // No leader has all keys of a sharded cluster, so the command is routed like that of a Redis client.
+    if (server.mustAuthenticate(state) || server.replica.store.shard.isSharded) return false;
     const leader = leaderAddress(server);
     out.raw(textLine(leader === "" ? "ERROR no leader" : `NOT_LEADER leader=${leader}`));
     return true;

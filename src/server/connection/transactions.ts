@@ -202,6 +202,13 @@ export function watch({ state, out, server }: ClientContext, args: Arguments): v
     out.error("ERR WATCH inside MULTI is not allowed");
     return;
   }
+  if (state.isLink) {
+    // The client's own member keeps the revisions, so that they outlast the link and a split.
+    out.array(args.count - 1);
+    for (let i = 1; i < args.count; i++)
+      out.integer(server.replica.store.revisionOf(state.db, args.copyOf(i)));
+    return;
+  }
   const refusal = state.watched.add(state.db, args, (db, key) => server.replica.store.revisionOf(db, key));
   if (refusal === "") out.ok();
   else out.error(refusal);

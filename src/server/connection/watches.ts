@@ -42,6 +42,12 @@ export class Watches {
     return "";
   }
 
+  /** Watches a key with the revision that WATCH saw at another member. */
+  restore(watched: Watched): void {
+    this.#keys.set(`${watched.db} ${watched.key.toString("latin1")}`, watched);
+    this.bytes += watched.key.length;
+  }
+
   clear(): void {
     if (this.#keys.size === 0) return;
     this.#keys = emptied(this.#keys);

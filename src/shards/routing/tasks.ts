@@ -1,6 +1,15 @@
 import type { ShardParts, ShardTask } from "../parts.ts";
+import { ShardRouter } from "./client-router.ts";
+import { Gate } from "./gate.ts";
+import { Guests } from "./guests.ts";
+import { serveLinks } from "./link-port.ts";
+import { Links } from "./links.ts";
 
-/** Creates the components that forward commands to other shards. */
-export function routingTasks(_parts: ShardParts): ShardTask[] {
-  return [];
+/** Creates the components that route commands to shards. */
+export function routingTasks(parts: ShardParts): ShardTask[] {
+  const gate = new Gate(parts);
+  const guests = new Guests(parts);
+  const links = new Links(parts, serveLinks(parts, gate, guests));
+  parts.server.router = new ShardRouter(parts, { gate, guests, links });
+  return [gate, guests, links];
 }

@@ -157,7 +157,7 @@ function unblock(connection: ClientContext, args: Arguments): void {
     const client = server.clients.get(Number(id));
     if (id === undefined) out.error(notAnInteger);
     else if (client === undefined) out.integer(0);
-    else if (client.late.unblock(isError ? () => client.out.error(unblocked) : undefined)) out.integer(1);
+    else if (unblockLocal(client, isError)) out.integer(1);
     else if (client.mayWait) endWaiting(connection, client, isError);
     else out.integer(0);
   }
@@ -168,21 +168,32 @@ function unblock(connection: ClientContext, args: Arguments): void {
  * served first. Inside EXEC, which cannot wait for the outcome, replies 1.
  */
 function endWaiting(
-  { out, late, server, mayAnswerLater }: ClientContext,
+  { out, late, mayAnswerLater }: ClientContext,
   client: ClientContext,
   isError: boolean,
 ): void {
   let outcome: boolean | string = false;
-  const done = new Promise<void>((resolve) => {
-    server.replica.waiting.unblock(client.request.origin, isError, (result) => {
-      outcome = result;
-      resolve();
-    });
+  const done = unblockWaiting(client, isError).then((result) => {
+    outcome = result;
   });
   const answer = (): void =>
     typeof outcome === "string" ? out.error(outcome) : out.integer(outcome ? 1 : 0);
   if (mayAnswerLater) late.when(done, answer);
   else out.integer(1);
+}
+
+/** Ends a local blocking command, such as WAIT. Returns false if the client is not in one. */
+export function unblockLocal(client: ClientContext, isError: boolean): boolean {
+  return client.late.unblock(isError ? () => client.out.error(unblocked) : undefined);
+}
+
+/** Ends a command that waits for a key or at another shard. Resolves with whether it did, or with an error. */
+export function unblockWaiting(
+  { state, server, request }: ClientContext,
+  isError: boolean,
+): Promise<boolean | string> {
+  if (state.forwarding?.isBusy) return state.forwarding.unblock(isError);
+  return new Promise((resolve) => server.replica.waiting.unblock(request.origin, isError, resolve));
 }
 
 const unblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";

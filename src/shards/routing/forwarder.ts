@@ -1,0 +1,220 @@
+import { Fifo } from "../../base/fifo.ts";
+import { limits } from "../../base/limits.ts";
+import type { ShardInfo } from "../../protocol/shard-map.ts";
+import { Invalidation } from "../../pubsub/invalidation.ts";
+import type { Connection } from "../../server/connection/connection.ts";
+import type { Forwarding } from "../../server/shards.ts";
+import type { ShardParts } from "../parts.ts";
+import type { Job } from "./jobs/job.ts";
+import { Lane, type LaneOwner } from "./lane.ts";
+import type { Links } from "./links.ts";
+import { errorOf, isError } from "./reply-frames.ts";
+
+/** The memory of the objects of one job. */
+const jobBytes = 512;
+/** The delay before a retry grows by this step with each one that brings no reply, up to a limit. */
+const retryStepMs = 5;
+const retryMsMax = 100;
+
+/**
+ * Sends the commands of one client to their shards, and writes the replies in command order.
+ *
+ * Commands on one key stay in order because they use one link: the map is not replaced while any is outstanding.
+ * If a shard refuses a command, no further one is accepted. Once all others have returned, the refused ones are
+ * sent again in order, by the current map.
+ */
+export class Forwarder implements Forwarding, LaneOwner {
+  /** The other shards that the client has written to, for WAIT. */
+  readonly writtenShards: Set<number> = new Set();
+  readonly #parts: ShardParts;
+  readonly #links: Links;
+  readonly #connection: Connection;
+  readonly #jobs = new Fifo<Job>();
+  readonly #lanes = new Map<number, Lane>();
+  #map: readonly ShardInfo[] = [];
+  /** The number of parts whose result is outstanding. */
+  #outstanding = 0;
+  #requestBytes = 0;
+  /** The size of the complete replies that wait for an earlier one. */
+  #replyBytes = 0;
+  #mustRetry = false;
+  /** The shards that have refused a command since the last retry. Undefined stands for a gap in the map. */
+  readonly #doubted = new Set<number | undefined>();
+  /** The number of retries since the last reply, and their total delay. */
+  #retries = 0;
+  #delayedMs = 0;
+  #hasLeft = false;
+
+  constructor(parts: ShardParts, links: Links, connection: Connection) {
+    this.#parts = parts;
+    this.#links = links;
+    this.#connection = connection;
+  }
+
+  get isBusy(): boolean {
+    return this.#jobs.size > 0;
+  }
+
+  /** Whether the next command has to wait for `Connection.drain`. */
+  get isFull(): boolean {
+    const isLarge = this.#requestBytes + this.#replyBytes >= limits.forwardedBytesMax;
+    return this.#mustRetry || isLarge || this.#jobs.size >= limits.forwardedCommandsMax;
+  }
+
+  get heldBytes(): number {
+    let bytes = this.#requestBytes + this.#replyBytes + this.#jobs.size * jobBytes;
+    for (const { link } of this.#lanes.values()) bytes += link?.partialBytes ?? 0;
+    return bytes;
+  }
+
+  add(job: Job): void {
+    if (!this.isBusy) this.#map = this.#parts.directory.map;
+    this.#enqueue(job);
+    this.#send(job);
+  }
+
+  /** Adds a job that a shard has already refused. */
+  addRefused(job: Job): void {
+    this.#enqueue(job);
+    this.#mustRetry = true;
+    this.#retrySoon();
+  }
+
+  resume(): void {
+    for (const lane of this.#lanes.values()) if (this.wantsMore(lane)) lane.link?.resume();
+  }
+
+  async unblock(isError: boolean): Promise<boolean | string> {
+    const { requests } = this.#parts;
+    const asked = [...this.#lanes.values()].map(async ({ link }) => {
+      if (link === undefined) return false;
+      const { peer, shard } = link.target;
+      const fields = { id: link.clientId, isError };
+      const reply = await (peer === ""
+        ? requests.askOwn("unblock", fields)
+        : requests.ask([peer], shard, "unblock", fields));
+      return reply.outcome as boolean | string;
+    });
+    return Promise.all(asked).then(
+      (outcomes) => outcomes.find((outcome) => outcome !== false) ?? false,
+      ({ message }: Error) =>
+        `CLUSTERDOWN the shard at which the client is blocked did not reply: ${message}`,
+    );
+  }
+
+  leave(): void {
+    this.#hasLeft = true;
+    if (this.#jobs.peek()?.mayBlock) for (const lane of [...this.#lanes.values()]) lane.cancel();
+    this.resume();
+  }
+
+  // Implementation of LaneOwner
+
+  emptied({ shard }: Lane): void {
+    this.#lanes.delete(shard);
+  }
+
+  finished(job: Job, shard: number, isRefused: boolean): void {
+    if (--job.outstanding === 0) this.#settle(job);
+    if (isRefused || (job.outstanding === 0 && job.reply === undefined)) {
+      this.#mustRetry = true;
+      this.#doubted.add(isRefused ? shard : undefined);
+    }
+    this.#deliver();
+    if (--this.#outstanding === 0 && this.#mustRetry) this.#retrySoon();
+  }
+
+  /** Replies are not read faster than the client reads them, except those that all others wait for. */
+  wantsMore(lane: Lane): boolean {
+    const connection = this.#connection;
+    if (connection.isGone) return true;
+    if (connection.memory.waitingBytes > limits.outputHighWaterBytes) return false;
+    if ((lane.link?.partialBytes ?? 0) > limits.outputHighWaterBytes) connection.count();
+    return (
+      this.#replyBytes <= limits.outputHighWaterBytes || this.#mustRetry || lane.oldest === this.#jobs.peek()
+    );
+  }
+
+  #enqueue(job: Job): void {
+    this.#jobs.push(job);
+    this.#requestBytes += job.requestBytes;
+  }
+
+  #send(job: Job): void {
+    const parts = job.plan(this.#map);
+    job.outstanding = parts.length;
+    this.#outstanding += parts.length;
+    for (const part of parts) {
+      const { shard } = part;
+      let lane = this.#lanes.get(shard);
+      if (lane === undefined) {
+        lane = new Lane(shard, this, this.#links);
+        this.#lanes.set(shard, lane);
+      }
+      if (job.isWrite && shard !== this.#parts.own.number) this.writtenShards.add(shard);
+      lane.send(job, part);
+    }
+  }
+
+  #settle(job: Job): void {
+    job.settle();
+    this.#replyBytes += job.reply?.length ?? 0;
+  }
+
+  #deliver(): void {
+    const connection = this.#connection;
+    for (let job = this.#jobs.peek(); job?.reply !== undefined; job = this.#jobs.peek()) {
+      this.#jobs.shift();
+      this.#requestBytes -= job.requestBytes;
+      this.#replyBytes -= job.reply.length;
+      this.#retries = 0;
+      this.#delayedMs = 0;
+      if (!connection.isGone) this.#answer(job, job.reply);
+    }
+    if (!this.isFull) connection.drain();
+  }
+
+  #answer({ mayBlock, trackedKeys }: Job, reply: Buffer): void {
+    const connection = this.#connection;
+    // A canceled blocking command gets no reply, as at a single node.
+    if (!isError(reply)) connection.out.raw(reply);
+    else if (!(mayBlock && this.#hasLeft)) connection.out.countedError(errorOf(reply));
+    // This member will not learn when these keys change, so the client must not keep them.
+    if (trackedKeys !== undefined) connection.state.tracker?.sendInvalidation(new Invalidation(trackedKeys));
+    connection.answered();
+  }
+
+  /** The first retry is immediate, because a shard holds commands until its split is decided. */
+  #retrySoon(): void {
+    const { server, directory } = this.#parts;
+    const retries = this.#retries++;
+    const doubted = [...this.#doubted];
+    this.#doubted.clear();
+    if (retries === 0) {
+      server.clock.nextTurn(() => this.#retry());
+      return;
+    }
+    const delayMs = Math.min((retries - 1) * retryStepMs, retryMsMax);
+    this.#delayedMs += delayMs;
+    const refreshed = Promise.all(doubted.map((shard) => directory.refresh(shard)));
+    void refreshed.then(() => server.clock.after(delayMs, () => this.#retry()));
+  }
+
+  #retry(): void {
+    const { server, directory } = this.#parts;
+    const isOver = this.#hasLeft || this.#delayedMs > server.settings.writeTimeoutMs;
+    this.#map = directory.map;
+    this.#mustRetry = false;
+    for (const job of [...this.#jobs]) {
+      if (job.reply !== undefined) continue;
+      if (isOver)
+        job.fail("CLUSTERDOWN no shard serves these slots at the moment: this was not applied, try again");
+      else this.#send(job);
+      if (job.outstanding > 0) continue;
+      this.#settle(job);
+      if (job.reply === undefined) this.#mustRetry = true;
+    }
+    this.#deliver();
+    if (this.#mustRetry && this.#outstanding === 0) this.#retrySoon();
+  }
+}

@@ -1,0 +1,83 @@
+import { KvorumError } from "../../base/errors.ts";
+import type { PeerReply } from "../../peers/requests.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import { catchUp } from "../../replica/caller.ts";
+import type { Connection } from "../../server/connection/connection.ts";
+import type { ShardParts, ShardTask } from "../parts.ts";
+
+/** How long the failure to open a guest session is remembered, for the other commands of the same pipeline. */
+const refusalMs = 250;
+
+/** Opens the sessions of other shards here, when a numbered write first needs one. */
+export class Guests implements ShardTask {
+  readonly #parts: ShardParts;
+  /** The sessions that are being opened, with the connections that wait for them. */
+  readonly #opening = new Map<number, Set<Connection>>();
+  readonly #refusals = new Map<number, { readonly error: string; readonly atMs: number }>();
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+    parts.requests.onAction("session", ({ id }) => this.#describe(Number(id)));
+  }
+
+  /**
+   * Checks the session of a SESSION ID command that this shard is about to execute. Returns undefined if the
+   * command can continue, false if it has to wait, or an error.
+   */
+  admit(connection: Connection, args: Arguments): false | string | undefined {
+    const { own, server } = this.#parts;
+    const id = Number(args.integer(2));
+    const origin = Number.isSafeInteger(id) ? (own.state.shardOfSession(id) ?? own.number) : own.number;
+    if (origin === own.number || server.replica.store.hasSession(id)) return undefined;
+    if (server.mustAuthenticate(connection.state)) return undefined;
+    const refusal = this.#refusals.get(id);
+    if (refusal !== undefined) return refusal.error;
+    if (!this.#opening.has(id)) void this.#openAndWake(id, origin);
+    this.#opening.get(id)!.add(connection);
+    connection.waitForDrain();
+    return false;
+  }
+
+  tick(): void {
+    const { coarseMs } = this.#parts.server;
+    for (const [id, { atMs }] of this.#refusals) if (coarseMs - atMs > refusalMs) this.#refusals.delete(id);
+  }
+
+  async #openAndWake(id: number, origin: number): Promise<void> {
+    const waiting = new Set<Connection>();
+    this.#opening.set(id, waiting);
+    const error = await this.#open(id, origin).catch(
+      (failure: Error) =>
+        `CLUSTERDOWN session ${id} of shard ${origin} could not be opened in this shard (${failure.message}): this was not applied, try again`,
+    );
+    if (error !== "") this.#refusals.set(id, { error, atMs: this.#parts.server.coarseMs });
+    this.#opening.delete(id);
+    for (const connection of waiting) connection.drain();
+  }
+
+  /** Resolves with "" if the session is open here, and with NOSESSION if it never will be. */
+  async #open(id: number, origin: number): Promise<string> {
+    const { own, directory, server } = this.#parts;
+    const isKnown = (): boolean => directory.map.some(({ shard }) => shard === origin);
+    // Another member may have opened it, and then it does not matter whether its origin still has it.
+    await this.#catchUp();
+    if (server.replica.store.hasSession(id)) return "";
+    if (!isKnown()) await directory.refresh();
+    const { ttlMs, owner } = isKnown() ? await directory.ask(origin, "session", { id }) : ({} as PeerReply);
+    if (typeof ttlMs === "number") await own.call("KVORUM", "SHARD", "GUEST", id, ttlMs, String(owner));
+    return server.replica.store.hasSession(id)
+      ? ""
+      : `NOSESSION session ${id} is unknown or has expired: the write may have been applied before`;
+  }
+
+  async #describe(id: number): Promise<PeerReply> {
+    const { store } = this.#parts.server.replica;
+    await this.#catchUp();
+    return { ttlMs: store.sessionTtlMs(id), owner: store.users.sessionOwners.find(id) ?? "" };
+  }
+
+  async #catchUp(): Promise<void> {
+    const error = await catchUp(this.#parts.server.replica);
+    if (error !== "") throw new KvorumError("CLUSTERDOWN", error);
+  }
+}

@@ -1,0 +1,67 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
+import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
+import { mayWait } from "../../../protocol/commands/table.ts";
+import type { ClientContext } from "../../../server/context.ts";
+import type { ShardParts } from "../../parts.ts";
+import { settingsOf } from "../link-protocol.ts";
+import { forEachCommand, type Placement } from "../placement.ts";
+import { BlockingJob } from "./blocking.ts";
+import { BroadcastJob } from "./broadcast.ts";
+import type { Job } from "./job.ts";
+import { ScanJob } from "./scan.ts";
+import { SingleJob, type Slots } from "./single.ts";
+import { maySpread, SpreadJob } from "./spread.ts";
+import { TransactionJob, WatchJob } from "./transaction.ts";
+
+/**
+ * Creates the job for a command. `args` includes SESSION ID, if the command has it. `slots` is undefined if the
+ * command goes to all shards.
+ */
+export function createJob(
+  parts: ShardParts,
+  client: ClientContext,
+  place: Placement,
+  args: Arguments,
+  slots: Slots | undefined,
+): Job {
+  const { command, transaction } = place;
+  let job: Job;
+  if (slots === undefined)
+    job =
+      command.name === "scan" ? new ScanJob(args) : new BroadcastJob(command, bytesOf(args), parts.random);
+  else if (transaction !== undefined) job = new TransactionJob(slots, args, client.state, transaction);
+  else if (command.name === "watch") job = new WatchJob(slots, args.copy(), client.state);
+  else if (command.route === "local" || mayWait(command, place.args))
+    job = new BlockingJob(slots, args.copy(), parts.server.clock);
+  else if (slots.min < slots.max && maySpread(command))
+    job = new SpreadJob(args, place.args.count - 1, command.name === "mget");
+  else job = new SingleJob(slots, bytesOf(args));
+  return describe(job, client, place);
+}
+
+/** Completes a job with what it needs to know about the client and the command. */
+export function describe(job: Job, client: ClientContext, { command, args, transaction }: Placement): Job {
+  const { db, tracker } = client.state;
+  job.settings = settingsOf(client, db);
+  job.isWrite = command.isLogged || command.fullName === "lock|acquire";
+  if (!tracker?.isOn) return job;
+  const keys: string[] = [];
+  if (transaction === undefined) addReadKeys(keys, command, args);
+  else forEachCommand(transaction, (queued, queuedArgs) => addReadKeys(keys, queued, queuedArgs));
+  if (keys.length > 0 && (tracker.tracksReads || tracker.isBroadcast)) job.trackedKeys = keys;
+  return job;
+}
+
+/** Returns a copy of a command's RESP bytes. */
+export function bytesOf({ bytes, from, to }: Arguments): Buffer {
+  const copy = Buffer.allocUnsafe(to - from);
+  bytes.copy(copy, 0, from, to);
+  return copy;
+}
+
+function addReadKeys(keys: string[], command: Command, args: Arguments): void {
+  if (!command.flags.includes("readonly") && command.script === undefined) return;
+  for (const spec of keySpecsOf(command))
+    for (const at of keyPositions(spec, args, 0) ?? []) if (at < args.count) keys.push(args.text(at));
+}

@@ -1,0 +1,155 @@
+import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { keySlot } from "../../protocol/key-slot.ts";
+import { unblockLocal, unblockWaiting } from "../../server/commands/client/client.ts";
+import type { Connection, Port, Router } from "../../server/connection/connection.ts";
+import { dispatch, refreshFastPath } from "../../server/connection/dispatch.ts";
+import type { ShardParts } from "../parts.ts";
+import type { Gate } from "./gate.ts";
+import type { Guests } from "./guests.ts";
+import { linkCommand, linkService } from "./link-protocol.ts";
+import type { Acceptor } from "./pipe.ts";
+import { Placement } from "./placement.ts";
+import { movedError } from "./redirection.ts";
+
+/** Accepts links on the peer port. Returns the acceptor, for links within the process. */
+export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Acceptor {
+  const { server, network, requests } = parts;
+  const accept: Acceptor = (stream) => {
+    const port = new LinkPort(parts, gate, guests);
+    const connection = server.acceptLink(port, stream);
+    connection.router = port;
+    server.access.logIn(connection.state, defaultUser);
+    return connection;
+  };
+  network.onTunnel(linkService, accept);
+  requests.onAction("ping", () => ({}));
+  requests.onAction("unblock", async ({ id, isError }) => {
+    const link = server.clients.get(Number(id));
+    if (!link?.state.isLink) return { outcome: false };
+    if (unblockLocal(link, isError === true)) return { outcome: true };
+    return { outcome: link.mayWait && (await unblockWaiting(link, isError === true)) };
+  });
+  return accept;
+}
+
+/**
+ * The receiving end of a link. It executes commands like any connection, but never forwards them. A command
+ * that it refuses is sent again, so it must not execute a later command on the same key. MOVED is permanent, but
+ * a freeze may be canceled. Two rules therefore apply:
+ *
+ * - During a split, each moving slot has at most one command in the log's queue.
+ * - After a freeze, all commands are refused until the sender has seen that and sends LINK RESUME.
+ */
+class LinkPort implements Port, Router {
+  readonly inlineProtocol = "redis";
+  readonly #parts: ShardParts;
+  readonly #gate: Gate;
+  readonly #guests: Guests;
+  #user: string = defaultUser;
+  /** The value of `Gate.freezes` that the sender has acknowledged. */
+  #freezes: number;
+  /** The moving slots that outstanding commands use; undefined if they may use any. */
+  #busySlots: Set<number> | undefined;
+  /** The split to which `#busySlots` refers. */
+  #ticket = 0;
+
+  constructor(parts: ShardParts, gate: Gate, guests: Guests) {
+    this.#parts = parts;
+    this.#gate = gate;
+    this.#guests = guests;
+    this.#freezes = gate.freezes;
+  }
+
+  dispatch(connection: Connection, args: Arguments): boolean {
+    if (args.is(0, linkCommand)) return this.#control(connection, args);
+    // The sender has authenticated the client, whatever this member would require of a new connection.
+    connection.state.user = this.#user;
+    connection.state.isAuthenticated = true;
+    return dispatch(connection, args);
+  }
+
+  isDirect({ state }: Connection, { bytes, start, end }: Arguments): boolean {
+    const { first, last, split } = this.#parts.own.state.ownership;
+    const slot = state.db === 0 ? keySlot(bytes, start[1]!, end[1]!) : 0;
+    return this.#freezes === this.#gate.freezes && slot >= first && slot < (split?.first ?? last + 1);
+  }
+
+  route(connection: Connection, command: Command, args: Arguments): false | string | undefined {
+    const { state } = connection;
+    const place = placement.locate(state, command, args);
+    const isQueued = state.transaction !== undefined && place.transaction === undefined;
+    const verdict = isQueued || place.isAnywhere ? undefined : this.#check(connection, place);
+    place.clear();
+    return (
+      verdict ?? (command.wrappedCommandAt === undefined ? undefined : this.#guests.admit(connection, args))
+    );
+  }
+
+  #check(
+    connection: Connection,
+    { min, max, isShardWide, isNumbered }: Placement,
+  ): false | string | undefined {
+    const { own, directory } = this.#parts;
+    const { first, last, split } = own.state.ownership;
+    if (this.#freezes !== this.#gate.freezes) return slotsMoving;
+    if (max >= 0 && (min < first || min > last)) return movedError(directory.map, min);
+    // The engine may have the reply to a numbered write from before a split separated its keys.
+    if (max > last && !isNumbered) return crossSlot;
+    if (split === undefined || (max < split.first && !isShardWide)) return undefined;
+    if (split.founders !== undefined) return this.#gate.hold(connection);
+    return this.#claim(connection, split.ticket, min === max && !isShardWide ? min : undefined);
+  }
+
+  /** Lets a command use a moving slot, by default all of them, unless an outstanding command does. */
+  #claim(connection: Connection, ticket: number, slot: number | undefined): false | undefined {
+    if (!connection.isWaiting) {
+      this.#busySlots = new Set();
+      this.#ticket = ticket;
+    } else if (ticket !== this.#ticket || slot === undefined || this.#busySlots?.has(slot) !== false)
+      return false;
+    if (slot === undefined) this.#busySlots = undefined;
+    else this.#busySlots?.add(slot);
+    return undefined;
+  }
+
+  #control(connection: Connection, args: Arguments): boolean {
+    if (args.is(1, "open")) return this.#open(connection, Number(args.text(2)));
+    if (args.is(1, "as")) this.#actAs(connection, args);
+    else if (args.is(1, "resume")) this.#freezes = this.#gate.freezes;
+    else if (args.is(1, "watched")) {
+      const [db, revision] = [Number(args.text(2)), Number(args.text(4))];
+      connection.state.watched.restore({ db, key: args.copyOf(3), revision });
+    } else if (!args.is(1, "slots")) connection.disconnect(`LINK ${args.text(1)} is unknown`);
+    else if (connection.isWaiting) return false;
+    else connection.out.integer(this.#parts.own.state.ownership.last);
+    return true;
+  }
+
+  #open(connection: Connection, shard: number): boolean {
+    const { own } = this.#parts;
+    const isOwn = own.number === shard;
+    const isAboutToServe = isOwn && own.state.ownership.parent !== undefined;
+    if (isAboutToServe && this.#gate.hold(connection) === false) return false;
+    if (isOwn && own.isCurrent) connection.out.integer(connection.state.id);
+    else connection.out.error(`LOADING ${own.id} does not serve shard ${shard} at the moment`);
+    return true;
+  }
+
+  #actAs(connection: Connection, args: Arguments): void {
+    const { state, request, out } = connection;
+    this.#user = args.text(2);
+    state.user = this.#user;
+    out.protocol = Number(args.text(3));
+    state.db = Number(args.text(4));
+    request.readMode = args.is(5, "quorum") ? "quorum" : "linearizable";
+    request.readQuorum = Number(args.text(6));
+    request.writeQuorum = Number(args.text(7));
+    state.noTouch = args.is(8, "1");
+    refreshFastPath(connection);
+  }
+}
+
+const placement = new Placement();

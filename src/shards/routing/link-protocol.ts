@@ -1,0 +1,43 @@
+import type { Watched } from "../../engine/executor/transaction.ts";
+import { type CallArgument, encodeCall } from "../../replica/caller.ts";
+import type { ClientContext } from "../../server/context.ts";
+
+/**
+ * A link carries RESP commands, and these control commands, which only a link accepts:
+ *
+ *     LINK OPEN shard           replies with the link's client ID, once the member serves that shard
+ *     LINK AS user protocol …   no reply; sets the client state for the commands that follow
+ *     LINK WATCHED db key rev   no reply; adds a watched key for the next EXEC
+ *     LINK RESUME               no reply; accepts commands again after a freeze
+ *     LINK SLOTS                replies with the shard's last slot, after all earlier replies
+ */
+export const linkCommand = "link";
+
+/** The name of the tunnel service, which changes with any incompatible change of this protocol. */
+export const linkService = "commands";
+
+/** Encodes a command. A string has one character per byte. */
+export function encode(...words: readonly CallArgument[]): Buffer {
+  return encodeAll(words);
+}
+
+export function encodeAll(words: readonly CallArgument[]): Buffer {
+  const { bytes, to } = encodeCall(words);
+  return bytes.subarray(0, to);
+}
+
+/**
+ * Returns the arguments of LINK AS for a client, separated by spaces, which a user name cannot contain. A stale
+ * read becomes linearizable, because the client cannot know how recent the member at the other end is.
+ */
+export function settingsOf({ state, out, request }: ClientContext, db: number): string {
+  const readMode = request.readMode === "quorum" ? "quorum" : "linearizable";
+  return `${state.user} ${out.protocol} ${db} ${readMode} ${request.readQuorum} ${request.writeQuorum} ${Number(state.noTouch)}`;
+}
+
+export function watchedRequest({ db, key, revision }: Watched): Buffer {
+  return encode(linkCommand, "watched", db, key, revision);
+}
+
+export const resumeRequest: Buffer = encode(linkCommand, "resume");
+export const slotsRequest: Buffer = encode(linkCommand, "slots");

@@ -1,0 +1,134 @@
+import { limits } from "../../base/limits.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { Stream, StreamHandler } from "../../platform/net/net.ts";
+import { encode, linkCommand, resumeRequest } from "./link-protocol.ts";
+import { ReplyFrames } from "./reply-frames.ts";
+
+/** Whoever currently uses a link. */
+export interface LinkUser {
+  reply(reply: Buffer): void;
+  /** Called after the replies of one read. Returns false to stop reading until `Link.resume`. */
+  wantsMore(): boolean;
+  broken(): void;
+}
+
+/** The member at the other end of a link. */
+export interface LinkTarget {
+  readonly shard: number;
+  /** Its peer address; "" for this member. */
+  readonly peer: string;
+  /** Called whenever bytes arrive from it. */
+  heard(): void;
+  closed(link: Link): void;
+}
+
+/** The sending end of a connection to a member that executes commands for this member's clients. */
+export class Link implements StreamHandler {
+  readonly target: LinkTarget;
+  /** Undefined while the link is idle. */
+  user: LinkUser | undefined;
+  /** The ID of the link among the clients of the other member. */
+  clientId = 0;
+  /** When the link last became idle. */
+  idleSinceMs = 0;
+  isOpen = true;
+  readonly #stream: Stream;
+  readonly #clock: Clock;
+  readonly #frames = new ReplyFrames();
+  /** The client state at the other end, as `settingsOf` returns it; "" if it is unknown. */
+  #settings = "";
+  #unsent: Buffer[] = [];
+  #unsentBytes = 0;
+  #isPaused = false;
+  #isEnding = false;
+
+  constructor(stream: Stream, target: LinkTarget, clock: Clock) {
+    this.#stream = stream;
+    this.target = target;
+    this.#clock = clock;
+  }
+
+  /** The size of the reply that has partly arrived. */
+  get partialBytes(): number {
+    return this.#frames.partialBytes;
+  }
+
+  /** Sets the client state for the commands that are sent next. */
+  actAs(settings: string): void {
+    if (settings !== this.#settings) this.send(encode(linkCommand, "as", ...settings.split(" ")));
+    this.#settings = settings;
+  }
+
+  /** Called after sending a command that may change the client state at the other end. */
+  forgetSettings(): void {
+    this.#settings = "";
+  }
+
+  /** Tells the other end that all commands that it refused because of a freeze have been seen. */
+  acknowledgeFreeze(): void {
+    this.send(resumeRequest);
+  }
+
+  /** Sends bytes, which must not change afterwards, with one write per event loop iteration. */
+  send(request: Buffer): void {
+    if (this.#unsent.length === 0) this.#clock.nextTurn(() => this.#flush());
+    this.#unsent.push(request);
+    this.#unsentBytes += request.length;
+  }
+
+  resume(): void {
+    if (this.#isPaused) this.#stream.resume();
+    this.#isPaused = false;
+  }
+
+  /** Closes the sending side, which cancels a blocked command. A reply that was already on its way still arrives. */
+  end(): void {
+    this.#flush();
+    this.#isEnding = true;
+    this.#stream.end();
+  }
+
+  get isReusable(): boolean {
+    return this.isOpen && !this.#isEnding;
+  }
+
+  destroy(): void {
+    this.#stream.destroy();
+    this.closed();
+  }
+
+  received(buffer: Buffer, length: number): boolean {
+    this.target.heard();
+    this.#frames.push(Buffer.from(buffer.subarray(0, length)), this.#onReply);
+    this.#isPaused = this.user?.wantsMore() === false;
+    return !this.#isPaused;
+  }
+
+  drained(): void {}
+
+  ended(): void {
+    this.destroy();
+  }
+
+  closed(): void {
+    if (!this.isOpen) return;
+    const { user } = this;
+    this.isOpen = false;
+    this.user = undefined;
+    this.target.closed(this);
+    user?.broken();
+  }
+
+  readonly #onReply = (reply: Buffer): void => this.user?.reply(reply);
+
+  #flush(): void {
+    const requests = this.#unsent;
+    const isShort = this.#unsentBytes <= limits.turnBytesMax;
+    this.#unsent = [];
+    this.#unsentBytes = 0;
+    if (!this.isReusable || requests.length === 0) return;
+    if (requests.length === 1) this.#stream.write(requests[0]!);
+    else if (isShort) this.#stream.write(Buffer.concat(requests));
+    else this.#stream.writeAll(requests);
+  }
+}

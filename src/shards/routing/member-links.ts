@@ -1,0 +1,137 @@
+import { parseAddress } from "../../base/address.ts";
+import { limits } from "../../base/limits.ts";
+import type { Stream } from "../../platform/net/net.ts";
+import type { ShardParts } from "../parts.ts";
+import { Link, type LinkTarget } from "./link.ts";
+import { encode, linkCommand, linkService } from "./link-protocol.ts";
+import { type Acceptor, connectInProcess } from "./pipe.ts";
+import { isError, numberOf } from "./reply-frames.ts";
+
+/** A member that has outstanding commands and is silent for this fraction of the write timeout is probed. */
+const probeFraction = 1 / 5;
+/** An attempt to open a link gets this fraction of the write timeout, so that two other members can be tried. */
+const dialFraction = 1 / 3;
+
+/** The links to one member. Closes them all if the member stops responding. */
+export class MemberLinks implements LinkTarget {
+  readonly shard: number;
+  readonly peer: string;
+  /** When a link last failed to open, or the member was found unresponsive. */
+  failedMs: number = Number.NEGATIVE_INFINITY;
+  readonly #parts: ShardParts;
+  readonly #acceptLocal: Acceptor;
+  readonly #links = new Set<Link>();
+  /** The idle links, the most recently used last. */
+  #idle: Link[] = [];
+  /** The number of ticks in a row with outstanding commands and no sign of the member. */
+  #silentTicks = 0;
+  #isProbing = false;
+
+  constructor(parts: ShardParts, acceptLocal: Acceptor, shard: number, peer: string) {
+    this.#parts = parts;
+    this.#acceptLocal = acceptLocal;
+    this.shard = shard;
+    this.peer = peer;
+  }
+
+  takeIdle(): Link | undefined {
+    return this.#idle.pop();
+  }
+
+  keepIdle(link: Link): void {
+    link.idleSinceMs = this.#parts.server.coarseMs;
+    this.#idle.push(link);
+  }
+
+  /** Opens a link. Calls `done` in a later event loop iteration, without a link if that failed. */
+  dial(done: (link: Link | undefined) => void): void {
+    const { clock, settings } = this.#parts.server;
+    let link: Link | undefined;
+    let isDone = false;
+    const finish = (isOpen: boolean): void => {
+      if (isDone) return;
+      isDone = true;
+      timer.cancel();
+      if (link !== undefined) link.user = undefined;
+      if (!isOpen) {
+        this.failedMs = clock.monotonicMs();
+        if (link === undefined) cancel();
+        else link.destroy();
+      }
+      done(isOpen ? link : undefined);
+    };
+    const timer = clock.after(settings.writeTimeoutMs * dialFraction, () => finish(false));
+    const cancel = this.#connect(
+      (stream) => {
+        link = this.#greet(stream, finish);
+        return link;
+      },
+      () => clock.nextTurn(() => finish(false)),
+    );
+  }
+
+  heard(): void {
+    this.#silentTicks = 0;
+  }
+
+  closed(link: Link): void {
+    this.#links.delete(link);
+    const at = this.#idle.indexOf(link);
+    if (at >= 0) this.#idle.splice(at, 1);
+  }
+
+  /**
+   * Called every `tickMs`. Silence is counted in ticks, so that a pause of this process does not count. A blocked
+   * or long command is silent too, so only a member that also ignores probes is given up.
+   */
+  tick(tickMs: number): void {
+    const { coarseMs, settings, clock } = this.#parts.server;
+    while (coarseMs - (this.#idle[0]?.idleSinceMs ?? coarseMs) > limits.linkIdleMs) this.#idle[0]!.destroy();
+    const isWaiting = this.peer !== "" && this.#links.size > this.#idle.length;
+    this.#silentTicks = isWaiting ? this.#silentTicks + 1 : 0;
+    const silence = (this.#silentTicks * tickMs) / settings.writeTimeoutMs;
+    if (silence > 1) {
+      this.failedMs = clock.monotonicMs();
+      this.close();
+    } else if (silence >= probeFraction && !this.#isProbing) void this.#probe();
+  }
+
+  close(): void {
+    this.#idle = [];
+    this.#silentTicks = 0;
+    for (const link of [...this.#links]) link.destroy();
+  }
+
+  async #probe(): Promise<void> {
+    this.#isProbing = true;
+    await this.#parts.requests.ask([this.peer], undefined, "ping", {}).then(
+      () => this.heard(),
+      () => {},
+    );
+    this.#isProbing = false;
+  }
+
+  /** Returns a function that cancels the attempt. */
+  #connect(opened: Acceptor, failed: () => void): () => void {
+    const { server, network } = this.#parts;
+    const address = parseAddress(this.peer);
+    if (address !== undefined) return network.tunnel(address, linkService, { opened, failed });
+    connectInProcess(server.clock, network.self.peer, opened, this.#acceptLocal);
+    return () => {};
+  }
+
+  #greet(stream: Stream, finish: (isOpen: boolean) => void): Link {
+    const link = new Link(stream, this, this.#parts.server.clock);
+    this.#links.add(link);
+    link.user = {
+      reply(reply) {
+        link.clientId = numberOf(reply);
+        finish(!isError(reply));
+      },
+      wantsMore: () => true,
+      broken: () => finish(false),
+    };
+    link.send(encode(linkCommand, "open", this.shard));
+    return link;
+  }
+}

@@ -1,0 +1,135 @@
+import { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
+import { SlotSpan } from "../../protocol/commands/slot-span.ts";
+import { commandOf, commands, execCommand, findCommand } from "../../protocol/commands/table.ts";
+import { keySlot } from "../../protocol/key-slot.ts";
+import { readWholeCommand } from "../../protocol/whole-command.ts";
+import type { ClientState, Transaction } from "../../server/connection/client-state.ts";
+import { malformedRequest, subcommandOf } from "../../server/connection/request-errors.ts";
+
+/**
+ * What a command needs:
+ *
+ *     member     nothing but the member that the client is connected to
+ *     keys       the shard of its keys; outside database 0, the home shard
+ *     database   in database 0 every shard, and otherwise the home shard
+ *     shards     every shard
+ *     home       the home shard
+ */
+type Need = "member" | "keys" | "database" | "shards" | "home";
+
+/** The slot that stands for the home shard, whose first slot it always is. */
+export const homeSlot = 0;
+
+/** Determines which slots a command needs. The object is reused, and is valid until the next call of `locate`. */
+export class Placement {
+  /** The slots of the command's keys, or for EXEC those of the queued commands. */
+  readonly span: SlotSpan = new SlotSpan();
+  /** The slots of the keys that EXEC watches. */
+  readonly watched: SlotSpan = new SlotSpan();
+  /** Whether the command, or one in the transaction, concerns all keys or scripts of a shard. */
+  isShardWide = false;
+  /** Whether the command has the prefix SESSION ID. */
+  isNumbered = false;
+  /** The command and its arguments without the prefix SESSION ID. */
+  command: Command = execCommand;
+  args: Arguments = new Arguments();
+  /** The transaction that the command executes; undefined unless it is EXEC. */
+  transaction: Transaction | undefined;
+  readonly #inner = new Arguments();
+
+  /** Whether any member can execute the command. */
+  get isAnywhere(): boolean {
+    return this.span.isEmpty && this.watched.isEmpty && !this.isShardWide;
+  }
+
+  get min(): number {
+    return Math.min(this.span.min, this.watched.min);
+  }
+
+  get max(): number {
+    return Math.max(this.span.max, this.watched.max);
+  }
+
+  locate(state: ClientState, command: Command, args: Arguments): this {
+    this.span.clear();
+    this.watched.clear();
+    this.isShardWide = false;
+    this.transaction = undefined;
+    this.command = command;
+    this.args = args;
+    this.isNumbered = command.wrappedCommandAt !== undefined;
+    if (command.wrappedCommandAt !== undefined && !this.#unwrap(command.wrappedCommandAt)) return this;
+    const { transaction } = state;
+    if (this.command !== execCommand) this.#add(this.command, this.args, transaction?.db ?? state.db);
+    else if (transaction?.isBroken === false) this.#addTransaction(state, transaction);
+    return this;
+  }
+
+  /** Drops the references to the command, which may be large. */
+  clear(): void {
+    this.#inner.clear();
+    this.args = this.#inner;
+    this.transaction = undefined;
+  }
+
+  /** Returns false if the wrapped command is invalid. Admission control then refuses it. */
+  #unwrap(at: number): boolean {
+    const args = this.#inner;
+    args.takeRest(this.args, at);
+    const top = findCommand(args);
+    const command = subcommandOf(top, args);
+    if (malformedRequest(top, command, args) !== "" || !mayBeNumbered(command!)) return false;
+    this.command = command!;
+    this.args = args;
+    return true;
+  }
+
+  #add(command: Command, args: Arguments, db: number): void {
+    const need = needsById[command.id];
+    if (need === "member") return;
+    if (need === "shards" || (need === "database" && db === 0)) this.isShardWide = true;
+    else if (need === "home" || db !== 0) this.span.add(homeSlot);
+    else this.span.addCommand(command, args);
+  }
+
+  #addTransaction(state: ClientState, transaction: Transaction): void {
+    this.transaction = transaction;
+    forEachCommand(transaction, (command, args, db) => {
+      // A script that is missing in another shard only causes NOSCRIPT, which clients handle.
+      if (!command.fullName.startsWith("script|")) this.#add(command, args, db);
+    });
+    for (const { db, key } of state.watched.all) this.watched.add(db === 0 ? keySlot(key) : homeSlot);
+  }
+}
+
+/** Visits the queued commands of a transaction. `args` is valid only during the call. */
+export function forEachCommand(
+  { queued }: Transaction,
+  visit: (command: Command, args: Arguments, db: number) => void,
+): void {
+  const args = new Arguments();
+  let db = 0;
+  queued.scan((bytes, from, to, index) => {
+    // Databases and commands alternate.
+    if (index % 2 === 0) db = Number(bytes.toString("latin1", from, to));
+    else {
+      readWholeCommand(bytes, from, args);
+      visit(commandOf(args), args, db);
+    }
+    return true;
+  });
+}
+
+function needOf({ fullName, route, isWrite }: Command): Need {
+  if (/^(dbsize|keys|scan|randomkey|flushdb)$/.test(fullName)) return "database";
+  if (/^(watch|changes|watchkeys|lock\|acquire|consistency\|await)$/.test(fullName)) return "keys";
+  if (route === "local" || route === "transaction") return "member";
+  if (/^(flushall$|script\|)/.test(fullName)) return "shards";
+  if (fullName.startsWith("function|")) return isWrite ? "shards" : "member";
+  if (/^(swapdb$|etcd\|)/.test(fullName)) return "home";
+  return /^(session|cluster)\|/.test(fullName) ? "member" : "keys";
+}
+
+const needsById: readonly Need[] = commands.map(needOf);

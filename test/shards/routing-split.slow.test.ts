@@ -1,0 +1,173 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Reply } from "../../src/protocol/reply.ts";
+import { encodeRequest, type RequestArgument } from "../../src/protocol/request-encoder.ts";
+import { call } from "../../src/replica/caller.ts";
+import type { RawClient } from "../support/server/raw-client.ts";
+import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { until } from "../support/until.ts";
+
+const [low] = keysInSlots(0, 4000, 1, "low") as [string];
+const [high, high2] = keysInSlots(13_000, 16_383, 2, "high") as [string, string];
+
+function run(client: RawClient, commands: readonly (readonly RequestArgument[])[]): Promise<Reply[]> {
+  client.send(Buffer.concat(commands.map(encodeRequest)));
+  return client.replies(commands.length);
+}
+
+/**
+ * Pipelines increments, transactions and reads of its own counters until `isOver`, and checks every reply. A
+ * lost, repeated or reordered command, or any error, fails the check.
+ */
+async function count(client: RawClient, name: string, isOver: () => boolean): Promise<void> {
+  const keys = [0, 8192, 12_288].flatMap((first) => keysInSlots(first, first + 4000, 2, name));
+  for (let n = 0, isLast = false; !isLast; n += 3) {
+    isLast = isOver();
+    const commands = keys.flatMap((key) => [
+      ["INCR", key],
+      ["INCR", key],
+      ["MULTI"],
+      ["INCR", key],
+      ["EXEC"],
+    ]);
+    const expected = keys.flatMap(() => [n + 1, n + 2, "OK", "QUEUED", [n + 3]]);
+    assert.deepEqual(await run(client, [...commands, ["MGET", ...keys]]), [
+      ...expected,
+      keys.map(() => String(n + 3)),
+    ]);
+  }
+}
+
+async function underLoad(
+  cluster: ShardedCluster,
+  ids: readonly string[],
+  action: () => Promise<unknown>,
+): Promise<void> {
+  let isOver = false;
+  const loads = ids.map(async (id) => {
+    using client = await cluster.client(id);
+    await count(client, `${loadCount++}:`, () => isOver);
+  });
+  const acted = action().finally(() => {
+    isOver = true;
+  });
+  for (const outcome of await Promise.allSettled([acted, ...loads]))
+    if (outcome.status === "rejected") throw outcome.reason;
+}
+let loadCount = 0;
+
+/** Resolves with the first of these nodes at which a client is blocked. */
+async function blockingNode(cluster: ShardedCluster, ids: readonly string[]): Promise<string> {
+  for (let i = 0; ; i++) {
+    const id = ids[i % ids.length]!;
+    using client = await cluster.client(id);
+    if (String(await client.call("INFO", "clients")).includes("blocked_clients:1")) return id;
+  }
+}
+
+test("pipelined clients see no error and no reordering while their shard, then another one, is split", async () => {
+  await using cluster = await ShardedCluster.start(3);
+  await underLoad(cluster, ["n1", "n2", "n3"], () => cluster.split(0));
+  await underLoad(cluster, ["n1", "n2", "n1.1", "n2.1"], () => cluster.split(1));
+});
+
+test("commands stay in order when a freeze is canceled", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await cluster.split(0);
+  const admin = cluster.nodes.get("n1.1")!.replica;
+  const parent = (await cluster.map()).find(({ shard }) => shard === 1)!;
+  await underLoad(cluster, ["n1", "n1", "n1.1"], async () => {
+    for (let ticket = 2; ticket < 40; ticket++) {
+      const child = { shard: 2, first: 12_288, ticket, members: [] };
+      const plan = JSON.stringify({ founders: [{ id: "absent", about: "" }], parent, child });
+      await call(admin, ["KVORUM", "SHARD", "PREPARE", ticket, 2, child.first]);
+      // Let the commands that were submitted before PREPARE finish, as a real split does.
+      for (let i = 0; i < 3; i++) await call(admin, ["SET", high, i]);
+      assert.equal(await call(admin, ["KVORUM", "SHARD", "FREEZE", ticket, plan]), 1);
+      await call(admin, ["KVORUM", "SHARD", "CANCEL", ticket]);
+    }
+  });
+});
+
+test("blocked commands, WATCH, SCAN, tracking and sessions outlast the first split", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  using blocked = await cluster.client("n1");
+  using watcher = await cluster.client("n1");
+  using tracker = await cluster.client("n1");
+  using client = await cluster.client("n1");
+  const keys = keysInSlots(0, 16_383, 300);
+  await run(
+    client,
+    [...keys, high2].map((key) => ["SET", key, 1]),
+  );
+  const numbered = [
+    "SESSION",
+    "ID",
+    String(await client.call("SESSION", "OPEN", 60_000)),
+    1,
+    1,
+    "INCR",
+    high2,
+  ];
+  assert.equal(await client.call(...numbered), 2);
+  const popped = blocked.call("BLPOP", high, 1000);
+  await blockingNode(cluster, ["n1"]);
+  await watcher.call("WATCH", high2);
+  await run(tracker, [
+    ["HELLO", 3],
+    ["CLIENT", "TRACKING", "ON"],
+    ["GET", high2],
+  ]);
+  let [cursor, found] = (await client.call("SCAN", 0, "COUNT", 100)) as [string, string[]];
+
+  await cluster.split(0);
+
+  while (cursor !== "0") {
+    const [next, page] = (await client.call("SCAN", cursor)) as [string, string[]];
+    [cursor, found] = [next, [...found, ...page]];
+  }
+  assert.deepEqual(new Set(found), new Set([...keys, high2]));
+  assert.deepEqual(await tracker.reply(), ["invalidate", null]);
+  assert.equal(await client.call(...numbered), 2);
+  assert.deepEqual((await run(watcher, [["MULTI"], ["INCR", high2], ["EXEC"]]))[2], [3]);
+  await client.call("RPUSH", high, "x");
+  assert.deepEqual(await popped, [high, "x"]);
+});
+
+test("with redirect moved, a split causes no error but MOVED, and fails a WATCH of a moved key", async () => {
+  await using cluster = await ShardedCluster.start(1, { redirect: "moved" });
+  using client = await cluster.client("n1");
+  using watcher = await cluster.client("n1");
+  await watcher.call("WATCH", high2);
+  const split = cluster.split(0);
+  let [applied, reply]: [number, Reply] = [0, 0];
+  while (reply === applied) {
+    reply = await client.call("INCR", high);
+    if (reply === applied + 1) applied++;
+  }
+  assert.match(String(reply), /^-MOVED \d+ .*:7001$/);
+  using redirected = await cluster.client("n1.1");
+  assert.equal(await redirected.call("INCR", high), applied + 1);
+  await split;
+  assert.deepEqual(await run(watcher, [["MULTI"], ["INCR", low], ["EXEC"]]), ["OK", "QUEUED", null]);
+});
+
+test("forwarding survives the loss of a leader, and reports the loss of a shard", async () => {
+  await using cluster = await ShardedCluster.start(3, { "write-timeout": "2000" });
+  await cluster.split(0);
+  using client = await cluster.client("n1");
+  using blocked = await cluster.client("n1");
+  assert.equal(await client.call("SET", high, 1), "OK");
+  const popped = blocked.call("BLPOP", high2, 0);
+  await cluster.kill(await blockingNode(cluster, cluster.idsOf(1)));
+  assert.match(String(await popped), /^-UNKNOWN_OUTCOME the connection to shard 1 was lost/);
+  await until(async () => (await client.call("GET", high)) === "1");
+  for (const id of cluster.idsOf(1)) await cluster.kill(id);
+  const [read, own] = await run(client, [
+    ["GET", high],
+    ["SET", low, 1],
+  ]);
+  assert.match(String(read), /^-CLUSTERDOWN no member of shard 1 can be reached/);
+  assert.equal(own, "OK");
+  assert.match(String(await client.call("FLUSHALL")), /^-UNKNOWN_OUTCOME only some shards/);
+});

@@ -1,0 +1,277 @@
+import assert from "node:assert/strict";
+import { after, before, beforeEach, test } from "node:test";
+import { keySlot } from "../../src/protocol/key-slot.ts";
+import type { Reply } from "../../src/protocol/reply.ts";
+import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import type { RawClient } from "../support/server/raw-client.ts";
+import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { until } from "../support/until.ts";
+
+// Three shards of one member each. Keys a* are in shard 0 (n1), b* in shard 1 (n1.1), and c* in shard 2 (n1.2).
+const [a, a2] = keysInSlots(0, 4999, 2, "a") as [string, string];
+const [b, b2] = keysInSlots(5000, 9999, 2, "b") as [string, string];
+const [c] = keysInSlots(10_000, 16_383, 1, "c") as [string];
+const crossSlot = "-CROSSSLOT Keys in request don't hash to the same slot";
+
+let cluster: ShardedCluster;
+before(async () => {
+  cluster = await ShardedCluster.start(1);
+  await cluster.split(await cluster.split(0, 5000), 10_000);
+});
+after(() => cluster[Symbol.asyncDispose]());
+beforeEach(async () => {
+  using client = await cluster.client("n1");
+  assert.equal(await client.call("FLUSHALL"), "OK");
+});
+
+/** Returns the reply to one command on a new connection, as text. */
+async function ask(id: string, line: string): Promise<string> {
+  using client = await cluster.client(id);
+  return String(await client.call(...line.split(" ")));
+}
+
+/** Sends the commands as one pipeline, and returns their replies. */
+function run(client: RawClient, ...lines: readonly string[]): Promise<Reply[]> {
+  client.send(Buffer.concat(lines.map((line) => encodeRequest(line.split(" ")))));
+  return client.replies(lines.length);
+}
+
+function moved(key: string, id: string): string {
+  const { host, port } = cluster.addressOf(id);
+  return `-MOVED ${keySlot(Buffer.from(key))} ${host}:${port}`;
+}
+
+async function hasBlockedClient(id: string): Promise<boolean> {
+  return (await ask(id, "INFO clients")).includes("blocked_clients:1");
+}
+
+/** The size of the largest output buffer at a node. */
+async function largestOutput(id: string): Promise<number> {
+  return Math.max(
+    ...[...(await ask(id, "CLIENT LIST")).matchAll(/omem=(\d+)/g)].map(([, bytes]) => Number(bytes)),
+  );
+}
+
+test("a pipeline over all shards is answered in order, and each key is stored in its shard", async () => {
+  using client = await cluster.client("n1.1");
+  const rounds = Array.from({ length: 3000 }, (_, i) => i + 1);
+  const lines = rounds.flatMap((i) => [`INCR ${b}`, `INCR ${a}`, `ECHO ${i}`, `INCR ${c}`, `GET ${b}`]);
+  assert.deepEqual(
+    await run(client, ...lines),
+    rounds.flatMap((i) => [i, i, `${i}`, i, `${i}`]),
+  );
+  for (const node of cluster.nodes.values()) assert.equal(node.replica.store.keyspace(0).keys, 1);
+});
+
+test("large values, RESP3 types and errors arrive unchanged", async () => {
+  using client = await cluster.client("n1");
+  const value = Buffer.alloc(6_000_000, "\r\n$-1\r\n\xff", "latin1");
+  assert.equal(await client.call("SET", b, value), "OK");
+  assert.ok(value.equals(await client.callForBytes("GET", b)));
+  await client.call("HELLO", 3);
+  const [, map, wrong] = await run(client, `HSET ${c} f v`, `HGETALL ${c}`, `INCR ${c}`);
+  assert.deepEqual(map, new Map([["f", "v"]]));
+  assert.match(String(wrong), /^-WRONGTYPE/);
+});
+
+test("replies are not fetched faster than the client reads them", async () => {
+  using client = await cluster.client("n1");
+  await client.call("SET", b, "x".repeat(500_000));
+  client.socket.pause();
+  client.send(Buffer.concat(Array(200).fill(encodeRequest(["GET", b]))));
+  await until(
+    async () => (await largestOutput("n1")) > 1_000_000 && (await largestOutput("n1.1")) > 1_000_000,
+  );
+  assert.ok((await largestOutput("n1")) < 10_000_000);
+  client.socket.resume();
+  assert.equal((await client.replies(200)).length, 200);
+});
+
+test("some commands span shards, and the others get CROSSSLOT", async () => {
+  using client = await cluster.client("n1.2");
+  const writes = [`MSET ${a} 1 ${a2} 2`, `SET ${b} 3`, `SET ${c} 4`];
+  assert.deepEqual(await run(client, ...writes), ["OK", "OK", "OK"]);
+  assert.deepEqual(
+    await run(
+      client,
+      `MGET ${c} ${a} ${b2} ${b} ${a}`,
+      `EXISTS ${a} ${a} ${b2} ${c}`,
+      `TOUCH ${a} ${b}`,
+      "DBSIZE",
+    ),
+    [["4", "1", null, "3", "1"], 3, 2, 4],
+  );
+  assert.deepEqual(((await client.call("KEYS", "*")) as string[]).sort(), [a, a2, b, c].sort());
+  assert.deepEqual(await run(client, `MSET ${a} 1 ${b} 2`, `RENAME ${a} ${c}`), [crossSlot, crossSlot]);
+  assert.deepEqual(await run(client, `DEL ${a} ${b2} ${c}`, `UNLINK ${a2} ${c}`, "RANDOMKEY"), [2, 1, b]);
+  await client.call("CLUSTER", "SLOTS");
+  assert.deepEqual(await run(client, "DBSIZE", "KEYS *", "SCAN 0"), [0, [], ["0", []]]);
+});
+
+test("SCAN visits all shards with one cursor", async () => {
+  using client = await cluster.client("n1.1");
+  const keys = keysInSlots(0, 16_383, 200);
+  await run(client, ...keys.map((key) => `SET ${key} 1`));
+  const found: string[] = [];
+  let cursor = "0";
+  do {
+    const [next, page] = (await client.call("SCAN", Number(cursor), "COUNT", 20)) as [string, string[]];
+    found.push(...page);
+    cursor = next;
+  } while (cursor !== "0");
+  assert.deepEqual(found.sort(), keys.sort());
+  assert.equal(await client.call("SCAN", "x"), "-ERR invalid cursor");
+});
+
+test("transactions are forwarded with their watched keys", async () => {
+  using client = await cluster.client("n1");
+  using other = await cluster.client("n1.2");
+  const lines = ["MULTI", `INCR ${b}`, `INCR ${b2}`, "EXEC"];
+  assert.deepEqual((await run(client, `WATCH ${b}`, ...lines)).at(-1), [1, 1]);
+  await client.call("WATCH", b);
+  await other.call("INCR", b);
+  assert.deepEqual((await run(client, ...lines, ...lines)).slice(3), [
+    null,
+    "OK",
+    "QUEUED",
+    "QUEUED",
+    [3, 2],
+  ]);
+  assert.equal((await run(client, "MULTI", `INCR ${a}`, `INCR ${b}`, "EXEC")).at(-1), crossSlot);
+  assert.equal((await run(client, `WATCH ${c}`, ...lines)).at(-1), crossSlot);
+  assert.equal((await run(client, "MULTI", "FLUSHALL", "EXEC")).at(-1), crossSlot);
+  const bound = await run(client, "MULTI", `INCR ${b}`, "CLIENT SETNAME x", "EXEC");
+  assert.match(String(bound.at(-1)), /^-EXECABORT .*client\|setname/);
+  assert.deepEqual(await run(client, `MGET ${a} ${b}`), [[null, "3"]]);
+});
+
+test("scripts are loaded in all shards and run where their keys are", async () => {
+  using client = await cluster.client("n1");
+  const sha = (await client.call("SCRIPT", "LOAD", "return redis.call('INCR', KEYS[1])")) as string;
+  assert.deepEqual(await run(client, `EVALSHA ${sha} 1 ${c}`, `SCRIPT EXISTS ${sha} 00`), [1, [1, 0]]);
+  const library = "#!lua name=l\nredis.register_function('f', function(k) return k[1] end)";
+  assert.equal(await client.call("FUNCTION", "LOAD", library), "l");
+  assert.equal(await client.call("FCALL", "f", 1, b), b);
+  const imitation = "redis.call('INCR', KEYS[1]) return redis.error_reply('MOVED 1 x:1')";
+  assert.equal(await client.call("EVAL", imitation, 1, b), "-MOVED 1 x:1");
+  assert.equal(await client.call("GET", b), "1");
+});
+
+test("databases 1 to 15 are served by shard 0", async () => {
+  using client = await cluster.client("n1.2");
+  using home = await cluster.client("n1");
+  assert.deepEqual(await run(client, "SELECT 3", `MSET ${a} 1 ${c} 2`, "DBSIZE"), ["OK", "OK", 2]);
+  const lease = await client.call("LEASE", "GRANT", 60_000);
+  assert.equal(typeof (await client.call("LOCK", "ACQUIRE", "lock", String(lease))), "number");
+  assert.match(String(await client.call("WATCHKEYS", "KEY", "k")), /^-MOVED 0 /);
+  const selecting = await run(
+    client,
+    "MULTI",
+    "SELECT 4",
+    `SET ${c} 4`,
+    "EXEC",
+    `GET ${c}`,
+    "SELECT 0",
+    `GET ${c}`,
+  );
+  assert.deepEqual(selecting.slice(3), [["OK", "OK"], "4", "OK", null]);
+  assert.deepEqual(await run(home, "SELECT 3", `GET ${c}`), ["OK", "2"]);
+});
+
+test("a forwarded blocking command is served, unblocked, or canceled by a disconnect", async () => {
+  using other = await cluster.client("n1");
+  {
+    using client = await cluster.client("n1");
+    const id = await client.call("CLIENT", "ID");
+    for (const [line, reply] of [
+      [`RPUSH ${b} x`, [b, "x"]],
+      [`CLIENT UNBLOCK ${id}`, null],
+    ] as const) {
+      const popped = client.call("BLPOP", b, 0);
+      await until(() => hasBlockedClient("n1.1"));
+      assert.deepEqual(await run(other, line), [1]);
+      assert.deepEqual(await popped, reply);
+    }
+    client.send(encodeRequest(["BLPOP", b, 0]));
+    await until(() => hasBlockedClient("n1.1"));
+  }
+  await until(async () => !(await hasBlockedClient("n1.1")));
+  assert.deepEqual(await run(other, `RPUSH ${b} y`, `LLEN ${b}`), [1, 1]);
+});
+
+test("a tracking client is told at once not to cache another shard's key", async () => {
+  using client = await cluster.client("n1");
+  await run(client, "HELLO 3", "CLIENT TRACKING ON", `SET ${b} 1`);
+  assert.equal(await client.call("GET", b), "1");
+  assert.deepEqual(await client.reply(), ["invalidate", [b]]);
+});
+
+test("CLIENT REPLY, WAIT and the text protocol apply to forwarded commands", async () => {
+  using client = await cluster.client("n1");
+  const lines = ["CLIENT REPLY SKIP", `INCR ${b}`, `INCR ${b}`, "WAIT 0 0", "WAITAOF 1 0 0"];
+  client.send(Buffer.concat(lines.map((line) => encodeRequest(line.split(" ")))));
+  assert.deepEqual(await client.replies(3), [2, 0, [1, 0]]);
+  using text = await cluster.client("n1");
+  text.send(`SET ${c} two words\nGET ${c}\n`);
+  assert.deepEqual([await text.line(), await text.line()], ["OK", "VALUE two words"]);
+});
+
+test("a numbered write is applied once in any shard, also over a direct connection", async () => {
+  using client = await cluster.client("n1.1");
+  using direct = await cluster.client("n1.2");
+  const id = await client.call("SESSION", "OPEN", 60_000);
+  const writes = [`1 1 INCR ${a}`, `2 1 INCR ${b}`, `3 1 DEL ${a} ${b}`].map(
+    (rest) => `SESSION ID ${id} ${rest}`,
+  );
+  assert.deepEqual(await run(client, ...writes, ...writes), [1, 1, 2, 1, 1, 2]);
+  assert.deepEqual(await run(direct, `SESSION ID ${id} 4 1 INCR ${c}`), [1]);
+  assert.deepEqual(await run(client, `SESSION ID ${id} 4 1 INCR ${c}`), [1]);
+  assert.deepEqual(await run(client, `SESSION ID ${id} 5 1 MSET ${a} 1 ${c} 1`), [crossSlot]);
+  assert.match(String(await run(client, `SESSION ID ${Number(id) + 256_000} 1 1 INCR ${c}`)), /^-NOSESSION/);
+});
+
+test("a forwarded command has its user's permissions, and a guest session keeps its owner", async () => {
+  using admin = await cluster.client("n1");
+  for (const user of ["ann", "bob"]) await run(admin, `ACL SETUSER ${user} on >pw +@all ~${b}`);
+  for (const id of cluster.nodes.keys())
+    await until(async () => (await ask(id, "ACL USERS")).includes("bob"));
+  using ann = await cluster.client("n1.2");
+  using bob = await cluster.client("n1.2");
+  await Promise.all([ann.call("AUTH", "ann", "pw"), bob.call("AUTH", "bob", "pw")]);
+  assert.match(String(await ann.call("GET", b2)), /^-NOPERM/);
+  assert.match(
+    String(await ann.call("EVAL", `return redis.call('GET', '${b2}')`, 1, b)),
+    /^-ERR .*can't access/,
+  );
+  const write = `SESSION ID ${await ann.call("SESSION", "OPEN", 60_000)} 1 1 INCR ${b}`;
+  assert.match(String(await run(bob, write)), /^-NOSESSION/);
+  assert.deepEqual(await run(ann, write), [1]);
+  assert.equal(await admin.call("GET", b2), null);
+});
+
+test("with redirect moved, the rules of Redis Cluster apply", async () => {
+  await cluster.kill("n1");
+  await (await cluster.startNode("n1", { redirect: "moved" })).ready;
+  using client = await cluster.client("n1");
+  assert.deepEqual(
+    await run(
+      client,
+      `SET ${a} 1`,
+      `GET ${b}`,
+      `MGET ${a} ${a2}`,
+      `MGET {${a}}1 {${a}}2`,
+      `SPUBLISH ${c} x`,
+      "DBSIZE",
+    ),
+    ["OK", moved(b, "n1.1"), crossSlot, [null, null], moved(c, "n1.2"), 1],
+  );
+  assert.deepEqual(await run(client, "MULTI", `INCR ${a}`, `INCR ${a2}`, "EXEC"), [
+    "OK",
+    "QUEUED",
+    "QUEUED",
+    crossSlot,
+  ]);
+  const [, queued, exec] = await run(client, "MULTI", `INCR ${c}`, "EXEC");
+  assert.equal(queued, moved(c, "n1.2"));
+  assert.match(String(exec), /^-EXECABORT/);
+});
