@@ -13,6 +13,11 @@ groups:
         labels: { severity: warning }
         annotations:
           { summary: "{{ $labels.instance }} is unreachable: the cluster tolerates fewer failures" }
+      - alert: KvorumShardIsUnreachable
+        expr: kvorum_shards_unreachable > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} reaches no member of another shard" }
       - alert: KvorumElectsOften
         expr: changes(kvorum_term[10m]) > 3
         labels: { severity: warning }

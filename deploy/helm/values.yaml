@@ -2,6 +2,10 @@
 # Before you lower it, remove the members with the highest ordinals (docs/operations/deploy.md).
 members: 3
 
+# The number of shards. Each pod then runs one process per shard, and `resources` are shared by all of them.
+# Raising it restarts the pods and then splits shards. It cannot be lowered. 0 runs one node per pod (docs/operations/shards.md).
+shards: 0
+
 image:
   repository: kvorum
   tag: ""

@@ -53,17 +53,15 @@ function shardRefusalsOf(config: NodeConfig): string[] {
   if (!nodeIdPattern.test(`${id}.${limits.shardsMax - 1}`))
     return refusal(`the number of a shard is appended to the id, so ${id} is too long`);
   const shifted = { listen: port, "peer-listen": peerListen.port, "http-listen": httpListen?.port };
-  const owners = new Map([
-    [etcdListen?.port, "etcd-listen"],
-    [sentinelListen?.port, "sentinel-listen"],
-  ]);
+  const firsts = { ...shifted, "etcd-listen": etcdListen?.port, "sentinel-listen": sentinelListen?.port };
+  const owners = new Map(Object.entries(firsts).map(([name, first]) => [first, name]));
   for (const [name, first] of Object.entries(shifted)) {
     if (first === 0) return refusal(`the ports of all shards derive from ${name}, so its port cannot be 0`);
-    for (let shard = 0; first !== undefined && shard < sharding.shards; shard++) {
+    for (let shard = 1; first !== undefined && shard < sharding.shards; shard++) {
       const own = first + shard * sharding.portStep;
       const problem =
         own > 65_535 ? "is not a valid port" : owners.has(own) && `is used for ${owners.get(own)}`;
-      if (problem && shard > 0)
+      if (problem)
         return refusal(
           `shard ${shard} needs port ${own} for ${name}, which ${problem}; change a port or shard-port-step`,
         );

@@ -17,9 +17,9 @@ export type ShardOperation = {
   readonly last: number;
   /** The machine that loses a member; "" if a voter is only added, and for a split. */
   readonly from: string;
-  /** The machines that get a member, separated by commas. */
+  /** The machines that get a member, separated by commas; "" if a member is only removed. */
   readonly to: string;
-  /** The number of members that a rebalance has moved or added so far. */
+  /** The number of members that a rebalance has moved, added or removed so far. */
   readonly moves: number;
   /** Why the operation has failed, or what it is waiting for; otherwise "". */
   readonly error: string;

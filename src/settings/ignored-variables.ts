@@ -8,6 +8,7 @@ const prefix = "KVORUM_";
 const otherVariables: readonly string[] = [
   "KVORUM_CONNECT",
   "KVORUM_USER",
+  "KVORUM_READY_FILE",
   "KVORUM_REJOIN_MARKER",
   "KVORUM_REMOVED_EXIT_CODE",
   "KVORUM_SOURCE_USER",

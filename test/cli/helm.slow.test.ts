@@ -52,6 +52,7 @@ function decoded(data: Manifest["data"] = {}): Record<string, string> {
 }
 
 const usualValues = `
+shards: 2
 imagePullSecrets: [first, { name: second }]
 nodeSelector: { disk: ssd, generation: 20260101, fast: true }
 tolerations: [{ key: dedicated, operator: Exists, effect: NoSchedule }]
@@ -81,6 +82,22 @@ describe("the Helm chart", needsHelm, () => {
       usualValues,
     );
     assert.equal(code, 0, stdout);
+  });
+
+  test("gives each shard its ports and its scrape endpoint, and waits for all in the readiness probe", async () => {
+    const { StatefulSet, Service, ServiceMonitor } = await render("{ shards: 3, serviceMonitor: true }");
+    const container = StatefulSet!.spec.template.spec.containers[0]!;
+    assert.equal(container.env.find(({ name }) => name === "KVORUM_SHARDS")?.value, "3");
+    const readyFile = container.env.find(({ name }) => name === "KVORUM_READY_FILE")!.value;
+    assert.match(JSON.stringify(container), new RegExp(`"readinessProbe":{"exec":.*test -e ${readyFile} `));
+    assert.match(JSON.stringify(container), /{"name":"peers-2","containerPort":16381}/);
+    assert.match(JSON.stringify(Service), /{"name":"http-2","port":8381}]/);
+    assert.deepEqual(JSON.stringify(ServiceMonitor).match(/(?<="port":")[^"]+/g), [
+      "http",
+      "http-1",
+      "http-2",
+    ]);
+    assert.doesNotMatch(JSON.stringify(await render("serviceMonitor: true")), /shards|http-1|"exec"/i);
   });
 
   test("writes numbers, booleans and lists as a node reads them", async () => {

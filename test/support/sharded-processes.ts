@@ -82,6 +82,7 @@ export class ShardedProcesses {
       ],
       { environment, runMsMax: 0, ...options },
     );
+    if (process.env.KVORUM_TESTS_LOG !== undefined) running.process.stderr!.pipe(process.stderr);
     this.machines.set(id, running);
     return running;
   }

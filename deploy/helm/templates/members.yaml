@@ -70,6 +70,10 @@ spec:
             - { name: KVORUM_CLUSTER_SECRET_PREVIOUS, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: cluster-secret-previous, optional: true } } }
             # After a scale-up, a new pod can get the volume of a removed member. It then erases it and joins again.
             - { name: KVORUM_REJOIN_MARKER, value: /run/kvorum/member }
+            {{- if int .Values.shards }}
+            - { name: KVORUM_SHARDS, value: "{{ int .Values.shards }}" }
+            - { name: KVORUM_READY_FILE, value: /run/kvorum/ready }
+            {{- end }}
             {{- if .Values.tls.secret }}
             - { name: KVORUM_TLS_CERT_FILE, value: /tls/tls.crt }
             - { name: KVORUM_TLS_KEY_FILE, value: /tls/tls.key }
@@ -92,10 +96,16 @@ spec:
             - { name: peers, containerPort: 16379 }
             - { name: etcd, containerPort: 2379 }
             - { name: http, containerPort: 8379 }
+            {{- with include "kvorum.shardPorts" (list . "containerPort") }}{{ trim . | nindent 12 }}{{ end }}
           # Both probe endpoints are served without TLS, regardless of the TLS settings.
           # A node answers no probe while it executes a long command, so both wait for their responses.
           {{- $liveness := dict "httpGet" (dict "path" "/healthz" "port" "http") "periodSeconds" 10 "timeoutSeconds" 30 "failureThreshold" 6 }}
           {{- $readiness := dict "httpGet" (dict "path" "/readyz" "port" "http") "periodSeconds" 2 "timeoutSeconds" 10 }}
+          {{- if int .Values.shards }}
+          {{- /* A rolling restart must wait for the members of all shards, or one of them could lose its majority. */}}
+          {{- $_ := unset $readiness "httpGet" }}
+          {{- $_ = set $readiness "exec" (dict "command" (list "sh" "-c" "test -e /run/kvorum/ready && wget -qO /dev/null http://127.0.0.1:8379/readyz")) }}
+          {{- end }}
           livenessProbe: {{- mergeOverwrite $liveness (.Values.livenessProbe | default dict) | toYaml | nindent 12 }}
           readinessProbe: {{- mergeOverwrite $readiness (.Values.readinessProbe | default dict) | toYaml | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}

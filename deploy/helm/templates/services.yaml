@@ -31,3 +31,4 @@ spec:
   ports:
     - { name: redis, port: 6379 }
     - { name: peers, port: 16379 }
+    {{- with include "kvorum.shardPorts" (list . "port") }}{{ trim . | nindent 4 }}{{ end }}

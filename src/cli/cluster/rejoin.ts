@@ -82,7 +82,7 @@ export async function resumeErasure(directory: string): Promise<void> {
 }
 
 /** Creates an empty file durably, unless it exists. */
-async function touch(path: string): Promise<void> {
+export async function touch(path: string): Promise<void> {
   await (await openOrCreate(systemDisk, path)).close();
   await systemDisk.syncDirectory(dirname(path));
 }

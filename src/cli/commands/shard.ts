@@ -31,11 +31,12 @@ export function addShardCommand(program: Command): void {
   subcommand("split [shard]", "Move the upper half of a shard's slots to a new shard", splitHelp)
     .option("--at <SLOT>", "first slot of the new shard")
     .action(split);
-  subcommand(
-    "rebalance",
-    "Move members onto added machines, until all have about as many",
-    rebalanceHelp,
-  ).action(rebalance);
+  subcommand("rebalance", "Move members onto added machines, until all have about as many", rebalanceHelp)
+    .option(
+      "--drain <MACHINES>",
+      "move all members, except that of shard 0, off these machines, such as n4,n5",
+    )
+    .action(rebalance);
   subcommand(
     "cancel",
     "Cancel the split or rebalance in progress",
@@ -56,9 +57,10 @@ Examples:
 const rebalanceHelp = `
 A rebalance also gives three voters to each shard that has fewer. ${resumes}
 
-Example:
+Examples:
   kvorum start --id n4 --listen 127.0.0.1:7000 --shards 1 --join 127.0.0.1:6379
-  kvorum shard rebalance`;
+  kvorum shard rebalance
+  kvorum shard rebalance --drain n4`;
 
 function list(options: Options): Promise<void> {
   return withClient(options, async (client, shards) => {
@@ -88,7 +90,18 @@ function split(given: string | undefined, options: Options): Promise<void> {
 
 function rebalance(options: Options): Promise<void> {
   return withClient(options, async (client) => {
-    const operation = await startOperation(client, ["REBALANCE"], ({ kind }) => kind === "rebalance");
+    const drain = options.drain === undefined ? [] : ["DRAIN", ...String(options.drain).split(",")];
+    // A rebalance in progress may not drain these machines, so it must not pass for this one.
+    if (drain.length > 0 && (await retrying(() => client.status()))?.state === "running")
+      throw new KvorumError(
+        "ERR",
+        "an operation is in progress: wait for it, or follow a rebalance without --drain",
+      );
+    const operation = await startOperation(
+      client,
+      ["REBALANCE", ...drain],
+      ({ kind }) => kind === "rebalance",
+    );
     await finish(client, operation, "done", options);
   });
 }
@@ -115,7 +128,7 @@ async function finish(
 }
 
 function outcomeText({ kind, state, shard, newShard, first, last, moves, error }: ShardOperation): string {
-  const moved = `${moves} ${moves === 1 ? "member was" : "members were"} moved or added`;
+  const moved = `${moves} ${moves === 1 ? "member was" : "members were"} moved`;
   const kept = kind === "split" ? `shard ${shard} keeps its slots` : moved;
   if (state === "failed") return `the ${kind} has failed (${kept}): ${error}`;
   if (state === "canceled") return `the ${kind} was canceled: ${kept}`;

@@ -38,6 +38,12 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
     )
     .addOption(
       new Option(
+        "--ready-file <FILE>",
+        "with --shards, create FILE once all members have loaded their data, and delete it when stopping",
+      ).env("KVORUM_READY_FILE"),
+    )
+    .addOption(
+      new Option(
         "--removed-exit-code <CODE>",
         "exit with this code instead of 1 if the node is no longer a member of its cluster",
       ).env("KVORUM_REMOVED_EXIT_CODE"),
@@ -81,7 +87,10 @@ async function start(command: Command): Promise<void> {
     logger.error("some options were not applied as written: `kvorum config check` lists them");
   if (config.sharding === undefined) return runNode(config, logger, options);
   const { runMachine } = await import("../shards/run-machine.ts");
-  await runMachine(config, logger, removedExitCodeOf(options.removedExitCode));
+  await runMachine(config, logger, {
+    removedExitCode: removedExitCodeOf(options.removedExitCode),
+    readyFile: options.readyFile,
+  });
 }
 
 /** Runs a node in this process. `role` is given if a supervisor has started it. */

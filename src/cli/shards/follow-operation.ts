@@ -85,22 +85,16 @@ function lostTrack({ message }: Error): never {
 }
 
 /** Describes what a running operation is doing; "" between two moves. */
-export function stepText({
-  kind,
-  phase,
-  shard,
-  newShard,
-  first,
-  last,
-  from,
-  to,
-  error,
-}: ShardOperation): string {
-  if (shard < 0) return "";
-  const split = `moving the slots ${first}-${last} from shard ${shard} to shard ${newShard} on ${to.replaceAll(",", ", ")}`;
-  const move =
-    from === ""
-      ? `adding a member of shard ${shard} on ${to}`
-      : `moving a member of shard ${shard} from ${from} to ${to}`;
-  return `${kind === "split" ? split : move}: ${phase}${error === "" ? "" : ` (waiting: ${error})`}`;
+export function stepText(operation: ShardOperation): string {
+  const { shard, phase, error } = operation;
+  if (shard < 0) return error && `waiting: ${error}`;
+  return `${goalText(operation)}: ${phase}${error && ` (waiting: ${error})`}`;
+}
+
+function goalText({ kind, shard, newShard, first, last, from, to }: ShardOperation): string {
+  if (kind === "split")
+    return `moving the slots ${first}-${last} from shard ${shard} to shard ${newShard} on ${to.replaceAll(",", ", ")}`;
+  if (from === "") return `adding a member of shard ${shard} on ${to}`;
+  if (to === "") return `removing the member of shard ${shard} on ${from}`;
+  return `moving a member of shard ${shard} from ${from} to ${to}`;
 }

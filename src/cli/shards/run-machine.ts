@@ -1,12 +1,15 @@
 import { formatAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { version } from "../../base/version.ts";
+import { removeIfExists } from "../../log/file-helpers.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
 import { systemProcess } from "../../platform/process.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import { containerBytesOf } from "../../server/memory/container.ts";
+import { touch } from "../cluster/rejoin.ts";
 import { onStopSignals } from "../cluster/stop-signals.ts";
 import { RemovedError, ReportedError } from "../failure.ts";
 import { lossText } from "../logger.ts";
@@ -15,8 +18,19 @@ import { colorsFor } from "../print/output.ts";
 import type { MemberProcess } from "./member-process.ts";
 import { Supervisor } from "./supervisor.ts";
 
+export interface RunOptions {
+  readonly removedExitCode: number;
+  /** A file that exists from when all members have first been ready until the supervisor stops. */
+  readonly readyFile: string | undefined;
+}
+
 /** Runs `kvorum start --shards` until a signal arrives, or until no member is left that can run. */
-export async function runMachine(config: NodeConfig, logger: Logger, removedExitCode: number): Promise<void> {
+export async function runMachine(
+  config: NodeConfig,
+  logger: Logger,
+  { removedExitCode, readyFile }: RunOptions,
+): Promise<void> {
+  if (readyFile !== undefined) await removeIfExists(systemDisk, readyFile);
   const output = new LossyOutput(process.stderr, (lines, code) => logger.error(lossText(lines, code)));
   const isRaw = !process.stderr.isTTY;
   let end = (_failure?: Error): void => {};
@@ -30,7 +44,9 @@ export async function runMachine(config: NodeConfig, logger: Logger, removedExit
     if (failure !== undefined) end(failure);
     if (hasBanner || failure !== undefined || [...processes.values()].some(({ isReady }) => !isReady)) return;
     hasBanner = true;
-    new LossyOutput(process.stdout).write(machineBanner(config));
+    new LossyOutput(process.stdout).write(machineBanner(config, processes.has(homeShard)));
+    if (readyFile !== undefined)
+      touch(readyFile).catch(({ message }: Error) => logger.error(`--ready-file: ${message}`));
   };
   const supervisor: Supervisor = new Supervisor({
     ...{ config, logger, isRaw },
@@ -43,6 +59,7 @@ export async function runMachine(config: NodeConfig, logger: Logger, removedExit
   onStopSignals(logger, async () => end());
   await supervisor.start().then(check, end);
   const failure = await ended;
+  if (readyFile !== undefined) await removeIfExists(systemDisk, readyFile).catch(() => {});
   const isClean = await supervisor.stop();
   if (failure !== undefined) throw failure;
   if (!isClean) throw new ReportedError("a member did not stop cleanly");
@@ -69,13 +86,16 @@ function failureOf(
   return isFatal ? new KvorumError("ERR", failed[0]!.problem!) : undefined;
 }
 
-function machineBanner({ id, host, port, memory, data, sharding, place }: NodeConfig): string {
+function machineBanner(
+  { id, host, port, memory, data, sharding, place }: NodeConfig,
+  hasHome: boolean,
+): string {
   const { bold } = colorsFor(process.stdout);
   const address = formatAddress({ host, port });
   const connect = formatAddress(place.join ?? { host, port });
-  const next = place.join === undefined ? "list" : "rebalance";
+  const next = hasHome ? "list" : "rebalance";
   return `
-${bold(`kvorum ${version}`)} serves on ${bold(address)} (machine ${id}, pid ${process.pid})
+${bold(`kvorum ${version}`)} ${hasHome ? `serves on ${bold(address)}` : "runs the members that the cluster assigns to it"} (machine ${id}, pid ${process.pid})
 Each shard's member is a process. Shard 0 uses port ${port}, shard 1 port ${port + sharding!.portStep}, and so on.
 ${memory ? "Everything is kept in memory: it is gone when the machine stops." : `Data is kept in ${data}.`}
 

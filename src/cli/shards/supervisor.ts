@@ -12,8 +12,9 @@ import { ControllerLink } from "./controller-link.ts";
 import { MachineFiles } from "./machine-files.ts";
 import { MachineMembers, type MachineOptions } from "./machine-members.ts";
 
-/** The delay before a failed report is repeated. */
+/** The delay before a failed report is repeated: at first, and after `quietMs`. */
 const retryMs = 250;
+const slowRetryMs = 1_000;
 /** Reports fail during every start and election, so a failure is logged only after it has lasted this long. */
 const quietMs = 10_000;
 
@@ -96,9 +97,9 @@ export class Supervisor {
   }
 
   async #run(): Promise<void> {
-    const { logger } = this.#options;
+    const { logger, isHomeReady } = this.#options;
     let known: Assignments | undefined;
-    let [answeredMs, logged] = [systemClock.monotonicMs(), ""];
+    let [answeredMs, hasLogged] = [systemClock.monotonicMs(), false];
     while (!this.#isStopping) {
       const interrupted = new Promise<undefined>((resolve) => {
         this.#interrupt = () => resolve(undefined);
@@ -111,18 +112,28 @@ export class Supervisor {
         if (assignments === undefined || this.#isStopping) continue;
         known = undefined;
         await this.#apply(assignments);
-        [known, answeredMs, logged] = [assignments, systemClock.monotonicMs(), ""];
+        [known, answeredMs, hasLogged] = [assignments, systemClock.monotonicMs(), false];
       } catch (error) {
-        const { message } = error as Error;
-        if (systemClock.monotonicMs() - answeredMs > quietMs && logged === "" && !this.#isStopping) {
-          logger.info(
-            `${this.#options.config.id} cannot report to the leader of shard 0, and keeps trying: ${message}`,
+        const isLasting = systemClock.monotonicMs() - answeredMs > quietMs;
+        // `kvorum cluster` reports the exits of its nodes, which are the only cause there.
+        if (isLasting && !hasLogged && !this.#isStopping && isHomeReady === undefined)
+          logger.error(
+            `cannot report to the leader of shard 0, and keeps trying: ${(error as Error).message}`,
           );
-          logged = message;
-        }
-        await new Promise((resolve) => setTimeout(resolve, this.#isStopping ? 0 : retryMs));
+        hasLogged = isLasting;
+        await this.#pause(isLasting ? slowRetryMs : retryMs);
       }
     }
+  }
+
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, this.#isStopping ? 0 : ms);
+      this.#interrupt = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
   }
 
   async #report(): Promise<MachineReport> {
@@ -199,5 +210,6 @@ export class Supervisor {
     await this.#files.erase(shard);
     await this.members.stop(shard);
     logger.info(`${memberIdOf(config.id, shard)} ${reason}: its data was erased`);
+    this.#options.onChange?.();
   }
 }

@@ -8,6 +8,7 @@ import { Machines } from "./machines.ts";
 import {
   type Cut,
   growthCut,
+  hasMember,
   machinesForSplit,
   nextShardNumber,
   requestedCut,
@@ -60,8 +61,8 @@ export class Controller {
         return this.#beginSplit(state, String(token), cut);
       }),
     );
-    requests.onLeaderAction("start-rebalance", ({ token }) =>
-      this.#start(String(token), (state) => this.#beginRebalance(state, String(token))),
+    requests.onLeaderAction("start-rebalance", ({ token, drained }) =>
+      this.#start(String(token), (state) => this.#beginRebalance(state, String(token), drained as string[])),
     );
     requests.onLeaderAction("cancel-operation", ({ id }) => this.#cancel(Number(id)));
   }
@@ -152,7 +153,9 @@ export class Controller {
     if (most <= Math.max(1, state.lastShard + 1) || this.#nowMs < this.#growthMs) return false;
     const wanted = Math.min(...votersOf(own.info).map((id) => this.#machines.get(id)?.shards ?? 0));
     const isDue = wanted > directory.map.length && wanted !== state.declinedShards;
-    if (!isDue || server.replica.store.version < shardsSince) return false;
+    const isServing = (): boolean =>
+      directory.map.every(({ isReachable, leader }) => isReachable && leader !== "");
+    if (!isDue || !isServing() || server.replica.store.version < shardsSince) return false;
     const { operation } = state;
     if (operation?.state === "failed" && this.#growthMs === 0) {
       this.#growthMs = this.#nowMs + growthRetryMs;
@@ -164,7 +167,7 @@ export class Controller {
         directory.map.length < wanted ? growthCut(directory.map, wanted) : undefined;
       await this.#beginSplit(state, "", cut, wanted);
     } catch (error) {
-      if (!(error instanceof KvorumError) || error.code !== "ERR") throw error;
+      if (!(error instanceof KvorumError) || error.code !== "ERR" || !isServing()) throw error;
       this.#growthMs = this.#nowMs + growthRetryMs;
       server.parts.logger.error(`shards is ${wanted}, but no shard can be added: ${error.message}`);
     }
@@ -197,15 +200,23 @@ export class Controller {
     );
   }
 
-  async #beginRebalance(state: ControlState, token: string): Promise<void> {
+  async #beginRebalance(state: ControlState, token: string, drained: readonly string[]): Promise<void> {
     await this.#checkCluster();
-    await this.#awaitMachines(this.#parts.directory.map);
+    const { map } = this.#parts.directory;
+    await this.#awaitMachines(map);
+    const unknown = drained.find((id) => !this.#machines.get(id) && !map.some((info) => hasMember(info, id)));
+    if (unknown !== undefined) throw new KvorumError("ERR", `there is no machine with the id ${unknown}`);
     if (this.#machines.available.length === 0)
       throw new KvorumError(
         "ERR",
         "no machine was started with --shards: restart one member at a time with --shards 1",
       );
-    const operation: Operation = { ...this.#newOperation(state, token), kind: "rebalance", moves: 0 };
+    const operation: Operation = {
+      ...this.#newOperation(state, token),
+      kind: "rebalance",
+      drained,
+      moves: 0,
+    };
     await this.#record.update(state, { operation });
   }
 

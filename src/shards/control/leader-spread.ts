@@ -39,9 +39,12 @@ export class LeaderSpread {
       this.#failedMs.set(id, server.clock.monotonicMs());
       throw error;
     }
-    // The new leader may not be known yet, and the next transfer must not be chosen without it.
     this.#terms.delete(transfer.shard);
     await directory.refresh(transfer.shard);
+    // Once the map shows the outcome of this transfer, the next one need not wait.
+    const info = directory.map.find(({ leader }) => leader === id);
+    if (info !== undefined)
+      this.#terms.set(info.shard, { term: info.term, sinceMs: Number.NEGATIVE_INFINITY });
   }
 
   /** Returns the next transfer. There is none until all reachable shards have had the same leader for a while. */

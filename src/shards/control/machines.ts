@@ -2,6 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { homeShard, type ShardInfo, type ShardMember } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
+import { hasMember } from "./placement.ts";
 import { type Assignments, type Join, type MachineReport, type MemberReport, memberIdOf } from "./reports.ts";
 import { type ControlRecord, runningOf } from "./state.ts";
 
@@ -96,7 +97,7 @@ export class Machines {
     const { directory, network, own } = this.#parts;
     const hasJoined = (shard: number): boolean =>
       report.members.some((member) => member.shard === shard && member.state !== "joining");
-    const lost = directory.map.filter((info) => !hasJoined(info.shard) && lists(info, report.id));
+    const lost = directory.map.filter((info) => !hasJoined(info.shard) && hasMember(info, report.id));
     const rejoins = await Promise.all(lost.map((info) => this.#rejoinOf(info, report.id)));
     const planned = this.#plannedJoinOf(report.id);
     const { canceled } = this.#record.read();
@@ -138,10 +139,7 @@ export class Machines {
     const member = members.find(({ id }) => id === memberIdOf(machine, shard));
     const leader = members[0];
     if (member === undefined || member === leader) return undefined;
+    // Only shard 0 has read replicas. A learner of another shard was on its way to becoming a voter.
     return { shard, peer: leader!.peer, wantsVote: member.isVoter || shard !== homeShard };
   }
-}
-
-function lists({ shard, members }: ShardInfo, machine: string): boolean {
-  return members.some(({ id }) => id === memberIdOf(machine, shard));
 }

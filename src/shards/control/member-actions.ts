@@ -1,5 +1,5 @@
 import { KvorumError } from "../../base/errors.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
+import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
 import type { Administration } from "../../replica/contract.ts";
 import type { ShardParts } from "../parts.ts";
 
@@ -11,11 +11,11 @@ export type MoveProgress = {
 
 /** The fields of the action "move-member". */
 export type MoveRequest = {
-  /** The ID of the new member, which joins as a learner. */
-  readonly add: string;
+  /** The ID of the new member, which joins as a learner; undefined if a member is only removed. */
+  readonly add: string | undefined;
   /** The ID of the voter that it replaces. */
   readonly remove: string | undefined;
-  /** Whether to remove the new member instead, unless it is a voter already. */
+  /** Whether to stop the move. The old member then stays, and the new one is removed unless it is a voter already. */
   readonly undo: boolean;
 };
 
@@ -43,33 +43,40 @@ export function addMemberActions(parts: ShardParts): void {
 
 /** Takes the next step of a move. The old voter is removed only after the new one has been promoted. */
 async function moveMember(parts: ShardParts, { add, remove, undo }: MoveRequest): Promise<MoveProgress> {
-  const { own, requests, network } = parts;
-  const administration = administrationOf(parts);
-  const { members, keys } = own.info;
+  const { members } = parts.own.info;
   const added = members.find(({ id }) => id === add);
-  if (added === undefined) return { phase: undo ? "undone" : "joining" };
-  if (!added.isVoter && undo) {
-    await administration.changeMembers({ type: "remove", id: add });
+  if (add !== undefined && added === undefined) return { phase: undo ? "undone" : "joining" };
+  if (added?.isVoter === false && undo) {
+    await administrationOf(parts).changeMembers({ type: "remove", id: added.id });
     return { phase: "undone" };
   }
-  if (!added.isVoter) {
-    const copy = await requests.ask([added.peer], undefined, "catch-up", {});
-    if (copy.isCaughtUp !== true)
-      return {
-        phase: "copying",
-        percent: Math.min(99, Math.floor((100 * Number(copy.keys)) / Math.max(1, keys))),
-      };
-    await administration.changeMembers({ type: "promote", id: add });
-    return { phase: "switching" };
-  }
-  if (remove === undefined || members.every(({ id }) => id !== remove)) {
-    // The members above may come from an entry that is not committed yet. A write commits everything before it.
-    await own.change("SWEEP");
-    return { phase: "moved" };
-  }
-  if (!network.isUp(add) && add !== own.id) throw new KvorumError("ERR", `${add} is down`);
-  if (remove === own.id) await administration.transferLeadership();
-  else await administration.changeMembers({ type: "remove", id: remove });
+  if (added?.isVoter === false) return promote(parts, added);
+  if (members.some(({ id }) => id === remove)) return undo ? { phase: "undone" } : dismiss(parts, remove!);
+  // The members above may come from an entry that is not committed yet. A write commits everything before it.
+  await parts.own.change("SWEEP");
+  return { phase: "moved" };
+}
+
+async function promote(parts: ShardParts, { id, peer }: ShardMember): Promise<MoveProgress> {
+  const { isCaughtUp, keys } = await parts.requests.ask([peer], undefined, "catch-up", {});
+  const percent = Math.min(99, Math.floor((100 * Number(keys)) / Math.max(1, parts.own.info.keys)));
+  if (isCaughtUp !== true) return { phase: "copying", percent };
+  await administrationOf(parts).changeMembers({ type: "promote", id });
+  return { phase: "switching" };
+}
+
+/** Removes a member, unless the other voters would then lack a majority. A leader transfers leadership first. */
+async function dismiss(parts: ShardParts, id: string): Promise<MoveProgress> {
+  const { own, network } = parts;
+  const others = own.info.members.filter((member) => member.isVoter && member.id !== id);
+  const down = others.map((member) => member.id).filter((other) => other !== own.id && !network.isUp(other));
+  if (2 * down.length >= others.length)
+    throw new KvorumError(
+      "ERR",
+      `shard ${own.number} needs ${id} while ${down.join(", ")} cannot be reached`,
+    );
+  if (id === own.id) await administrationOf(parts).transferLeadership();
+  else await administrationOf(parts).changeMembers({ type: "remove", id });
   return { phase: "switching" };
 }
 

@@ -82,17 +82,33 @@ export function nextShardNumber(map: ShardMap, lastShard: number): number {
 
 /**
  * Returns the next step of a rebalance; undefined if none is left. Members of shard 0 are added but never moved,
- * because clients are configured with their ports.
+ * because clients are configured with their ports. Throws KvorumError if a machine cannot be drained.
  */
-export function nextMove(map: ShardMap, available: readonly string[]): Move | undefined {
-  const machines = available.toSorted((a, b) => membersOn(map, a) - membersOn(map, b));
+export function nextMove(
+  map: ShardMap,
+  available: readonly string[],
+  drained: readonly string[] = [],
+): Move | undefined {
+  const machines = available
+    .filter((machine) => !drained.includes(machine))
+    .sort((a, b) => membersOn(map, a) - membersOn(map, b));
+  const movable = map.filter(({ shard }) => shard !== homeShard).sort((a, b) => a.bytes - b.bytes);
+  for (const info of movable) {
+    const from = drained.find((machine) => hasMember(info, machine));
+    if (from === undefined) continue;
+    const to = machines.find((machine) => !hasMember(info, machine));
+    if (to !== undefined || votersOf(info).length > votersMin) return { shard: info.shard, to, from };
+    throw new KvorumError(
+      "ERR",
+      `no other machine can take the member of shard ${info.shard} from ${from}: add a machine first`,
+    );
+  }
   for (const info of map) {
     const missing = votersMin - votersOf(info).length;
     const free = machines.filter((machine) => !hasMember(info, machine));
     // Two voters tolerate no failure either, and are down twice as often as one.
     if (missing > 0 && free.length >= missing) return { shard: info.shard, to: free[0]! };
   }
-  const movable = map.filter(({ shard }) => shard !== homeShard).sort((a, b) => a.bytes - b.bytes);
   for (const to of machines)
     for (const from of machines.toReversed()) {
       if (membersOn(map, from) - membersOn(map, to) < 2) break;
@@ -149,7 +165,7 @@ function middleOf({ first, last }: ShardInfo): number {
   return Math.ceil((first + last) / 2);
 }
 
-function hasMember({ shard, members }: ShardInfo, machine: string): boolean {
+export function hasMember({ shard, members }: ShardInfo, machine: string): boolean {
   return members.some(({ id }) => machineOf(id, shard) === machine);
 }
 

@@ -6,7 +6,14 @@ import type { Machines } from "./machines.ts";
 import type { MoveProgress, MoveRequest } from "./member-actions.ts";
 import { nextMove } from "./placement.ts";
 import { memberIdOf } from "./reports.ts";
-import type { ControlRecord, ControlState, Operation, RebalanceOperation, SplitOperation } from "./state.ts";
+import type {
+  ControlRecord,
+  ControlState,
+  Move,
+  Operation,
+  RebalanceOperation,
+  SplitOperation,
+} from "./state.ts";
 
 type Progress = Pick<ShardOperation, "phase" | "percent" | "error">;
 
@@ -41,7 +48,7 @@ export class OperationRunner {
     const common = { id, kind, state, ...progress, ...none };
     if (operation.kind === "rebalance") {
       const { move, moves } = operation;
-      return { ...common, ...move, from: move?.from ?? "", moves };
+      return { ...common, ...move, from: move?.from ?? "", to: move?.to ?? "", moves };
     }
     const { parent, shard, first, last, machines } = operation;
     return { ...common, shard: parent, newShard: shard, first, last, to: machines.join(",") };
@@ -112,15 +119,16 @@ export class OperationRunner {
     const { move, moves, ending } = operation;
     if (move === undefined) return this.#planMove(state, operation);
     const { shard, to, from } = move;
+    const targets = to === undefined ? [] : [to];
     // A member that is still joining could be added after it was found absent.
-    if (ending && this.#machines.memberOn(to, shard)?.state === "joining") return;
+    if (ending && to && this.#machines.memberOn(to, shard)?.state === "joining") return;
     const request: MoveRequest = {
-      add: memberIdOf(to, shard),
+      add: to && memberIdOf(to, shard),
       remove: from && memberIdOf(from, shard),
       undo: ending !== undefined,
     };
     const progress = (await this.#parts.directory.ask(shard, "move-member", request).catch(async (error) => {
-      await this.#failIfStalled(state, operation, shard, [to]);
+      await this.#failIfStalled(state, operation, shard, targets);
       throw error;
     })) as MoveProgress;
     const { phase, percent = phase === "joining" ? 0 : 100 } = progress;
@@ -129,7 +137,7 @@ export class OperationRunner {
       return this.#record.update(state, { operation: next });
     }
     this.#progress = { phase, percent, error: "" };
-    await this.#failIfStalled(state, operation, shard, [to]);
+    await this.#failIfStalled(state, operation, shard, targets);
   }
 
   async #planMove(state: ControlState, operation: RebalanceOperation): Promise<void> {
@@ -140,7 +148,12 @@ export class OperationRunner {
     const map = await Promise.all(
       directory.map.map(async (info) => ({ ...info, ...(await directory.ask(info.shard, "members")) })),
     );
-    const move = nextMove(map, this.#machines.available);
+    let move: Move | undefined;
+    try {
+      move = nextMove(map, this.#machines.available, operation.drained);
+    } catch (error) {
+      return this.#finish(state, { ...operation, state: "failed", error: (error as Error).message });
+    }
     if (move === undefined) await this.#finish(state, { ...operation, state: "done" });
     else await this.#record.update(state, { operation: { ...operation, move } });
   }
@@ -152,7 +165,7 @@ export class OperationRunner {
     shard: number,
     machines: readonly string[],
   ): Promise<void> {
-    if (operation.ending !== undefined) return;
+    if (operation.ending !== undefined || machines.length === 0) return;
     const members = machines.map((id) => ({
       ...this.#machines.memberOn(id, shard),
       id: memberIdOf(id, shard),

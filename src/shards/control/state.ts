@@ -46,15 +46,17 @@ export interface SplitOperation extends OperationBase {
 
 export interface RebalanceOperation extends OperationBase {
   readonly kind: "rebalance";
+  /** The machines that must end up without members, except of shard 0. */
+  readonly drained: readonly string[];
   readonly move?: Move | undefined;
   /** The number of completed moves. */
   readonly moves: number;
 }
 
-/** Adds a voter of a shard on the machine `to`, then removes the one on the machine `from`, if there is one. */
+/** Adds a voter of a shard on the machine `to`, then removes the one on the machine `from`. Either may be absent. */
 export interface Move {
   readonly shard: number;
-  readonly to: string;
+  readonly to?: string | undefined;
   readonly from?: string | undefined;
 }
 

@@ -132,7 +132,8 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
       {
         ...shardControl,
         name: "rebalance",
-        arity: 2,
+        arity: -2,
+        syntax: "[DRAIN machine [machine ...]]",
         summary: "Starts to move members until all machines have about as many, and returns the status",
       },
       {

@@ -1,4 +1,5 @@
 import { KvorumError } from "../../../base/errors.ts";
+import { nodeIdExpected, nodeIdPattern } from "../../../base/node-id.ts";
 import type { PeerReply } from "../../../peers/requests.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
@@ -14,8 +15,7 @@ export const shardHandlers: Readonly<Record<string, LocalHandler>> = {
   "shard|list": (connection) => reply(connection, list),
   "shard|status": (connection) => reply(connection, (shards) => control(shards, "operation")),
   "shard|split": split,
-  "shard|rebalance": (connection) =>
-    reply(connection, (shards) => control(shards, "start-rebalance", { token: tokenOf(connection) })),
+  "shard|rebalance": rebalance,
   "shard|cancel": (connection) => reply(connection, cancel),
 };
 
@@ -53,6 +53,16 @@ function split(connection: ClientContext, args: Arguments): void {
     const fields = { token: tokenOf(connection), shard, slot };
     reply(connection, (shards) => control(shards, "start-split", fields));
   }
+}
+
+/** SHARD REBALANCE [DRAIN machine [machine ...]] */
+function rebalance(connection: ClientContext, args: Arguments): void {
+  const drained = Array.from({ length: Math.max(0, args.count - 3) }, (_, at) => args.text(at + 3));
+  const fields = { token: tokenOf(connection), drained };
+  if (args.count > 2 && (drained.length === 0 || !args.is(2, "drain"))) connection.out.error(syntaxError);
+  else if (!drained.every((id) => nodeIdPattern.test(id)))
+    connection.out.error(`ERR the id of a machine is ${nodeIdExpected}`);
+  else reply(connection, (shards) => control(shards, "start-rebalance", fields));
 }
 
 async function cancel(shards: Shards): Promise<Value> {

@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { evenFirstSlot, lastSlotOf, type ShardInfo } from "../../protocol/shard-map.ts";
+import { growthCut, machinesForSplit, nextMove, nextTransfer, requestedCut, votersOf } from "./placement.ts";
+import { memberIdOf } from "./reports.ts";
+
+/** Builds a map from one word per shard, whose letters are the machines of its voters. The first one leads. */
+function mapOf(layout: string, firsts?: readonly number[]): ShardInfo[] {
+  const words = layout.split(" ");
+  const starts = words.map((_, shard) => ({ first: firsts?.[shard] ?? evenFirstSlot(shard, words.length) }));
+  return words.map((word, shard) => ({
+    ...{ shard, first: starts[shard]!.first, last: lastSlotOf(starts, shard), ticket: shard, term: 1 },
+    ...{ keys: 0, bytes: 0, commandsPerSecond: 0, isReachable: true },
+    leader: memberIdOf(word[0]!, shard),
+    members: [...word].map((id) => ({ id: memberIdOf(id, shard), isVoter: true, client: "", peer: "" })),
+  }));
+}
+
+function grown(firsts: readonly number[], count: number): readonly number[] {
+  if (firsts.length === count) return firsts;
+  const { first } = growthCut(mapOf(firsts.map(() => "a").join(" "), firsts), count);
+  return grown(
+    [...firsts, first].sort((a, b) => a - b),
+    count,
+  );
+}
+
+function rebalanced(layout: string, machines: string, drained: string = ""): string {
+  const words = layout.split(" ");
+  const move = nextMove(mapOf(layout), [...machines], [...drained]);
+  if (move === undefined) return layout;
+  const word = `${words[move.shard]!.replace(move.from ?? "", "")}${move.to ?? ""}`;
+  return rebalanced(words.with(move.shard, word).join(" "), machines, drained);
+}
+
+/** Returns the machines of the leaders after all transfers, sorted. */
+function spread(layout: string, down: string = ""): string {
+  const words = layout.split(" ");
+  const transfer = nextTransfer(mapOf(layout), (machine) => machine !== down);
+  if (transfer === undefined)
+    return words
+      .map((word) => word[0])
+      .sort()
+      .join("");
+  const { shard, to } = transfer;
+  return spread(words.with(shard, to + words[shard]!.replace(to, "")).join(" "), down);
+}
+
+test("growth gives even ranges if the boundaries allow it, and otherwise halves the widest", () => {
+  assert.deepEqual(grown([0], 3), [0, 5461, 10923]);
+  assert.deepEqual(grown([0, 8192], 4), [0, 4096, 8192, 12288]);
+  assert.deepEqual(grown([0, 5461, 10923], 4), [0, 5461, 8192, 10923]);
+});
+
+test("a split takes the largest shard that has several slots, or the owner of the given slot", () => {
+  const map = mapOf("a a a", [0, 1, 8192]).map((info) => ({
+    ...info,
+    bytes: [9, 5, 2][info.shard]! * 2 ** 20,
+  }));
+  assert.deepEqual(requestedCut(map, undefined, undefined), { parent: map[1], first: 4096 });
+  assert.deepEqual(requestedCut(map, undefined, 9000), { parent: map[2], first: 9000 });
+  assert.throws(() => requestedCut(map, 0, undefined), /only the slot 0/);
+  assert.throws(() => requestedCut(map, 3, undefined), /there is no shard 3/);
+  assert.throws(() => requestedCut(map, 2, 8192), /must begin at a slot from 8193 to 16383/);
+});
+
+test("a new shard goes to the emptiest machines, and never has fewer voters than its parent", () => {
+  const map = mapOf("abc abc");
+  assert.deepEqual(machinesForSplit(map, map[1]!, [..."abcd"]), ["d", "a", "b"]);
+  assert.throws(() => machinesForSplit(map, map[1]!, ["a"]), /needs 3 machines, but b, c are down/);
+});
+
+test("a rebalance evens the members out, and leaves those of shard 0 in place", () => {
+  const map = mapOf(rebalanced("abc abc abc abc", "abcdef"));
+  assert.deepEqual(votersOf(map[0]!), [..."abc"]);
+  assert.equal(map.flatMap(votersOf).sort().join(""), "aabbccddeeff");
+  assert.ok(map.every((info) => new Set(votersOf(info)).size === 3));
+});
+
+test("a rebalance raises a shard to three voters, but not to two", () => {
+  assert.equal(rebalanced("a a", "abc"), "abc abc");
+  assert.equal(rebalanced("a", "ab"), "a");
+});
+
+test("draining replaces members, and only removes them down to three voters", () => {
+  assert.equal(rebalanced("abc abd", "abc", "d"), "abc abc");
+  assert.equal(rebalanced("abcde abcde", "abcde", "de"), "abcde abc");
+  assert.throws(() => rebalanced("abc abc", "abc", "c"), /add a machine first/);
+});
+
+test("leaders are spread evenly, also through a chain of transfers, and only to machines that are up", () => {
+  assert.equal(spread("abc abc abc abc abc abc"), "aabbcc");
+  assert.equal(spread("ab ab bc"), "abc");
+  assert.equal(spread("abc abc abc abc", "c"), "aabb");
+  assert.equal(
+    nextTransfer(mapOf("abc bac cab abc"), () => true),
+    undefined,
+  );
+});

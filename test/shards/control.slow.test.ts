@@ -1,0 +1,95 @@
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { test } from "node:test";
+import { machineOf } from "../../src/shards/control/reports.ts";
+import { ShardedProcesses } from "../support/sharded-processes.ts";
+import { until } from "../support/until.ts";
+import { CounterLoad } from "./counter-load.ts";
+
+const environment = { KVORUM_CLUSTER_SECRET: "a secret that supervisors need too" };
+
+/** Returns the machines of each shard's voters, in the order of the slots. */
+async function layoutOf(cluster: ShardedProcesses): Promise<string[][]> {
+  return (await cluster.list()).map(({ shard, members }) =>
+    members.flatMap(({ id, kind }) => (kind === "voter" ? machineOf(id, shard) : [])).sort(),
+  );
+}
+
+function hasData(cluster: ShardedProcesses, machine: string, shard: number): boolean {
+  return existsSync(join(cluster.directoryOf(machine), `shard-${shard}`, "identity.json"));
+}
+
+test("a split survives the loss of the controller, and members move onto and off an added machine", async () => {
+  await using cluster = await ShardedProcesses.start({ shards: 2, environment });
+  await using load = new CounterLoad(cluster.founders.map((id) => cluster.addressOf(id)));
+  await load.check();
+
+  assert.equal((await cluster.control("SPLIT", "1", "AT", "12000"))?.state, "running");
+  await assert.rejects(cluster.control("REBALANCE"), /a split is in progress/);
+  const controller = await cluster.leaderOf(0);
+  await cluster.killMachine(controller);
+  const attached = cluster.run("shard", "split");
+  cluster.startMachine(controller);
+  const { stdout, stderr } = await attached;
+  assert.match(stderr, /attaching to the split in progress/);
+  assert.equal(stdout, "shard 2 has taken over the slots 12000-16383 from shard 1\n", stderr);
+  assert.deepEqual(
+    (await cluster.list()).map(({ first }) => first),
+    [0, 8192, 12000],
+  );
+  await load.check();
+  await until(async () => {
+    const leaders = (await cluster.list()).map(({ shard, leader }) => machineOf(leader, shard));
+    return leaders.sort().join() === "n1,n2,n3";
+  }, 100);
+
+  await cluster.startMachine("n4").sees(/shard rebalance/);
+  assert.equal((await cluster.run("shard", "rebalance")).stdout, "2 members were moved\n");
+  await until(async () => (await layoutOf(cluster)).flat().filter((id) => id === "n4").length === 2, 100);
+  const layout = await layoutOf(cluster);
+  assert.deepEqual(
+    layout.map((voters) => voters.length),
+    [3, 3, 3],
+  );
+  for (const shard of [1, 2]) {
+    const former = cluster.founders.find((id) => !layout[shard]!.includes(id))!;
+    await until(() => !hasData(cluster, former, shard), 50);
+  }
+  await load.check();
+
+  // The machine is down for good, so its members must be replaced from the others.
+  await cluster.killMachine("n4");
+  assert.equal((await cluster.run("shard", "rebalance", "--drain", "n4")).stdout, "2 members were moved\n");
+  await until(async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"), 100);
+  await load.check();
+});
+
+test("a split that cannot start its member fails cleanly, and one can be canceled", async () => {
+  await using cluster = await ShardedProcesses.start({ machines: 1 });
+  await using load = new CounterLoad([cluster.addressOf()]);
+  const other = createServer().listen(cluster.addressOf("n1.1")).unref();
+  const failed = await cluster.run("shard", "split");
+  assert.equal(failed.code, 1);
+  assert.match(
+    failed.stderr,
+    /the split has failed \(shard 0 keeps its slots\): n1\.1 keeps exiting: .*7001.* in use/,
+  );
+  other.close();
+
+  await cluster.control("SPLIT");
+  assert.equal((await cluster.control("CANCEL"))?.phase, "canceling");
+  await cluster.untilServing(1);
+  assert.equal((await cluster.control("STATUS"))?.state, "canceled");
+  await until(() => !hasData(cluster, "n1", 1), 50);
+  assert.match((await cluster.run("shard", "cancel")).stderr, /no split or rebalance is in progress/);
+
+  assert.equal(await cluster.split(), 1);
+  cluster.killMember("n1.1");
+  await cluster.machines.get("n1")!.sees(/n1\.1 exited \(SIGKILL\): restarting/, "stderr");
+  await load.check();
+  assert.equal((await cluster.stopMachine("n1")).code, 0);
+  cluster.startMachine("n1");
+  await load.check();
+});

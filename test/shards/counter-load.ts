@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Address } from "../../src/base/address.ts";
+import type { Reply } from "../../src/protocol/reply.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
+
+const counters = 8;
+
+/** Increments counters in all parts of the slot range, and checks that no increment is lost or applied twice. */
+export class CounterLoad {
+  readonly #addresses: readonly Address[];
+  readonly #workers: Promise<void>[];
+  /** The acknowledged increments of each counter. */
+  readonly #acknowledged: number[] = Array(counters).fill(0);
+  readonly #violations: string[] = [];
+  #isRunning = true;
+
+  /** `addresses` are tried in turn. The client knows nothing of shards, except that it follows MOVED. */
+  constructor(addresses: readonly Address[]) {
+    this.#addresses = addresses;
+    this.#workers = this.#acknowledged.map((_, counter) => this.#run(counter));
+  }
+
+  /** Waits until every counter has been incremented again, then checks all replies so far. */
+  async check(): Promise<void> {
+    const before = [...this.#acknowledged];
+    await until(() => this.#acknowledged.every((count, counter) => count > before[counter]! + 1), 20);
+    assert.deepEqual(this.#violations, []);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isRunning = false;
+    await Promise.all(this.#workers);
+  }
+
+  async #run(counter: number): Promise<void> {
+    const key = `counter:${counter * 7919}`;
+    // The last value that was returned, and the increments since then whose outcome is unknown.
+    let [last, unknown] = [0, 0];
+    let moved: Address | undefined;
+    for (let attempt = counter; this.#isRunning; attempt++, await sleep(20)) {
+      const { host, port } = moved ?? this.#addresses[attempt % this.#addresses.length]!;
+      using client = await RawClient.connect(port, host).catch(() => undefined);
+      moved = undefined;
+      for (; client !== undefined && this.#isRunning; await sleep(20)) {
+        const reply: Reply = await client.call("INCR", key).catch(() => null);
+        if (typeof reply !== "number") {
+          const target = /^-MOVED \d+ (.+):(\d+)/.exec(String(reply));
+          if (target === null) unknown++;
+          else moved = { host: target[1]!, port: Number(target[2]) };
+          break;
+        }
+        if (reply <= last || reply > last + unknown + 1)
+          this.#violations.push(`${key}: ${reply} after ${last}`);
+        // An increment with an unknown outcome may still be applied later.
+        unknown = Math.max(0, unknown - (reply - last - 1));
+        last = reply;
+        this.#acknowledged[counter]!++;
+      }
+    }
+  }
+}
