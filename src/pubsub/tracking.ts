@@ -63,7 +63,7 @@ export class Tracking {
   constructor(parts: TrackingParts) {
     this.#parts = parts;
     parts.events.onDrop = () => this.#takeDeferred();
-    parts.events.onEmptyFlush = () => this.#emptyFlushed();
+    parts.events.onEmptyFlush = () => this.invalidateAllSoon();
   }
 
   /** Number of tracked keys. */
@@ -177,10 +177,10 @@ export class Tracking {
   }
 
   /**
-   * Redis invalidates all keys even if FLUSHALL removes none. That is deferred here, because a script could repeat
-   * the command many times at almost no cost.
+   * Invalidates all keys, as Redis does even if FLUSHALL removes none. It is deferred, because a script could repeat
+   * that command many times at almost no cost.
    */
-  #emptyFlushed(): void {
+  invalidateAllSoon(): void {
     if (this.trackers.size === 0) return;
     this.#invalidatesAll = true;
     this.#flushSoon();

@@ -154,6 +154,7 @@ function status({ out, server }: ClientContext): void {
       // JSON, in the format of `ShardInfo`.
       ["shards", JSON.stringify(server.shards?.map ?? [])],
     );
+  if (server.settings.redirect === "moved") fields.push(["redirect", "moved"]);
   out.map(fields.length + 2);
   for (const [name, value] of fields) writeField(out, name, value);
   out.bulkText("members");
