@@ -13,6 +13,7 @@ import { test } from "node:test";
 import { formatAddress, parseAddress } from "../../src/base/address.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { parseBackupName } from "../../src/log/snapshots/backup-name.ts";
+import { readIdentity, saveIdentity } from "../../src/log/directory/identity.ts";
 import { readSnapshotMeta } from "../../src/log/snapshots/snapshot-file.ts";
 import { readConfig } from "../../src/node/config.ts";
 import { startNode } from "../../src/node/node.ts";
@@ -40,12 +41,12 @@ async function assertAll(cluster: ShardedCluster, value: string): Promise<void> 
 /** Restores a backup as the data of a new cluster at other addresses, and starts its shards. */
 async function restored(path: string, data: string, shards: number): Promise<ShardedCluster> {
   outputOf(await runKvorum(["restore", path, "--data", data]));
+  assert.equal(outputOf(await runKvorum(["check", data])).match(/: whole$/gm)?.length, shards);
   const cluster = await ShardedCluster.start(1);
   await cluster.kill("n1");
   const shardSeeds = [parseAddress(cluster.peerOf("n1"))!];
   for (let shard = 0; shard < shards; shard++) {
     const [id, directory] = shard === 0 ? ["n1", data] : [`n1.${shard}`, join(data, `shard-${shard}`)];
-    assert.match(outputOf(await runKvorum(["check", directory])), /whole\n$/);
     const flags = { id, listen: formatAddress(cluster.addressOf(id)), data: directory };
     const { config } = readConfig({ flags, environment: {} });
     const node = await startNode({ ...config, place: { ...config.place, shardSeeds } }, silentLogger);
@@ -91,6 +92,11 @@ test("a backup of all shards is restored as one new cluster, and no part of it a
   assert.match((await runKvorum(["restore", name, "--data", data])).stderr, /is damaged/);
   assert.ok(!readdirSync(folder.path).includes("data"), "nothing is written before all files are verified");
   writeFileSync(fileOf(2), intact);
+
+  // A restore that is interrupted before it has finished shard 0 can be repeated, but a finished one cannot.
+  outputOf(await runKvorum(["restore", name, "--data", data]));
+  assert.match((await runKvorum(["restore", name, "--data", data])).stderr, /is not empty/);
+  await saveIdentity(systemDisk, data, { ...(await readIdentity(systemDisk, data))!, isRestoring: true });
 
   await using copy = await restored(name, data, 3);
   const identities = [data, join(data, "shard-1"), join(data, "shard-2")].map(identityOf);

@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import type { Command } from "commander";
 import { KvorumError } from "../../base/errors.ts";
 import {
@@ -42,13 +43,16 @@ async function check(path: string, options: CheckCommandOptions): Promise<void> 
   });
   return (await isBackupLocation(location))
     ? checkBackup(location, options)
-    : checkDataDirectory(path, options);
+    : checkDataDirectory(location, options);
 }
+
+/** Matches the names that only a data directory contains. */
+const memberFile = /^(?:identity\.json|hard-state|wal)$/;
 
 /** Whether a location is a file, is in a bucket, or is a directory with backups and no files of a node. */
 async function isBackupLocation({ path, source, files }: BackupLocation): Promise<boolean> {
   if (files === undefined || isS3(path)) return true;
-  const isDataDirectory = files.some((file) => /(?:^|[\\/])(?:identity\.json|hard-state|wal)$/.test(file));
+  const isDataDirectory = files.some((file) => memberFile.test(basename(file)));
   return !isDataDirectory && containsBackup(source, files);
 }
 
@@ -76,13 +80,33 @@ async function checkFile({ source }: BackupLocation, file: string, json: boolean
   await write(process.stdout, `${json ? JSON.stringify({ file, state: "whole", ...meta }) : text}\n`);
 }
 
-/**
- * Checks a data directory. Rejects one that a running node uses, because files that are being written cannot
- * be checked reliably.
- */
-async function checkDataDirectory(directory: string, options: CheckCommandOptions): Promise<void> {
-  const isRepair = options.repair === true;
-  const report = await withDirectory(directory, isRepair, async () => {
+/** Checks a data directory, and those of the other shards in it. */
+async function checkDataDirectory({ path, files = [] }: BackupLocation, options: CheckCommandOptions): Promise<void> {
+  const reports: (readonly [directory: string, report: DirectoryReport])[] = [];
+  for (const directory of [path, ...(await shardDirectories(files))])
+    reports.push([directory, await checkMember(directory, options.repair === true)]);
+  const bad = reports.find(([, report]) => isBad(report))?.[1];
+  const [home, ...shards] = reports.map((one) => asJson(...one));
+  const summary = { ...home, ...(bad && { state: bad.state }), ...(shards.length > 0 && { shards }) };
+  const text =
+    options.json === true
+      ? `${JSON.stringify(summary, undefined, 2)}\n`
+      : reports.map((one) => tableOf(...one)).join("\n");
+  await write(process.stdout, text);
+  if (bad !== undefined) throw new ReportedError(bad.state);
+}
+
+/** Returns the directories of shards among `files`. A member that was removed leaves an empty one. */
+async function shardDirectories(files: readonly string[]): Promise<string[]> {
+  const found: string[] = [];
+  for (const file of files.filter((one) => /^shard-\d+$/.test(basename(one))))
+    if ((await systemDisk.list(file)).some((name) => memberFile.test(name))) found.push(file);
+  return found.sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+}
+
+/** Rejects if a running node uses the directory, because files that are being written cannot be checked reliably. */
+function checkMember(directory: string, isRepair: boolean): Promise<DirectoryReport> {
+  return withDirectory(directory, isRepair, async () => {
     const before = await scan(directory);
     const { torn } = before.log;
     if (!isRepair || torn === undefined || before.log.isDamaged) return before;
@@ -90,12 +114,6 @@ async function checkDataDirectory(directory: string, options: CheckCommandOption
     await write(process.stderr, `kvorum: cut ${torn.endOffset - torn.offset} bytes of ${torn.file}\n`);
     return scan(directory);
   });
-  const text =
-    options.json === true
-      ? `${JSON.stringify(asJson(directory, report), undefined, 2)}\n`
-      : tableOf(directory, report);
-  await write(process.stdout, text);
-  if (isBad(report)) throw new ReportedError(report.state);
 }
 
 async function scan(directory: string): Promise<DirectoryReport> {
@@ -115,7 +133,7 @@ function isBad({ state }: DirectoryReport): boolean {
   return state !== "whole" && state !== "torn";
 }
 
-function asJson(directory: string, { files, state }: DirectoryReport): unknown {
+function asJson(directory: string, { files, state }: DirectoryReport): object {
   return { directory, state, files };
 }
 
