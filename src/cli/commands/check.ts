@@ -81,7 +81,10 @@ async function checkFile({ source }: BackupLocation, file: string, json: boolean
 }
 
 /** Checks a data directory, and those of the other shards in it. */
-async function checkDataDirectory({ path, files = [] }: BackupLocation, options: CheckCommandOptions): Promise<void> {
+async function checkDataDirectory(
+  { path, files = [] }: BackupLocation,
+  options: CheckCommandOptions,
+): Promise<void> {
   const reports: (readonly [directory: string, report: DirectoryReport])[] = [];
   for (const directory of [path, ...(await shardDirectories(files))])
     reports.push([directory, await checkMember(directory, options.repair === true)]);

@@ -6,7 +6,10 @@ import { type Backup, newestSet, restoredRows, setProblem } from "./shard-set.ts
 
 function backup(file: string, revision: number, own: Partial<Ownership>, clusterId = "a"): Backup {
   const sharding = { ownership: { ...unsplit, ...own }, locations: [] };
-  return { file, meta: { clusterId, revision, index: 0, createdWallMs: 0, sharding } as unknown as SnapshotMeta };
+  return {
+    file,
+    meta: { clusterId, revision, index: 0, createdWallMs: 0, sharding } as unknown as SnapshotMeta,
+  };
 }
 
 const whole = backup("whole", 1, {});
@@ -26,7 +29,10 @@ test("a set must contain each slot of one cluster once", () => {
 });
 
 test("the newest set falls back to a parent's backup from before the split", () => {
-  const newest = (...backups: Backup[]): string | undefined => newestSet(backups)?.map(({ file }) => file).join();
+  const newest = (...backups: Backup[]): string | undefined =>
+    newestSet(backups)
+      ?.map(({ file }) => file)
+      .join();
   assert.equal(newest(whole, low, high, middle, top), "low,middle,top");
   assert.equal(newest(whole, low, high, middle, tentative), "low,high");
   assert.equal(newest(whole, low, middle), "whole");
