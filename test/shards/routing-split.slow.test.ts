@@ -160,7 +160,7 @@ test("forwarding survives the loss of a leader, and reports the loss of a shard"
   assert.equal(await client.call("SET", high, 1), "OK");
   const popped = blocked.call("BLPOP", high2, 0);
   await cluster.kill(await blockingNode(cluster, cluster.idsOf(1)));
-  assert.match(String(await popped), /^-UNKNOWN_OUTCOME the connection to shard 1 was lost/);
+  assert.match(String(await popped), /^-UNKNOWN_OUTCOME/);
   await until(async () => (await client.call("GET", high)) === "1");
   for (const id of cluster.idsOf(1)) await cluster.kill(id);
   const [read, own] = await run(client, [

@@ -45,10 +45,10 @@ async function hasBlockedClient(id: string): Promise<boolean> {
   return (await ask(id, "INFO clients")).includes("blocked_clients:1");
 }
 
-/** The size of the largest output buffer at a node. */
-async function largestOutput(id: string): Promise<number> {
+/** The memory of the largest client at a node. */
+async function largestClient(id: string): Promise<number> {
   return Math.max(
-    ...[...(await ask(id, "CLIENT LIST")).matchAll(/omem=(\d+)/g)].map(([, bytes]) => Number(bytes)),
+    ...[...(await ask(id, "CLIENT LIST")).matchAll(/tot-mem=(\d+)/g)].map(([, bytes]) => Number(bytes)),
   );
 }
 
@@ -80,9 +80,9 @@ test("replies are not fetched faster than the client reads them", async () => {
   client.socket.pause();
   client.send(Buffer.concat(Array(200).fill(encodeRequest(["GET", b]))));
   await until(
-    async () => (await largestOutput("n1")) > 1_000_000 && (await largestOutput("n1.1")) > 1_000_000,
+    async () => (await largestClient("n1")) > 1_000_000 && (await largestClient("n1.1")) > 1_000_000,
   );
-  assert.ok((await largestOutput("n1")) < 10_000_000);
+  assert.ok((await largestClient("n1")) < 10_000_000);
   client.socket.resume();
   assert.equal((await client.replies(200)).length, 200);
 });
@@ -197,6 +197,22 @@ test("a forwarded blocking command is served, unblocked, or canceled by a discon
   }
   await until(async () => !(await hasBlockedClient("n1.1")));
   assert.deepEqual(await run(other, `RPUSH ${b} y`, `LLEN ${b}`), [1, 1]);
+});
+
+test("when a link breaks, a read is sent again and a write has an unknown outcome", async () => {
+  using client = await cluster.client("n1");
+  const breakLink = async (): Promise<void> => {
+    await until(() => hasBlockedClient("n1.1"));
+    const [, id] = /^id=(\d+) .*name=kvorum-link .*flags=b/m.exec(await ask("n1.1", "CLIENT LIST"))!;
+    assert.equal(await ask("n1.1", `CLIENT KILL ID ${id}`), "1");
+  };
+  const read = client.call("XREAD", "BLOCK", 0, "STREAMS", b, 0);
+  await breakLink();
+  await ask("n1.1", `XADD ${b} 1-1 f v`);
+  assert.deepEqual(await read, [[b, [["1-1", ["f", "v"]]]]]);
+  const popped = client.call("BLPOP", b2, 0);
+  await breakLink();
+  assert.match(String(await popped), /^-UNKNOWN_OUTCOME the connection to shard 1 was lost/);
 });
 
 test("a tracking client is told at once not to cache another shard's key", async () => {

@@ -136,7 +136,7 @@ export class ShardRouter implements ClientRouter {
     const { forwarding, transaction } = connection.state;
     const isPrompt = transaction === undefined && this.#parts.server.isPrompt(command);
     if (forwarding?.isBusy && !isPrompt) return false;
-    return command.wrappedCommandAt === undefined ? undefined : this.#guests.admit(connection, args);
+    return command.wrappedCommandAt === undefined ? undefined : this.#guests.admit(connection, command, args);
   }
 
   #forward(connection: Connection, command: Command, args: Arguments, slots: Slots | undefined): Verdict {

@@ -2,7 +2,7 @@ import type { Connection } from "../../server/connection/connection.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 
 const notServed =
-  "CLUSTERDOWN a split has not finished moving these slots within the write timeout: this was not applied, try again";
+  "CLUSTERDOWN this shard has not been able to serve these slots for the whole write timeout: this was not applied, try again";
 
 /** Holds connections while this member may not serve their next command, and wakes them when that may have changed. */
 export class Gate implements ShardTask {

@@ -1,6 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { PeerReply } from "../../peers/requests.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { catchUp } from "../../replica/caller.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
@@ -24,14 +25,13 @@ export class Guests implements ShardTask {
    * Checks the session of a SESSION ID command that this shard is about to execute. Returns undefined if the
    * command can continue, false if it has to wait, or an error.
    */
-  admit(connection: Connection, args: Arguments): false | string | undefined {
+  admit(connection: Connection, command: Command, args: Arguments): false | string | undefined {
     const { own, server } = this.#parts;
     const id = Number(args.integer(2));
     const origin = Number.isSafeInteger(id) ? (own.state.shardOfSession(id) ?? own.number) : own.number;
     if (origin === own.number || server.replica.store.hasSession(id)) return undefined;
-    if (server.mustAuthenticate(connection.state)) return undefined;
-    const refusal = this.#refusals.get(id);
-    if (refusal !== undefined) return refusal.error;
+    const refusal = server.admission.denialOf(connection, command, args) || this.#refusals.get(id)?.error;
+    if (refusal !== undefined) return refusal;
     if (!this.#opening.has(id)) void this.#openAndWake(id, origin);
     this.#opening.get(id)!.add(connection);
     connection.waitForDrain();

@@ -21,6 +21,7 @@ export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Accep
     const port = new LinkPort(parts, gate, guests);
     const connection = server.acceptLink(port, stream);
     connection.router = port;
+    connection.state.name = "kvorum-link";
     server.access.logIn(connection.state, defaultUser);
     return connection;
   };
@@ -40,7 +41,7 @@ export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Accep
  * that it refuses is sent again, so it must not execute a later command on the same key. MOVED is permanent, but
  * a freeze may be canceled. Two rules therefore apply:
  *
- * - During a split, each moving slot has at most one command in the log's queue.
+ * - During a split, each moving slot has at most one outstanding command.
  * - After a freeze, all commands are refused until the sender has seen that and sends LINK RESUME.
  */
 class LinkPort implements Port, Router {
@@ -84,7 +85,8 @@ class LinkPort implements Port, Router {
     const verdict = isQueued || place.isAnywhere ? undefined : this.#check(connection, place);
     place.clear();
     return (
-      verdict ?? (command.wrappedCommandAt === undefined ? undefined : this.#guests.admit(connection, args))
+      verdict ??
+      (command.wrappedCommandAt === undefined ? undefined : this.#guests.admit(connection, command, args))
     );
   }
 

@@ -62,6 +62,7 @@ function reset(connection: ClientContext): void {
   server.monitors.remove(connection);
   state.db = 0;
   state.noTouch = false;
+  state.isClusterAware = false;
   state.name = "";
   server.access.assignInitialUser(state);
   // A CLIENT REPLY SKIP right before RESET still suppresses the reply to RESET.

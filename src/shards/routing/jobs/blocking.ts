@@ -9,12 +9,12 @@ import { SingleJob, type Slots } from "./single.ts";
 /** A command that may block. If a split makes it start again, it waits only for the rest of its timeout. */
 export class BlockingJob extends SingleJob {
   readonly #args: Arguments;
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, "monotonicMs">;
   /** When the command was first sent; undefined before that. */
   #sinceMs: number | undefined;
 
   /** `args` must be a copy. */
-  constructor(slots: Slots, args: Arguments, clock: Clock, sinceMs?: number) {
+  constructor(slots: Slots, args: Arguments, clock: Pick<Clock, "monotonicMs">, sinceMs?: number) {
     super(slots, args.bytes);
     this.#args = args;
     this.#clock = clock;
