@@ -25,7 +25,7 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
   return {
     shards: options.shards ?? 2,
     members: options.voters ?? drawn.members,
-    clients: options.clients ?? 6,
+    clients: options.clients ?? 8,
     seconds: options.seconds ?? usualSeconds,
     isCalm: options.isCalm ?? drawn.isCalm,
     faults: {

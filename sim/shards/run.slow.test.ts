@@ -22,7 +22,7 @@ test("a seed with shards always has the same trace", async () => {
 });
 
 test("splits keep every guarantee with each kind of fault at each step", async () => {
-  const options = { shards: 4, clients: testSize(3, 6) };
+  const options = { shards: 4 };
   const totals = new Totals(aimedFaultNames);
   for (let seed = 1; seed <= testSize(4, 60) || totals.neverReached.length > 0; seed++) {
     assert.ok(seed <= 100, `never reached: ${totals.neverReached.join(", ")}`);

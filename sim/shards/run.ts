@@ -1,3 +1,4 @@
+import { ElementChecker } from "../checkers/applications/elements.ts";
 import { Violations } from "../checkers/checker.ts";
 import { checkHistory } from "../checkers/history.ts";
 import { checkCounterOrder } from "../checkers/shards/counter-order.ts";
@@ -11,10 +12,8 @@ import type { RunResult } from "../run/run.ts";
 import { SimWorld } from "../world/world.ts";
 import { Auditor } from "./clients/auditor.ts";
 import type { Client } from "./clients/client.ts";
-import { DirectClient } from "./clients/direct-client.ts";
-import { PipelineClient } from "./clients/redis-client.ts";
-import { SessionClient } from "./clients/session-client.ts";
-import { isCounter, permanentKeys, Workload, workloadKeys } from "./clients/workload.ts";
+import { createClients } from "./clients/kinds.ts";
+import { isCounter, permanentKeys, queueKeys, Workload, workloadKeys } from "./clients/workload.ts";
 import { Faults } from "./faults.ts";
 import { type NodeParts, ShardNode } from "./node.ts";
 import { describeNode, isSettled, ShardObserver } from "./observer.ts";
@@ -28,8 +27,6 @@ const phaseMsMax = 60_000;
 const afterSplitsMs = 1_500;
 /** The time after which TCP keepalive ends a connection to a machine that is off. */
 const deadPeerMs = 10_000;
-
-const clientKinds = [PipelineClient, SessionClient, DirectClient];
 
 /**
  * One run in which a cluster of whole nodes is split repeatedly, derived from a seed.
@@ -50,6 +47,7 @@ export class ShardRun {
   readonly #auditor: Auditor;
   readonly #history: Operation[] = [];
   readonly #sessionIds = new SessionIds();
+  readonly #elements = new ElementChecker();
   readonly #violations = new Violations("run");
   readonly #crashes = new Violations("crash");
 
@@ -82,13 +80,10 @@ export class ShardRun {
     this.#faults = faults;
     this.#operator = new SplitOperator({ world, shards, steps, faults, failed });
     this.#observer = new ShardObserver(world, nodes, steps);
-    const records = { history: this.#history, sessionIds: this.#sessionIds };
+    const records = { history: this.#history, sessionIds: this.#sessionIds, elements: this.#elements };
     const parts = { world, sockets, nodes, failed, workload: new Workload(), ...records };
     this.#auditor = new Auditor("auditor", parts);
-    this.#clients = Array.from(
-      { length: plan.clients },
-      (_, at) => new clientKinds[at % clientKinds.length]!(`c${at + 1}`, parts),
-    );
+    this.#clients = createClients(plan.clients, plan.flags.redirect === "forward", parts);
   }
 
   get description(): string {
@@ -161,7 +156,7 @@ export class ShardRun {
     for (const client of this.#clients) client.leave();
     await this.#expect(() => (this.#clients.every(({ isDone }) => isDone) ? "" : "a client still waits"));
     if (!haveSplit || !(await this.#expect(() => this.#unsettled))) return;
-    this.#observer.settled(operator.firstSlots, permanentKeys, workloadKeys);
+    this.#observer.settled(operator.firstSlots, permanentKeys, [...workloadKeys, ...queueKeys]);
     this.#auditor.begin();
     await this.#expect(() => (this.#auditor.isDone ? "" : "a key cannot be read"));
   }
@@ -197,7 +192,8 @@ export class ShardRun {
     return {
       seed: this.#seed,
       violations: [
-        ...[...this.#crashes.all, ...this.#observer.finish(), ...this.#sessionIds.finish()],
+        ...this.#crashes.all,
+        ...[this.#observer, this.#sessionIds, this.#elements].flatMap((checker) => checker.finish()),
         ...judgements.flatMap(({ violations }) => violations),
         ...[...checkCounterOrder(history, isCounter), ...this.#violations.all],
       ],

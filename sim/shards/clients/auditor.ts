@@ -1,9 +1,12 @@
+import type { Connection } from "./connection.ts";
 import { RedisClient } from "./redis-client.ts";
-import { permanentKeys, workloadKeys } from "./workload.ts";
+import { permanentKeys, queueKeys, workloadKeys } from "./workload.ts";
 
 /** Writes the permanent keys before the first split, and reads all other keys at the end of the run. */
 export class Auditor extends RedisClient {
-  readonly #unread: string[] = [...workloadKeys];
+  readonly #unread: string[] = [...workloadKeys, ...queueKeys];
+  /** The elements that are left in the queues. */
+  readonly #elements: string[] = [];
 
   /** Resolves when all permanent keys are stored. */
   async fill(): Promise<void> {
@@ -17,8 +20,18 @@ export class Auditor extends RedisClient {
 
   protected async work(): Promise<void> {
     const key = this.#unread[0]!;
-    const read = await this.connected(key, (connection) => this.perform(connection, { type: "get", key }));
-    if (read?.outcome === "known") this.#unread.shift();
-    if (this.#unread.length === 0) this.leave();
+    const isRead = await this.connected(key, (connection) => this.#read(connection, key));
+    if (isRead) this.#unread.shift();
+    if (this.#unread.length > 0) return;
+    this.parts.elements.judge(this.#elements, []);
+    this.leave();
+  }
+
+  async #read(connection: Connection, key: string): Promise<boolean> {
+    if (!queueKeys.includes(key))
+      return (await this.perform(connection, { type: "get", key })).outcome === "known";
+    const elements = await this.call(connection, key, ["LRANGE", key, "0", "-1"]);
+    if (Array.isArray(elements)) this.#elements.push(...elements);
+    return Array.isArray(elements);
   }
 }

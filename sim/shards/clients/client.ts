@@ -1,4 +1,5 @@
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
+import type { ElementChecker } from "../../checkers/applications/elements.ts";
 import type { SessionIds } from "../../checkers/shards/session-ids.ts";
 import type { Action, Operation } from "../../history/history.ts";
 import { type Numbered, outcomeOfAnswer } from "../../history/wire.ts";
@@ -16,6 +17,7 @@ export interface ClientParts {
   readonly workload: Workload;
   readonly history: Operation[];
   readonly sessionIds: SessionIds;
+  readonly elements: ElementChecker;
   /** Reports a reply that no fault explains. */
   readonly failed: (text: string) => void;
 }
@@ -96,7 +98,7 @@ export abstract class Client {
     this.#pending--;
     // The workload causes no ERR, which the history would take for an ordinary reply.
     if (reply instanceof ReplyError && reply.code === "ERR")
-      failed(`${sender.node} has replied to ${JSON.stringify(action)} with ${reply.message}`);
+      failed(`${sender.node ?? this.name} has answered ${JSON.stringify(action)} with ${reply.message}`);
     const result = reply === undefined ? ({ outcome: "unknown" } as const) : outcomeOfAnswer(action, reply);
     const operation: Operation = {
       ...begun,

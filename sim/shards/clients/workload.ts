@@ -5,7 +5,10 @@ import type { Prng } from "../../prng.ts";
 const tagCount = 16;
 const tags: readonly string[] = Array.from({ length: tagCount }, (_, i) => `{${i}}`);
 
-/** The keys that clients change. */
+/** The lists on which clients block. Their slots are 3300 and 15495. */
+export const queueKeys: readonly string[] = ["{b}queue", "{a}queue"];
+
+/** The keys whose operations are in the history. */
 export const workloadKeys: readonly string[] = tags.flatMap((tag) => [`${tag}register`, `${tag}counter`]);
 
 /** Keys that are written once before the first split. They make the copy and the sweep take several steps. */
@@ -34,7 +37,7 @@ export class Workload {
   }
 
   action(random: Prng, tag: string = random.pick(tags)): Action {
-    if (random.chance(0.8)) return this.#single(random, tag);
+    if (random.chance(0.8)) return this.single(random, tag);
     // The second key may be in another shard.
     const other = random.chance(0.5) ? tag : random.pick(tags);
     const argument = random.chance(0.5)
@@ -47,7 +50,8 @@ export class Workload {
     return { type: "incr", key: `${tag}counter`, argument: ++this.#last };
   }
 
-  #single(random: Prng, tag: string): KeyAction {
+  /** Draws a command on one key. */
+  single(random: Prng, tag: string = random.pick(tags)): KeyAction {
     const key = `${tag}register`;
     switch (random.pick(["incr", "incr", "count", "count", "get", "get", "set", "cas", "del"] as const)) {
       case "incr":

@@ -1,0 +1,24 @@
+import { type Commands, outcomeOfAnswer } from "../../history/wire.ts";
+import { RedisClient } from "./redis-client.ts";
+import { queueKeys } from "./workload.ts";
+
+/** Pushes unique elements and blocks for them, so that splits freeze keys on which clients are waiting. */
+export class QueueClient extends RedisClient {
+  #pushed = 0;
+
+  protected async work(): Promise<void> {
+    const key = this.random.pick(queueKeys);
+    const element = `${this.name}.${++this.#pushed}`;
+    const isPush = this.random.chance(0.4);
+    const words = isPush ? ["RPUSH", key, element] : ["BLPOP", key, "0.4"];
+    const commands: Commands = { type: "commands", argument: [words], isWrite: true };
+    const { elements } = this.parts;
+    await this.connected(key, async (connection) => {
+      const answer = await this.call(connection, key, words);
+      const outcome = answer === undefined ? "unknown" : outcomeOfAnswer(commands, answer).outcome;
+      if (isPush && outcome === "known") elements.added(element);
+      else if (!isPush && outcome === "unknown") elements.asked();
+      else if (Array.isArray(answer)) elements.taken(answer[1], this.name);
+    });
+  }
+}
