@@ -19,7 +19,7 @@ export const aimedFaultNames: readonly string[] = splitSteps.flatMap((step) =>
 
 export interface FaultOptions {
   readonly kinds: readonly SplitFault[];
-  /** The probability that a step of a split gets a fault. */
+  /** The probability that a step before RELEASE or CANCEL gets a fault. */
   readonly aimChance: number;
   /** The time between the faults that are aimed at no step. */
   readonly every: Delay;
@@ -27,6 +27,12 @@ export interface FaultOptions {
 
 /** Durations below and above the election timeout, and above the time after which a frozen split is canceled. */
 const durationsMs = [5, 50, 300, 300, 1_200, 4_000];
+
+/** The probability of a fault at the steps that fewer attempts reach, since earlier faults get many canceled. */
+const lateStepChances: Partial<Record<SplitStep, number>> = {
+  ...{ release: 0.5, adopt: 0.5, "parent sweep": 0.7, "child sweep": 0.7 },
+  ...{ cancel: 0.7, rejoin: 1 },
+};
 
 /** Injects faults at the steps of splits, and at random times. Each ends on its own. */
 export class Faults {
@@ -71,8 +77,7 @@ export class Faults {
   aim(step: SplitStep, node: ShardNode, { parents, founders }: Attempt): void {
     const random = this.#random;
     const { kinds, aimChance } = this.#options;
-    // Few attempts reach these steps.
-    const chance = step === "cancel" || step === "rejoin" ? 0.9 : aimChance;
+    const chance = lateStepChances[step] ?? aimChance;
     if (kinds.length === 0 || !random.chance(chance)) return;
     const fault = this.#nextFault(step);
     const all = [...parents, ...founders];
