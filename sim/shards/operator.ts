@@ -134,7 +134,7 @@ export class SplitOperator {
     if (course.type === "cancel" && course.step === step)
       void this.#ask(parents[0]!.shard, "cancel-split", { ticket });
     if (course.type !== "miss" || step !== "freeze") return;
-    faults.isolate([this.#random.pick(founders)], this.#random.pick([250, 800, 2_000]));
+    faults.isolate([this.#random.pick(founders)], this.#random.pick([250, 800, 800, 2_000]));
     // The log keeps the entries after the older of two snapshots.
     for (const delayMs of [100, 200]) world.scheduler.after(delayMs, () => faults.snapshot(parents));
   }

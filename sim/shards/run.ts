@@ -24,7 +24,7 @@ import { Steps } from "./steps.ts";
 /** The time for each phase without faults: several times what it takes to detect all dead connections. */
 const phaseMsMax = 60_000;
 /** How long faults and clients continue after the last split, which covers its adoption and sweeps. */
-const afterSplitsMs = 1_500;
+const afterSplitsMs = 1_000;
 /** The time after which TCP keepalive ends a connection to a machine that is off. */
 const deadPeerMs = 10_000;
 
@@ -141,7 +141,9 @@ export class ShardRun {
     for (const client of this.#clients) client.begin();
     this.#operator.begin();
     this.#faults.begin();
-    await this.#until(() => this.#operator.isDone, endMs);
+    const nodes = this.#shards.flat();
+    const hasJoined = ({ shard, ownership }: ShardNode): boolean => ownership?.shard === shard;
+    await this.#until(() => this.#operator.isDone && nodes.every(hasJoined), endMs);
     await this.#until(() => false, Math.min(endMs, scheduler.nowMs + afterSplitsMs));
     scheduler.after(0, () => {
       this.world.trace.note("the faults end");
