@@ -38,6 +38,7 @@ test("there are bugs for all points of the checklist, but for those that have a 
 });
 
 const noPrograms = { programs: 0, applications: 0 };
+const oneSplit = { shards: 2, voters: 1, faults: [] };
 
 /** For each bug, a run that is just large enough to show it. The long tests use the usual size instead. */
 const smallRuns: Readonly<Record<string, RunOptions>> = {
@@ -46,6 +47,9 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "log-not-synced": { seconds: 6, clients: 2, ...noPrograms },
   "keys-survive-lease": { seconds: 5 },
   "acknowledged-comes-again": { seconds: 5 },
+  "write-after-freeze": oneSplit,
+  "stale-read-at-parent": oneSplit,
+  "session-id-reused": oneSplit,
 };
 
 for (const [name, small] of Object.entries(smallRuns)) {

@@ -22,10 +22,12 @@ test("a seed with shards always has the same trace", async () => {
 });
 
 test("splits keep every guarantee with each kind of fault at each step", async () => {
-  const options = { shards: 4 };
+  const fullRuns = testSize(3, 60);
   const totals = new Totals(aimedFaultNames);
-  for (let seed = 1; seed <= testSize(4, 60) || totals.neverReached.length > 0; seed++) {
+  for (let seed = 1; seed <= fullRuns || totals.neverReached.length > 0; seed++) {
     assert.ok(seed <= 100, `never reached: ${totals.neverReached.join(", ")}`);
+    // The remaining combinations are reached sooner with few clients, and the last step needs several founders.
+    const options = seed <= fullRuns ? { shards: 4 } : { shards: 4, voters: 3, clients: 2 };
     const result = await pool.run(seed, options);
     assert.equal(result.violations.length, 0, describeFailure(result, options));
     totals.add(result);

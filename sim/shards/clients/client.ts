@@ -1,3 +1,4 @@
+import { keySlot } from "../../../src/protocol/key-slot.ts";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import type { ElementChecker } from "../../checkers/applications/elements.ts";
 import type { SessionIds } from "../../checkers/shards/session-ids.ts";
@@ -96,8 +97,7 @@ export abstract class Client {
     this.#pending++;
     const reply = await answer;
     this.#pending--;
-    // The workload causes no ERR, which the history would take for an ordinary reply.
-    if (reply instanceof ReplyError && reply.code === "ERR")
+    if (reply instanceof ReplyError && isUnexpected(reply, action))
       failed(`${sender.node ?? this.name} has answered ${JSON.stringify(action)} with ${reply.message}`);
     const result = reply === undefined ? ({ outcome: "unknown" } as const) : outcomeOfAnswer(action, reply);
     const operation: Operation = {
@@ -118,4 +118,11 @@ export abstract class Client {
     }
     this.#hasLeft = true;
   }
+}
+
+/** The workload causes no ERR, which the history would take for an ordinary reply, and keys of one slot never span shards. */
+function isUnexpected({ code }: ReplyError, action: Action): boolean {
+  if (code !== "CROSSSLOT") return code === "ERR";
+  const parts = action.type === "exec" ? action.argument : [action];
+  return new Set(parts.map((part) => ("key" in part ? keySlot(Buffer.from(part.key)) : -1))).size === 1;
 }
