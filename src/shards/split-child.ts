@@ -34,6 +34,8 @@ export class SplitChild {
       directory.ask(parent, "release", { ticket }),
       own.change("SWEEP"),
     ]);
+    // After a restart, ADOPT may have been in the log already. It is applied by now, since SWEEP followed it.
+    if (own.state.ownership.parent === undefined) return;
     if (isReleased === false)
       this.#onCanceled(`shard ${parent} has canceled split ${ticket}, for which this node was started`);
     if (isReleased !== true) return;
