@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -30,10 +30,10 @@ test("a split survives the loss of the controller, and members move onto and off
   await assert.rejects(cluster.control("REBALANCE"), /a split is in progress/);
   const controller = await cluster.leaderOf(0);
   await cluster.killMachine(controller);
-  const attached = cluster.run("shard", "split");
+  const attached = cluster.spawn("shard", "split");
+  await attached.sees(/attaching to the split in progress/, "stderr");
   cluster.startMachine(controller);
-  const { stdout, stderr } = await attached;
-  assert.match(stderr, /attaching to the split in progress/);
+  const { stdout, stderr } = await attached.ended;
   assert.equal(stdout, "shard 2 has taken over the slots 12000-16383 from shard 1\n", stderr);
   assert.deepEqual(
     (await cluster.list()).map(({ first }) => first),
@@ -62,6 +62,14 @@ test("a split survives the loss of the controller, and members move onto and off
   // The machine is down for good, so its members must be replaced from the others.
   await cluster.killMachine("n4");
   assert.equal((await cluster.run("shard", "rebalance", "--drain", "n4")).stdout, "2 members were moved\n");
+  await until(async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"), 100);
+  await load.check();
+
+  // A machine that has lost its disk rejoins all of its shards.
+  await cluster.killMachine("n3");
+  rmSync(cluster.directoryOf("n3"), { recursive: true });
+  await cluster.startMachine("n3").sees(/"node":"n3\.2","msg":"follows/, "stderr");
+  await cluster.machines.get("n3")!.sees(/"node":"n3\.1","msg":"follows/, "stderr");
   await until(async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"), 100);
   await load.check();
 });

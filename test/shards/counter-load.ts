@@ -16,7 +16,7 @@ export class CounterLoad {
   readonly #violations: string[] = [];
   #isRunning = true;
 
-  /** `addresses` are tried in turn. The client knows nothing of shards, except that it follows MOVED. */
+  /** `addresses` are tried in turn. The client knows nothing of shards. */
   constructor(addresses: readonly Address[]) {
     this.#addresses = addresses;
     this.#workers = this.#acknowledged.map((_, counter) => this.#run(counter));
@@ -38,17 +38,13 @@ export class CounterLoad {
     const key = `counter:${counter * 7919}`;
     // The last value that was returned, and the increments since then whose outcome is unknown.
     let [last, unknown] = [0, 0];
-    let moved: Address | undefined;
     for (let attempt = counter; this.#isRunning; attempt++, await sleep(20)) {
-      const { host, port } = moved ?? this.#addresses[attempt % this.#addresses.length]!;
+      const { host, port } = this.#addresses[attempt % this.#addresses.length]!;
       using client = await RawClient.connect(port, host).catch(() => undefined);
-      moved = undefined;
       for (; client !== undefined && this.#isRunning; await sleep(20)) {
         const reply: Reply = await client.call("INCR", key).catch(() => null);
         if (typeof reply !== "number") {
-          const target = /^-MOVED \d+ (.+):(\d+)/.exec(String(reply));
-          if (target === null) unknown++;
-          else moved = { host: target[1]!, port: Number(target[2]) };
+          unknown++;
           break;
         }
         if (reply <= last || reply > last + unknown + 1)

@@ -6,7 +6,7 @@ import { ShardClient } from "../../src/cli/shards/shard-client.ts";
 import type { ListedShard } from "../../src/cli/shards/shard-list.ts";
 import type { ShardOperation } from "../../src/protocol/shard-operation.ts";
 import { machineOf } from "../../src/shards/control/reports.ts";
-import { type Ending, type Running, type RunOptions, runKvorum, startKvorum } from "./command-line.ts";
+import { type Ending, type Running, type RunOptions, startKvorum } from "./command-line.ts";
 import { reserveSubnet } from "./subnet.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
 import { until } from "./until.ts";
@@ -122,9 +122,16 @@ export class ShardedProcesses {
     return leader;
   }
 
-  /** Runs `kvorum` with these arguments against the running machines. */
+  /** Runs `kvorum` with these arguments against the running machines, and waits for it to exit. */
   run(...args: string[]): Promise<Ending> {
-    return runKvorum([...args, "-c", this.#addresses.map(formatAddress).join(",")], {
+    const running = this.spawn(...args);
+    running.process.stdin!.end();
+    return running.ended;
+  }
+
+  /** Starts `kvorum` with these arguments against the running machines. */
+  spawn(...args: string[]): Running {
+    return startKvorum([...args, "-c", this.#addresses.map(formatAddress).join(",")], {
       environment: this.#password === undefined ? {} : { KVORUM_PASSWORD: this.#password },
     });
   }

@@ -166,10 +166,12 @@ export class OperationRunner {
     machines: readonly string[],
   ): Promise<void> {
     if (operation.ending !== undefined || machines.length === 0) return;
-    const members = machines.map((id) => ({
-      ...this.#machines.memberOn(id, shard),
-      id: memberIdOf(id, shard),
-    }));
+    const members = machines.map((machine) => {
+      const report = this.#machines.memberOn(machine, shard);
+      // The report may still describe the member of an earlier attempt.
+      const isCurrent = operation.kind !== "split" || report?.split === operation.ticket;
+      return { ...(isCurrent ? report : undefined), id: memberIdOf(machine, shard) };
+    });
     const isJoining = this.#progress.phase === "joining";
     const broken = members.find(({ problem }) => problem !== undefined);
     const absent = members.filter(({ state }) => state === undefined || state === "joining");
