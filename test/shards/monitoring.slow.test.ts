@@ -68,12 +68,17 @@ test("the dashboard shows all shards and their keys", { skip: program.skip }, as
   await page.getByRole("link", { name: "Keys", exact: true }).click();
   for (const key of keys) await page.getByText(key, { exact: true }).waitFor();
   await page.getByText(keys[0]!, { exact: true }).click();
-  await page.getByText(`value of ${keys[0]}`).waitFor();
+  await page.getByRole("textbox", { name: "Value", exact: true }).fill("edited");
+  for (const name of ["Save", "Overwrite"]) await page.getByRole("button", { name, exact: true }).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.equal(await callOwner(cluster, "GET", keys[0]!), "edited");
   await page.getByRole("link", { name: "Console" }).click();
   await page.getByText("This console serves shard 1 only").waitFor();
   await page.getByRole("link", { name: "Locks" }).click();
   await page.getByRole("link", { name: "Open the dashboard of shard 0" }).click();
   await page.getByText("There are no leases.").waitFor();
+  await page.getByRole("link", { name: "Changes" }).click();
+  await page.getByText("Watching database 1.").waitFor();
 
   await cluster.kill("n1.1");
   await page.getByRole("heading", { name: "n1: shard 1 is unreachable" }).waitFor();

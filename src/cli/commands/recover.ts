@@ -132,7 +132,7 @@ function textOf(
   if (shard !== undefined)
     return `${[
       `${nodeId} is the only voter of shard ${shard.number} of cluster ${clusterId}; revisions continue after ${revision}`,
-      "start it as before, then add members to its shard with empty directories",
+      "start it as before; then start other machines with empty directories for this shard, and run kvorum shard rebalance",
       "never start the shard's other old members again: a majority of them would serve the same slots",
     ].join("\n")}\n`;
   const own = `${ownCommand()} start`;
