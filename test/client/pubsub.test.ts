@@ -134,3 +134,15 @@ test("with `cache`, a value is fetched once, until it changes", async () => {
   await other.call("FLUSHALL");
   while ((await client.get("k")) !== null);
 });
+
+test("a node that refuses new connections still gets operations on the open ones", async () => {
+  await using node = await LiveServer.start();
+  await using client = new KvClient(`127.0.0.1:${node.port}`);
+  await client.call("CONFIG", "SET", "maxclients", 1);
+  await using news = client.subscribe("news");
+  await until(() => node.server.stats.rejectedClients >= 3);
+  const { retries } = client.stats;
+  await client.call("CONFIG", "SET", "maxclients", 100);
+  assert.equal(client.stats.retries, retries);
+  await news.ready;
+});

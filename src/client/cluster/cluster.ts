@@ -9,7 +9,7 @@ import { asConfigured, type Consistency } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
 import { ClientNode, type NodeParts } from "./node.ts";
 import { isPaused } from "./pause-check.ts";
-import { lacksStatusCommand, type Report, reportIn, Topology } from "./topology.ts";
+import { lacksStatusCommand, noView, type Report, reportIn, Topology } from "./topology.ts";
 
 /**
  * The interval of the maintenance tick, which retries failed nodes, looks for a missing leader and closes
@@ -163,9 +163,9 @@ export class ClientCluster {
     return Promise.all(unknown.map((node) => this.#probe(node)));
   }
 
-  /** The nodes to try if none is healthy: those that are not backing off after a failure. */
+  /** The nodes to try if none is healthy: those that are not backing off, or whose open connections still work. */
   get candidates(): readonly ClientNode[] {
-    return this.#all().filter(({ isBackingOff }) => !isBackingOff);
+    return this.#all().filter((node) => !node.isBackingOff || node.isFull);
   }
 
   node(name: string): ClientNode {
@@ -188,8 +188,9 @@ export class ClientCluster {
     this.#healthy = undefined;
   }
 
-  /** Returns false if the address was not one of this shard's seeds. */
-  dropSeed(name: string): boolean {
+  /** Forgets a node that belongs to another shard, and any view that includes it. Returns whether it was a seed. */
+  disown(name: string): boolean {
+    if ([...this.#topology.view.members.values()].includes(name)) this.#topology.view = noView;
     this.#healthy = undefined;
     return this.#topology.seeds.delete(name);
   }

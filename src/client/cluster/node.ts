@@ -73,6 +73,11 @@ export class ClientNode {
     return this.breaker.isBackingOff(this.#parts.environment.clock.monotonicMs());
   }
 
+  /** Whether the server refuses new connections, as it does at `maxclients`, while earlier ones are still open. */
+  get isFull(): boolean {
+    return !this.breaker.isClosed && this.#failure?.code === "REFUSED" && this.#connections > 0;
+  }
+
   /** Returns the shared connection for a consistency level, creating it on first use. */
   lane(consistency: Consistency): Lane {
     let lane = this.#lanes.get(consistency.key);

@@ -83,8 +83,11 @@ export class ClientShards implements ReportSink {
     if (listed.length === 0 && !this.isSharded) return;
     const owner = (): ClientCluster | undefined => this.all.find((shard) => shard.id === id)?.cluster;
     this.#update(report, owner()?.isLedBy(report) === true);
-    if (owner() !== receiver && receiver.dropSeed(from)) (owner() ?? this.home.cluster).addSeed(from);
-    if (owner() !== receiver) owner()?.learn(report, from);
+    // Only the home shard hands nodes over: a member of a new shard names its parent until it has applied the fork.
+    if (receiver === this.home.cluster && id !== homeShard && receiver.disown(from)) {
+      owner()!.addSeed(from);
+      owner()!.learn(report, from);
+    }
     for (const { shard, members } of listed)
       this.all.find((known) => known.id === shard)?.cluster.locate(members.map(({ client }) => client));
   }

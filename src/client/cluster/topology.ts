@@ -79,13 +79,21 @@ export interface View {
   readonly members: ReadonlyMap<string, string>;
 }
 
+export const noView: View = {
+  cluster: "",
+  term: 0,
+  leaderId: undefined,
+  leader: undefined,
+  members: new Map(),
+};
+
 /**
  * The client's view of the cluster, built from node reports. A report with a lower term never replaces one
  * with a higher term, because a partitioned node may still believe in an old leader. If a new cluster is
  * bootstrapped at the same addresses, terms restart and the old view is discarded.
  */
 export class Topology {
-  view: View = { cluster: "", term: 0, leaderId: undefined, leader: undefined, members: new Map() };
+  view: View = noView;
   readonly #translate: (address: string) => string;
   /**
    * Seed addresses from the options, by the ID of the node that responded there. They are preferred because

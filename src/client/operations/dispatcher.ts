@@ -1,9 +1,11 @@
+import type { Address } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../../platform/awake.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { ClientNode } from "../cluster/node.ts";
 import type { ClientShard, ClientShards } from "../cluster/shards.ts";
+import { homeSlot } from "../cluster/slots.ts";
 import type { ClientEnvironment } from "../connection/connection.ts";
 import {
   answeredError,
@@ -20,7 +22,8 @@ import { Deadlines } from "./deadlines.ts";
 import type { Operation, Owner } from "./operation.ts";
 import { outcomeOf } from "./outcome.ts";
 import { Retries } from "./retries.ts";
-import { type Opening, WriteNumbering } from "./session.ts";
+import type { Opening } from "./session.ts";
+import { ShardSessions } from "./shard-sessions.ts";
 import { Spanner } from "./spanner.ts";
 import type { Telemetry } from "./telemetry.ts";
 
@@ -37,6 +40,8 @@ export interface DispatcherParts {
 const promptTries = 3;
 const delayMsMin = 20;
 const delayMsMax = 500;
+const crossShard =
+  "CROSSSLOT the keys of the transaction are in different shards: give them the same hash tag";
 
 /**
  * Executes operations, retrying them on other nodes and connections if necessary. An operation's steps:
@@ -52,9 +57,7 @@ export class Dispatcher implements Owner {
   readonly #spanner: Spanner;
   readonly #deadlines: Deadlines;
   readonly #retries: Retries<Operation>;
-  readonly #sessions = new WeakMap<ClientShard, WriteNumbering<Operation>>();
-  /** The entry of `#sessions` for the home shard, which saves the lookup in a cluster that was never split. */
-  readonly #homeSessions: WriteNumbering<Operation>;
+  readonly #sessions: ShardSessions;
   /** Number of unfinished operations. `#bytes` is the total size of their commands. */
   #count = 0;
   #bytes = 0;
@@ -74,7 +77,11 @@ export class Dispatcher implements Owner {
       start: (part) => this.start(part, 0, undefined),
       sendWhole: (operation) => this.#begin(operation),
     });
-    this.#homeSessions = this.#createSessions(parts.shards.home);
+    this.#sessions = new ShardSessions(
+      parts.openSession,
+      () => this.#deadlines.nowMs,
+      (operation) => this.#try(operation),
+    );
   }
 
   get pending(): number {
@@ -82,7 +89,7 @@ export class Dispatcher implements Owner {
   }
 
   sessionIdIn(shard: ClientShard): number | bigint | undefined {
-    return this.#sessions.get(shard)?.current?.id;
+    return this.#sessions.idIn(shard);
   }
 
   /**
@@ -163,7 +170,7 @@ export class Dispatcher implements Owner {
 
   expired(operation: Operation): void {
     const [waiting = operation] = operation.parts ?? [];
-    const lastError = waiting.isQueued ? this.#sessionsOf(waiting).lastError : waiting.lastError;
+    const lastError = waiting.isQueued ? this.#sessions.lastErrorFor(waiting) : waiting.lastError;
     const reason = lastError === undefined ? "" : `; last: ${lastError.message}`;
     const message = `${operation.name} was not over in time${reason}`;
     if (appliedTo(operation) === "maybe") this.#unknown(operation, message);
@@ -173,12 +180,12 @@ export class Dispatcher implements Owner {
   over(operation: Operation): void {
     this.#deadlines.remove(operation);
     this.#leave(operation);
-    if (operation.isQueued) this.#sessionsOf(operation).leave(operation);
+    this.#sessions.leave(operation);
     if (operation.signal !== undefined) aborts.remove(operation, operation.signal);
     this.#count--;
     this.#bytes -= operation.bytes;
     this.#parts.telemetry.ended(operation);
-    if (operation.number !== undefined) this.#sessionsOf(operation).release(operation.number);
+    this.#sessions.release(operation);
     if (this.#count === 0) this.#whenIdle?.();
   }
 
@@ -201,40 +208,16 @@ export class Dispatcher implements Owner {
   #begin(operation: Operation): void {
     if (operation.isOver) return;
     const isNumbered = operation.kind === "write" && this.#parts.settings.exactlyOnce;
-    if (isNumbered && operation.number === undefined) this.#number(operation);
+    if (isNumbered && operation.number === undefined)
+      this.#sessions.number(operation, this.#ownerOf(operation));
     else this.#try(operation);
-  }
-
-  #number(operation: Operation): void {
-    const shard = this.#ownerOf(operation);
-    operation.numberedIn = shard;
-    const sessions = this.#sessionsOf(operation);
-    // Another shard has opened the session, because this one was not reachable yet.
-    if (sessions.isGuest && shard.cluster.healthy.length > 0) sessions.lost(sessions.current!);
-    sessions.number(operation);
-  }
-
-  #sessionsOf({ numberedIn: shard }: Operation): WriteNumbering<Operation> {
-    if (shard === this.#parts.shards.home) return this.#homeSessions;
-    return this.#sessions.get(shard!) ?? this.#createSessions(shard!);
-  }
-
-  #createSessions(shard: ClientShard): WriteNumbering<Operation> {
-    const sessions = new WriteNumbering<Operation>(
-      () => this.#parts.openSession(shard),
-      () => this.#deadlines.nowMs,
-      (operation) => this.#try(operation),
-      (operation, error) => operation.fail(failureOf(error)),
-    );
-    this.#sessions.set(shard, sessions);
-    return sessions;
   }
 
   /** Returns the shard that owns the operation's slot according to the current map. */
   #ownerOf(operation: Operation): ClientShard {
     const { shards, settings } = this.#parts;
     if (!shards.isSharded) return shards.home;
-    operation.slot ??= operation.findSlot(settings.database);
+    operation.slot ??= operation.slotsIn(settings.database)[0] ?? homeSlot;
     return shards.ownerOf(operation.slot);
   }
 
@@ -247,8 +230,8 @@ export class Dispatcher implements Owner {
     }
     // A write that is in doubt keeps its number when its slot moves: only that prevents a second execution.
     if (operation.number !== undefined && operation.numberedIn !== shard && !operation.isInDoubt) {
-      this.#giveNumberBack(operation);
-      this.#number(operation);
+      this.#sessions.release(operation);
+      this.#sessions.number(operation, this.#ownerOf(operation));
     } else if (!operation.consistency.isStale) this.#sendTo(operation, this.#pick(operation));
     else if (shard.freshness.covers(operation.writesBefore)) this.#sendToFresh(operation);
     else this.#tryWhenKnown(operation);
@@ -332,9 +315,7 @@ export class Dispatcher implements Owner {
     if (operation.lastError.applied === "yes") this.#noteSeen(operation);
     switch (outcome.type) {
       case "elsewhere":
-        // The map may already have the shard that the redirect leads to.
-        if (this.#ownerOf(operation) !== operation.shard) this.#try(operation);
-        else this.#redirect(operation, outcome.leader && operation.shard.cluster.hinted(outcome.leader));
+        this.#moved(operation, outcome.leader);
         break;
       case "refused":
         // Retry immediately, since another node may be ready or know the leader. BUSY and NOREPLICAS apply to
@@ -356,7 +337,7 @@ export class Dispatcher implements Owner {
       case "final":
         // A split that this client does not know of may have separated the keys.
         if (reply.code === "CROSSSLOT" && !operation.isInDoubt && this.#spanner.divides(operation))
-          this.#giveNumberBack(operation);
+          this.#sessions.release(operation);
         else operation.fail(operation.lastError);
     }
   }
@@ -369,8 +350,21 @@ export class Dispatcher implements Owner {
     operation.isInDoubt = false;
     operation.lastError = undefined;
     operation.node = undefined;
-    this.#giveNumberBack(operation);
+    this.#sessions.release(operation);
     this.#begin(operation);
+  }
+
+  #moved(operation: Operation, address: Address | undefined): void {
+    const { shards, settings } = this.#parts;
+    const shard = this.#ownerOf(operation);
+    // Each shard would redirect a transaction to another one, when a command with a key of that one is queued.
+    if (
+      shards.isSharded &&
+      operation.slotsIn(settings.database).some((slot) => shards.ownerOf(slot) !== shard)
+    )
+      operation.fail(answeredError(new ReplyError(crossShard), operation.isInDoubt));
+    else if (shard !== operation.shard) this.#try(operation);
+    else this.#redirect(operation, address && shard.cluster.hinted(address));
   }
 
   #redirect(operation: Operation, node: ClientNode | undefined): void {
@@ -385,14 +379,12 @@ export class Dispatcher implements Owner {
    * it was sent more than once, an earlier attempt may have been applied before the session expired.
    */
   #newNumber(operation: Operation): void {
-    const { number } = operation;
-    if (number === undefined || operation.isInDoubt) {
+    if (operation.number === undefined || operation.isInDoubt) {
       this.#unknown(operation, "the session of the write has expired, and it was sent more than once");
       return;
     }
-    operation.number = undefined;
-    this.#sessionsOf(operation).lost(number.session);
-    this.#number(operation);
+    this.#sessions.lost(operation);
+    this.#sessions.number(operation, this.#ownerOf(operation));
   }
 
   /** Retries an operation: immediately for the first attempts, then with backoff. */
@@ -408,18 +400,8 @@ export class Dispatcher implements Owner {
       return;
     }
     this.#retries.after(delayMs * (0.5 + this.#parts.random()), operation);
-    if (!operation.isInDoubt) this.#giveNumberBack(operation);
-  }
-
-  /**
-   * Releases the sequence number of a write that was definitely not applied. A session can only be a limited
-   * distance ahead of its oldest outstanding number, so keeping it could block other writes.
-   */
-  #giveNumberBack(operation: Operation): void {
-    const { number } = operation;
-    if (number === undefined) return;
-    operation.number = undefined;
-    this.#sessionsOf(operation).release(number);
+    // A session can only be a limited distance ahead of its oldest outstanding number, which could block other writes.
+    if (!operation.isInDoubt) this.#sessions.release(operation);
   }
 
   #unknown(operation: Operation, message: string): void {
@@ -444,10 +426,4 @@ function bytesOf(words: readonly RequestArgument[]): number {
     else return -1;
   }
   return bytes;
-}
-
-function failureOf(error: Error): KvClientError {
-  return error instanceof KvClientError
-    ? error
-    : new KvClientError("ERR", error.message, "no", { cause: error });
 }

@@ -4,7 +4,7 @@ import type { RequestArgument, RequestWriter } from "../../protocol/request-enco
 import type { Command } from "../api/commands.ts";
 import type { ClientNode } from "../cluster/node.ts";
 import type { ClientShard } from "../cluster/shards.ts";
-import { homeSlot, slotOfCommand } from "../cluster/slots.ts";
+import { slotOfCommand } from "../cluster/slots.ts";
 import { type ConnectionError, KvClientError } from "../errors.ts";
 import type { Consistency } from "../options/consistency.ts";
 import { Expirable } from "./deadlines.ts";
@@ -101,8 +101,10 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     this.#reject = reject;
   }
 
-  findSlot(database: number): number {
-    return slotOfCommand(this.words, database) ?? homeSlot;
+  /** Returns the slot of the first key of each command that has keys. */
+  slotsIn(database: number): number[] {
+    const slot = slotOfCommand(this.words, database);
+    return slot === undefined ? [] : [slot];
   }
 
   /** Returns the revision in the reply, or 0 if there is none. */
@@ -249,12 +251,8 @@ export class TransactionOperation extends Operation {
     return names.size === 1 ? `MULTI ${super.name}` : "MULTI";
   }
 
-  override findSlot(database: number): number {
-    for (const words of this.#commands) {
-      const slot = slotOfCommand(words, database);
-      if (slot !== undefined) return slot;
-    }
-    return homeSlot;
+  override slotsIn(database: number): number[] {
+    return this.#commands.flatMap((words) => slotOfCommand(words, database) ?? []);
   }
 
   override encode(writer: RequestWriter): number {

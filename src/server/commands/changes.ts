@@ -144,10 +144,13 @@ interface WatchRequest {
 
 /** Parses the arguments of CHANGES or WATCHKEYS, or returns an error. */
 function parseWatchRequest(
-  { state }: ClientContext,
+  { state, server }: ClientContext,
   args: Arguments,
   takesTimeout: boolean,
 ): WatchRequest | string {
+  // The engine would never enable the history that the watch waits for.
+  if (state.db === 0 && server.replica.store.shard.isSharded)
+    return "ERR watches cannot use database 0 of a sharded cluster: use one of the databases 1 to 15, which are not split";
   const parsedRange = parseKeyRange(args, 1);
   if (parsedRange === undefined) return syntaxError;
   let since: number | undefined;
