@@ -4,6 +4,7 @@ import { checkFile } from "./history/check.ts";
 import { simLimits } from "./limits.ts";
 import { type MutantsOptions, runMutants } from "./mutants/report.ts";
 import { runSeeds, type SeedsOptions } from "./run/seeds.ts";
+import { aimedFaultNames } from "./shards/faults.ts";
 import { type StormFault, stormFaults } from "./world/knobs.ts";
 
 /** The entry point of `npm run sim`. The help text documents these exit codes. */
@@ -36,6 +37,11 @@ program
     "--shards <number>",
     "split the cluster until it has this many shards, with faults at each step",
     whole,
+  )
+  .option(
+    "--aims <list>",
+    'with --shards, only these faults, such as "crash at freeze,pause at adopt"',
+    aimsOf,
   )
   .option("--voters <number>", "override the number that the seed draws", whole)
   .option("--learners <number>", "override the number that the seed draws", whole)
@@ -86,6 +92,7 @@ interface SeedOptions {
   readonly mutants?: true | readonly string[];
   readonly seconds?: number;
   readonly shards?: number;
+  readonly aims?: readonly string[];
   readonly voters?: number;
   readonly learners?: number;
   readonly clients?: number;
@@ -96,7 +103,7 @@ interface SeedOptions {
 }
 
 function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOptions): SeedsOptions {
-  const { shrink, faults, calm, seconds, shards, voters, learners, clients, programs, applications } =
+  const { shrink, faults, calm, seconds, shards, aims, voters, learners, clients, programs, applications } =
     options;
   return {
     first: seed,
@@ -108,6 +115,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
     run: {
       ...(seconds !== undefined && { seconds }),
       ...(shards !== undefined && { shards }),
+      ...(aims !== undefined && { aims }),
       ...(voters !== undefined && { voters }),
       ...(learners !== undefined && { learners }),
       ...(clients !== undefined && { clients }),
@@ -125,6 +133,12 @@ function mutantsOf(options: SeedOptions): MutantsOptions {
   const { first, threads, run, print } = seedsOf(options);
   const names = Array.isArray(options.mutants) ? options.mutants : [];
   return { names, first, most: options.seeds ?? simLimits.mutantSeedsMax, threads, run, print };
+}
+
+function aimsOf(list: string): string[] {
+  const aims = list.split(",").map((aim) => aim.trim());
+  if (aims.every((aim) => aimedFaultNames.includes(aim))) return aims;
+  throw new InvalidArgumentError(`known are ${aimedFaultNames.join(", ")}`);
 }
 
 function faultsOf(list: string): StormFault[] {

@@ -8,6 +8,8 @@ export interface RunOptions {
   readonly seconds?: number;
   /** Selects a run in which the cluster is split until it has this many shards: see sim/shards. */
   readonly shards?: number;
+  /** With `shards`, the only faults to inject, each once, such as "crash at freeze". Empty means random ones. */
+  readonly aims?: readonly string[];
   readonly voters?: number;
   readonly learners?: number;
   readonly clients?: number;
@@ -57,6 +59,7 @@ export function argumentsOf(options: RunOptions): string {
   const words = [
     shards === undefined ? "" : `--shards ${shards}`,
     seconds === undefined ? "" : `--seconds ${seconds}`,
+    options.aims?.length ? `--aims "${options.aims.join(",")}"` : "",
     voters === undefined ? "" : `--voters ${voters}`,
     learners === undefined ? "" : `--learners ${learners}`,
     clients === undefined ? "" : `--clients ${clients}`,

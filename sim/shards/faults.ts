@@ -19,6 +19,8 @@ export const aimedFaultNames: readonly string[] = splitSteps.flatMap((step) =>
 
 export interface FaultOptions {
   readonly kinds: readonly SplitFault[];
+  /** If not empty, only these of `aimedFaultNames` are injected, each once. */
+  readonly aims: readonly string[];
   /** The probability that a step before RELEASE or CANCEL gets a fault. */
   readonly aimChance: number;
   /** The time between the faults that are aimed at no step. */
@@ -57,9 +59,10 @@ export class Faults {
   }
 
   begin(): void {
+    if (this.#options.aims.length > 0) return;
     const random = this.#random;
     this.#world.scheduler.after(drawMs(random, this.#options.every), () => {
-      if (this.#isOver || this.#options.kinds.length === 0) return;
+      if (this.#isOver) return;
       const live = this.#nodes.filter(({ machine }) => machine.isUp);
       if (live.length > 0) this.#inject(random.pick(this.#options.kinds), [random.pick(live)], live);
       this.begin();
@@ -76,10 +79,8 @@ export class Faults {
   /** Decides whether to inject a fault at a step that `node` has just reached. */
   aim(step: SplitStep, node: ShardNode, { parents, founders }: Attempt): void {
     const random = this.#random;
-    const { kinds, aimChance } = this.#options;
-    const chance = lateStepChances[step] ?? aimChance;
-    if (kinds.length === 0 || !random.chance(chance)) return;
-    const fault = this.#nextFault(step);
+    const fault = this.#options.aims.length > 0 ? this.pendingAt(step) : this.#drawFault(step);
+    if (fault === undefined) return;
     const all = [...parents, ...founders];
     // Without a delay, the node has not yet told anyone of the step.
     this.#world.scheduler.after(random.pick([0, 0, drawMs(random, { minMs: 0, meanMs: 1 })]), () => {
@@ -87,6 +88,13 @@ export class Faults {
       const victims = random.pick([[node], [node], [node], leaders, parents, founders, all]);
       if (this.#inject(fault, victims, all)) this.aimed.count(nameOf(fault, step));
     });
+  }
+
+  /** Returns a fault that `aims` requests at a step, and that has not been injected yet. */
+  pendingAt(step: SplitStep): SplitFault | undefined {
+    const isPending = (name: string): boolean =>
+      this.#options.aims.includes(name) && this.aimed.of(name) === 0;
+    return splitFaults.find((fault) => isPending(nameOf(fault, step)));
   }
 
   /** Separates nodes from all others for a time. */
@@ -109,11 +117,12 @@ export class Faults {
   }
 
   /** Each step gets the kinds of faults in turn, so that a few runs reach all combinations. */
-  #nextFault(step: SplitStep): SplitFault {
-    const { kinds } = this.#options;
+  #drawFault(step: SplitStep): SplitFault | undefined {
+    const { kinds, aimChance } = this.#options;
+    if (!this.#random.chance(lateStepChances[step] ?? aimChance)) return undefined;
     const turn = this.#turns.get(step) ?? this.#random.below(kinds.length);
     this.#turns.set(step, turn + 1);
-    return kinds[turn % kinds.length]!;
+    return kinds[turn % kinds.length];
   }
 
   /** Returns false if the fault had nothing to hit. A partition separates the victims from the rest of `among`. */

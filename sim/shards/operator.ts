@@ -116,6 +116,9 @@ export class SplitOperator {
 
   #drawCourse(): Course {
     const random = this.#random;
+    const { faults } = this.#parts;
+    if (faults.pendingAt("cancel") !== undefined) return { type: "cancel", step: "prepare" };
+    if (faults.pendingAt("rejoin") !== undefined) return { type: "miss" };
     if (random.chance(0.3)) return { type: "cancel", step: random.pick(cancelSteps) };
     return { type: random.chance(0.5) ? "miss" : "plain" };
   }

@@ -30,6 +30,7 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
     isCalm: options.isCalm ?? drawn.isCalm,
     faults: {
       kinds: splitFaults.filter((fault) => fault === "snapshot" || allowed.includes(fault)),
+      aims: options.aims ?? [],
       aimChance: random.pick([0.15, 0.3, 0.6]),
       every: { minMs: 100, meanMs: random.pick([1_500, 10_000]) },
     },
@@ -54,7 +55,9 @@ export function describePlan({ shards, members, clients, isCalm, faults, flags }
     `${shards} shards of ${members} members`,
     `${clients} clients`,
     ...Object.entries(flags).map(([name, value]) => `${name} ${value}`),
-    `faults ${faults.kinds.join(", ")} at ${faults.aimChance * 100}% of the steps and every ${faults.every.meanMs}ms`,
+    faults.aims.length > 0
+      ? faults.aims.join(", ")
+      : `faults ${faults.kinds.join(", ")} at ${faults.aimChance * 100}% of the steps and every ${faults.every.meanMs}ms`,
     ...(isCalm ? [] : ["connections break"]),
   ].join("; ");
 }

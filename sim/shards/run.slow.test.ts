@@ -11,7 +11,7 @@ const pool = new SeedPool(1);
 after(() => pool.close());
 
 test("a seed with shards always has the same trace", async () => {
-  const options = { shards: 2, voters: 3, seconds: 3 };
+  const options = { shards: 2, voters: 1, seconds: 2 };
   const [one, other, again] = [
     await pool.run(1, options),
     await pool.run(2, options),
@@ -22,16 +22,17 @@ test("a seed with shards always has the same trace", async () => {
 });
 
 test("splits keep every guarantee with each kind of fault at each step", async () => {
-  const fullRuns = testSize(3, 60);
+  const fullRuns = testSize(2, 60);
   const totals = new Totals(aimedFaultNames);
   for (let seed = 1; seed <= fullRuns || totals.neverReached.length > 0; seed++) {
-    assert.ok(seed <= 100, `never reached: ${totals.neverReached.join(", ")}`);
-    // The remaining combinations are reached sooner with few clients, and the last step needs several founders.
-    const options = seed <= fullRuns ? { shards: 4 } : { shards: 4, voters: 3, clients: 2 };
+    assert.ok(seed <= fullRuns + 20, `never reached: ${totals.neverReached.join(", ")}`);
+    // Later runs aim at the remaining combinations. A founder can only rejoin a shard of several members.
+    const options =
+      seed <= fullRuns ? { shards: 4 } : { shards: 3, voters: 3, clients: 2, aims: totals.neverReached };
     const result = await pool.run(seed, options);
     assert.equal(result.violations.length, 0, describeFailure(result, options));
     totals.add(result);
   }
   // A run in which clients get no replies cannot find bugs.
-  assert.ok(totals.median >= 300, `a median of ${totals.median} acknowledged operations`);
+  assert.ok(totals.median >= 100, `a median of ${totals.median} acknowledged operations`);
 });

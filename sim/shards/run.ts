@@ -101,6 +101,7 @@ export class ShardRun {
       seconds,
       isCalm,
       faults,
+      aims: this.#plan.faults.aims,
       learners: 0,
       programs: 0,
       applications: 0,
