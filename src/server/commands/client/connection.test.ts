@@ -5,6 +5,10 @@ import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { testBesideRedis } from "../../../../test/support/server-harness.ts";
 
 testBesideRedis({
+  "the CLUSTER subcommands that read keys need a cluster": [
+    "cluster countkeysinslot 1",
+    "cluster getkeysinslot 1 1",
+  ],
   "PING, ECHO and QUIT": [
     "ping",
     "PING hello",
