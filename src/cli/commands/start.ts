@@ -85,12 +85,24 @@ async function start(command: Command): Promise<void> {
   for (const note of notes) logger.info(note);
   if (config.loglevel === "error" && notes.length > 0)
     logger.error("some options were not applied as written: `kvorum config check` lists them");
-  if (config.sharding === undefined) return runNode(config, logger, options);
+  if (config.sharding === undefined) {
+    if (!config.memory && options.supervised !== true) await warnOfShards(config.data, logger);
+    return runNode(config, logger, options);
+  }
   const { runMachine } = await import("../shards/run-machine.ts");
   await runMachine(config, logger, {
     removedExitCode: removedExitCodeOf(options.removedExitCode),
     readyFile: options.readyFile,
   });
+}
+
+/** Warns if the directory also has members of other shards, which a single node leaves down. */
+async function warnOfShards(data: string, logger: Logger): Promise<void> {
+  const files = new (await import("../shards/machine-files.ts")).MachineFiles(data);
+  // The node itself explains a directory that cannot be read.
+  for (const shard of await files.shards().catch(() => []))
+    if (await files.hasData(shard))
+      logger.error(`${data} has a member of shard ${shard}, which this process does not run: add --shards 1`);
 }
 
 /** Runs a node in this process. `role` is given if a supervisor has started it. */

@@ -3,7 +3,6 @@ import { readIdentity } from "../../log/directory/identity.ts";
 import { readSmallFile, replaceSmallFile } from "../../log/directory/small-file.ts";
 import { listIfExists, removeIfExists } from "../../log/file-helpers.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
 import { eraseNode, resumeErasure } from "../cluster/rejoin.ts";
 import { shardDirectory } from "./member-config.ts";
 
@@ -28,12 +27,24 @@ export class MachineFiles {
     this.#data = data;
   }
 
-  /** Returns the shards other than 0 that have a directory. Completes interrupted erasures. */
+  /** Returns the shards other than 0 that have a directory. */
   async shards(): Promise<number[]> {
     const names = await listIfExists(systemDisk, this.#data);
     const shards = names.flatMap((name) => /^shard-([1-9]\d*)$/.exec(name)?.[1] ?? []).map(Number);
-    for (const shard of shards) await resumeErasure(shardDirectory(this.#data, shard));
     return shards.sort((a, b) => a - b);
+  }
+
+  /** Completes the erasures that a crash has interrupted. */
+  async resumeErasures(): Promise<void> {
+    for (const shard of await this.shards()) await resumeErasure(shardDirectory(this.#data, shard));
+  }
+
+  /** Whether a shard's directory belongs to a member. If it is damaged, the member's process reports that. */
+  hasData(shard: number): Promise<boolean> {
+    return this.read(shard).then(
+      ({ cluster }) => cluster !== undefined,
+      () => true,
+    );
   }
 
   async read(shard: number): Promise<StoredMember> {
@@ -58,10 +69,10 @@ export class MachineFiles {
     await systemDisk.syncDirectory(directory);
   }
 
-  /** Erases the data of a member that has stopped. */
+  /** Erases the data of a member that has stopped. That of shard 0 is never erased. */
   async erase(shard: number): Promise<void> {
     await eraseNode(shardDirectory(this.#data, shard));
-    if (shard !== homeShard) await this.prepare(shard, undefined);
+    await this.prepare(shard, undefined);
   }
 
   async readSeeds(): Promise<string[]> {

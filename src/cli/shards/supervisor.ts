@@ -55,10 +55,11 @@ export class Supervisor {
       for (let shard = 0; shard < config.sharding!.shards; shard++) members.start(shard);
       return;
     }
+    await this.#files.resumeErasures();
     this.#storedSeeds = await this.#files.readSeeds();
     const shards: number[] = [];
     for (const shard of [homeShard, ...(await this.#files.shards())])
-      if (await this.#hasData(shard)) shards.push(shard);
+      if (await this.#files.hasData(shard)) shards.push(shard);
     members.isNew = shards.length === 0 && this.#storedSeeds.length === 0;
     // Without --cluster, an empty directory becomes a cluster of its own.
     const founds = config.place.join === undefined && (members.isNew || config.place.listed.size > 1);
@@ -81,14 +82,6 @@ export class Supervisor {
     this.#interrupt();
     const [isClean] = await Promise.all([this.members.stopAll(), this.#loop]);
     return isClean;
-  }
-
-  /** Whether a shard's directory belongs to a member. If it is damaged, the member's process reports that. */
-  #hasData(shard: number): Promise<boolean> {
-    return this.#files.read(shard).then(
-      ({ cluster }) => cluster !== undefined,
-      () => true,
-    );
   }
 
   #seedsWith(seeds: readonly string[], hasHome: boolean): string[] {
@@ -193,7 +186,7 @@ export class Supervisor {
   async #join(join: Join): Promise<void> {
     const { shard, split } = join;
     // A directory may have appeared since the start, and must not be marked as the copy for a split.
-    if (await this.#hasData(shard)) return this.members.start(shard);
+    if (await this.#files.hasData(shard)) return this.members.start(shard);
     await this.#files.prepare(shard, split);
     this.members.start(shard, join);
   }
@@ -201,7 +194,7 @@ export class Supervisor {
   /** Stops a member that is no longer wanted or must join elsewhere, unless it has joined at the last moment. */
   async #abandonJoin(shard: number): Promise<void> {
     await this.members.stop(shard);
-    if (await this.#hasData(shard)) this.members.start(shard);
+    if (await this.#files.hasData(shard)) this.members.start(shard);
   }
 
   async #erase(shard: number, reason: string): Promise<void> {
