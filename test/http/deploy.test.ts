@@ -16,7 +16,8 @@ const files = readdirSync("deploy", { recursive: true, withFileTypes: true })
 test("files for containers and services name settings that exist", () => {
   const known = new Set([
     ...settings.map(({ variable }) => variable),
-    "KVORUM_READY_FILE", "KVORUM_REJOIN_MARKER",
+    "KVORUM_READY_FILE",
+    "KVORUM_REJOIN_MARKER",
     "KVORUM_REMOVED_EXIT_CODE",
   ]);
   const unknown = files.flatMap(([name, text]) =>
