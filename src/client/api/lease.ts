@@ -91,7 +91,7 @@ export class Lease {
       while (this.#moving !== undefined) await this.#moving.catch(() => {});
       this.#refuseIfEnded(options);
       if (route?.mayMove && route.leadsAway(words, this.#node)) await this.#moveFor(words, route, options);
-      const mayRetry = route?.mayMove === true && !route.isInMulti && retries < splitRetriesMax;
+      const mayRetry = route?.mayMove === true && retries < splitRetriesMax;
       const [node, pending] = [this.#node, this.#call(words, options)];
       const reply = await pending;
       const error = reply instanceof ReplyError ? answeredError(reply, false) : undefined;
@@ -99,7 +99,9 @@ export class Lease {
       // them, and a wrong guess only costs one extra query.
       if (!isRead(words) && (error === undefined || error.applied === "yes")) this.#parts.wrote(node);
       if (error === undefined) return reply;
-      if (!mayRetry || !(await route.isSplitRefusal(words, error, node))) throw error;
+      if (!(await route?.isSplitRefusal(words, error, node)) || !mayRetry) throw error;
+      // The refusal has aborted a transaction, which only a move begins again.
+      if (error.code === "TRYAGAIN" && route.isInMulti) throw error;
       if (error.code === "TRYAGAIN") await pause(clock, splitRetryMs);
       // A retry must not follow a command that the caller has sent after this one.
       if (pending !== this.#lastReply || this.#moving !== undefined) throw error;
