@@ -23,6 +23,20 @@ export function cpuMicros(pids: readonly number[]): number {
   return micros(pids.reduce((sum, pid) => sum + ticksOf(pid), 0));
 }
 
+/**
+ * Like `cpuMicros`, but from the scheduler's nanosecond counters, for loads that use only a few ticks. It omits
+ * threads and children that have exited.
+ */
+export function preciseCpuMicros(pids: readonly number[]): number {
+  let total = 0;
+  for (const pid of pids) {
+    for (const thread of readdirSync(`/proc/${pid}/task`))
+      total += Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1"), 10) / 1_000;
+    total += preciseCpuMicros(childrenOf(pid));
+  }
+  return total;
+}
+
 /** Returns the CPU time of this process's children that have exited. */
 export function endedChildrenMicros(): number {
   return micros(parseStat(readFileSync("/proc/self/stat", "latin1")).endedChildren);

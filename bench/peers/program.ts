@@ -79,14 +79,32 @@ export function freePort(): Promise<number> {
 }
 
 /** A range below Linux's ephemeral ports, so that a restarted server finds its port still free. */
-const lastingPorts = { from: 16_000, to: 32_000 } as const;
+const lastingRange = { from: 16_000, to: 32_000 } as const;
 
 /** Returns a free port that no outgoing connection will take while its server is down. */
 export async function lastingPort(): Promise<number> {
-  const { from, to } = lastingPorts;
+  const { from, to } = lastingRange;
   for (;;) {
     try {
       return await listenOnce(from + Math.floor(Math.random() * (to - from)));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    }
+  }
+}
+
+/** The distance between a client port and the default peer port, in kvorum and in Valkey Cluster. */
+const peerPortOffset = 10_000;
+
+/** Returns the first of `count` consecutive lasting ports that are free, as are their peer ports. */
+export async function lastingPorts(count: number): Promise<number> {
+  const { from, to } = lastingRange;
+  for (;;) {
+    const first = from + Math.floor(Math.random() * (to - peerPortOffset - count - from));
+    try {
+      for (let port = first; port < first + count; port++)
+        for (const wanted of [port, port + peerPortOffset]) await listenOnce(wanted);
+      return first;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     }

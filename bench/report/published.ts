@@ -91,6 +91,7 @@ const selections: readonly Selection[] = [
   select("failover-cut", "The leader's links go silent", all),
   select("transfer", "Leadership transfer", all),
   select("starved", "Elections under CPU starvation; etcd", all),
+  select("shards", "Shards that share two cores; Valkey Cluster", all),
   select(
     "client",
     "`KvClient` with 1 to 100 callers; ioredis on the same node",
