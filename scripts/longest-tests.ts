@@ -9,6 +9,7 @@ const longest: readonly string[] = [
   "sim/run/run.slow",
   "test/paper/mutants.slow",
   "sim/mutants/mutants.slow",
+  "sim/shards/run.slow",
   "src/engine/executor/work.slow",
   "test/etcd/bounds.slow",
   "test/http/dashboard.slow",
