@@ -4,6 +4,9 @@ import { Call, type CallArgument, encodeCall } from "../replica/caller.ts";
 import { DONE, type Replica } from "../replica/contract.ts";
 import { argumentsOf, type Compaction } from "../watches/history-limit.ts";
 
+export const noHistoryInShards =
+  "ERR watches cannot use database 0 of a sharded cluster: use one of the databases 1 to 15, which are not split (for etcd clients, set etcd-database)";
+
 /**
  * Submits the commands that enable and trim a database's change history (earlier values of keys). A request
  * is ignored while another is in flight; callers repeat it periodically until it takes effect.
@@ -31,6 +34,8 @@ export class HistoryMaintenance {
 
   /** Enables the history of `db`. Returns the error if the command is rejected immediately, otherwise "". */
   keep(db: number): string {
+    // The engine would refuse this too, but only after the command has gone through the log.
+    if (db === 0 && this.#replica.store.shard.isSharded) return noHistoryInShards;
     return this.#inFlight > 0 ? "" : this.#submit(db, ["etcd", "keep", ""]);
   }
 

@@ -2,10 +2,10 @@ import type { Address } from "../../base/address.ts";
 import type { Random } from "../../platform/random.ts";
 import type { MemberChanges } from "../../replica/contract.ts";
 import type { ServerContext } from "../../server/context.ts";
-import type { Watches } from "../../watches/contract.ts";
 import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
+import type { DatabaseWatches } from "../watch/database-watches.ts";
 import { Auth } from "./auth.ts";
 import { clusterService } from "./cluster.ts";
 import { electionService } from "./election.ts";
@@ -22,7 +22,7 @@ import { WatchService } from "./watch.ts";
 export interface ServiceParts {
   readonly answers: ResponseEncoder;
   readonly server: ServerContext;
-  readonly watches: Watches;
+  readonly watches: DatabaseWatches;
   readonly random: Random;
   /** Submits the node's own requests, which belong to no connection. */
   readonly ownClient: Client;
@@ -43,7 +43,7 @@ export class Services implements Answering, WaitQueueHost {
   readonly auth: Auth;
   readonly health: HealthService;
   readonly answers: ResponseEncoder;
-  readonly watches: Watches;
+  readonly watches: DatabaseWatches;
   readonly ownClient: Client;
   readonly #parts: ServiceParts;
   readonly #watch: WatchService;

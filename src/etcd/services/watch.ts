@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../../platform/clock.ts";
-import type { Watches } from "../../watches/contract.ts";
 import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Method } from "../calls/call.ts";
+import type { DatabaseWatches } from "../watch/database-watches.ts";
 import { WatchEvents } from "../watch/events.ts";
 import { type WatchHost, WatchStream } from "../watch/watch-stream.ts";
 
@@ -12,7 +12,7 @@ const progressIntervalMs = 600_000;
 export class WatchService implements WatchHost {
   readonly answers: ResponseEncoder;
   readonly events: WatchEvents;
-  readonly watches: Watches;
+  readonly watches: DatabaseWatches;
   readonly clock: Clock;
   readonly streams: Set<WatchStream> = new Set();
   readonly methods: Readonly<Record<string, Method>> = {
@@ -27,7 +27,7 @@ export class WatchService implements WatchHost {
   readonly #progressTimer: Timer;
 
   /** `revision` returns the revision of this member's state. */
-  constructor(answers: ResponseEncoder, watches: Watches, clock: Clock, revision: () => number) {
+  constructor(answers: ResponseEncoder, watches: DatabaseWatches, clock: Clock, revision: () => number) {
     this.answers = answers;
     this.events = new WatchEvents(answers);
     this.watches = watches;

@@ -1,4 +1,5 @@
 import type { ServerContext } from "../../server/context.ts";
+import { noHistoryInShards } from "../../server/history-maintenance.ts";
 import type { KeyRange, Watch, Watcher, Watches } from "../../watches/contract.ts";
 
 type Server = Pick<ServerContext, "watches" | "replica" | "etcdDatabase">;
@@ -21,6 +22,13 @@ export class DatabaseWatches implements Watches {
 
   get size(): number {
     return this.#open.size;
+  }
+
+  /** The reason why no watch can be opened; "" if there is none. */
+  get refusal(): string {
+    const { replica, etcdDatabase } = this.#server;
+    const isSplit = replica.store.shard.isSharded && replica.store.etcdDatabase === 0;
+    return isSplit && !etcdDatabase.isPending ? `etcdserver: ${noHistoryInShards}` : "";
   }
 
   watch(range: KeyRange, fromRevision: number, watcher: Watcher): Watch {

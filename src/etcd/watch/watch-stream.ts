@@ -13,7 +13,7 @@ import { KeyWatch, rangeOf } from "./key-watch.ts";
 export interface WatchHost {
   readonly answers: ResponseEncoder;
   readonly events: WatchEvents;
-  readonly watches: Watches;
+  readonly watches: Watches & { readonly refusal: string };
   readonly clock: Clock;
   /** All open Watch streams. */
   readonly streams: Set<WatchStream>;
@@ -180,7 +180,7 @@ export class WatchStream implements RequestStream {
   #create(request: Message<"WatchCreateRequest">): void {
     const range = rangeOf(request);
     const isTaken = request.watch_id !== 0n && this.#watches.has(request.watch_id);
-    let refusal = "";
+    let { refusal } = this.#host.watches;
     if (isTaken) refusal = "mvcc: duplicate watch ID provided on the WatchStream";
     else if (range === undefined) refusal = "mvcc: watcher range is empty";
     else if (this.#call.pass.permissions?.reads(request.key, request.range_end) === false)

@@ -63,7 +63,7 @@ export function requiringCluster(handler: ClusterHandler): LocalHandler {
 function slotMapOf(server: ServerContext, topology: Topology): SlotMap | undefined {
   const { shards, replica } = server;
   if (shards === undefined) return unsplitSlotMap(topology);
-  const isCurrent = "isCurrent" in shards && shards.isCurrent === true;
+  const { isCurrent } = shards;
   if (replica.store.shard.isSharded)
     return isCurrent ? shardedSlotMap(server, shards.map, topology) : undefined;
   // A member of a later shard is in this state while it applies the part of its log before the first split.
