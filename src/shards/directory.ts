@@ -34,6 +34,9 @@ export class Directory implements Shards {
   /** The layout of this shard when it was last announced, and of all shards when listeners were last called. */
   #announced = "";
   #reported = "";
+  /** `OwnShard.epoch` at the last tick that looked for changes. */
+  #epoch = "";
+  #mayHaveChanged = true;
   #polls = 0;
   #polledMs = Number.NEGATIVE_INFINITY;
   #isStoring = false;
@@ -44,9 +47,7 @@ export class Directory implements Shards {
     this.#requests = requests;
     this.#clock = clock;
     this.#seeds = seeds.map(formatAddress);
-    own.state.listen(() => {
-      this.#map = undefined;
-    });
+    own.state.listen(() => this.#invalidate());
     requests.onAction("exchange", (report) => {
       this.#learn(report);
       return this.#report();
@@ -89,17 +90,33 @@ export class Directory implements Shards {
     const own = this.#own;
     this.#map = undefined;
     if ((!own.state.isSharded && this.#others.size === 0) || !own.isCurrent) return;
+    if (this.#clock.monotonicMs() - this.#polledMs >= pollMs) this.#poll();
+    const { epoch } = own;
+    if (epoch === this.#epoch && !this.#mayHaveChanged) return;
+    this.#epoch = epoch;
+    this.#mayHaveChanged = false;
     this.#notify();
-    const others = this.map.filter(({ shard }) => shard !== own.number);
-    if (this.#clock.monotonicMs() - this.#polledMs >= pollMs && others.length > 0) {
-      // The first poll after a start asks all shards, since stored addresses name no leaders.
-      void this.refresh(this.#polls === 0 ? undefined : others[this.#polls % others.length]!.shard);
-      this.#polls++;
-      this.#polledMs = this.#clock.monotonicMs();
-    }
     if (!own.leads) return;
-    this.#announce(others);
+    this.#announce();
     this.#store();
+  }
+
+  get #otherShards(): ShardInfo[] {
+    return this.map.filter(({ shard }) => shard !== this.#own.number);
+  }
+
+  #poll(): void {
+    const others = this.#otherShards;
+    // The first poll after a start asks all shards, since stored addresses name no leaders.
+    void this.refresh(this.#polls === 0 ? undefined : others[this.#polls % others.length]?.shard);
+    this.#polls++;
+    this.#polledMs = this.#clock.monotonicMs();
+  }
+
+  /** Drops the cached map, and makes the next tick look for changes. */
+  #invalidate(): void {
+    this.#map = undefined;
+    this.#mayHaveChanged = true;
   }
 
   #build(): ShardInfo[] {
@@ -128,7 +145,7 @@ export class Directory implements Shards {
     } catch {
       const known = this.#others.get(shard);
       if (known !== undefined) this.#others.set(shard, { ...known, isReachable: false });
-      this.#map = undefined;
+      this.#invalidate();
     }
     this.#refreshing.delete(shard);
   }
@@ -151,7 +168,7 @@ export class Directory implements Shards {
       // A report by a third shard supplies addresses, but does not prove that this member can reach them.
       this.#others.set(info.shard, { ...info, isReachable: info.shard === from || known === undefined });
     }
-    this.#map = undefined;
+    this.#invalidate();
     this.#notify();
   }
 
@@ -162,13 +179,13 @@ export class Directory implements Shards {
     for (const listener of this.#listeners) listener();
   }
 
-  #announce(others: readonly ShardInfo[]): void {
+  #announce(): void {
     const layout = layoutOf(this.#own.info);
     if (layout === this.#announced) return;
     this.#announced = layout;
     const report = this.#report();
     // A member that misses this learns of the change with its next poll.
-    for (const { shard, members } of others)
+    for (const { shard, members } of this.#otherShards)
       for (const { peer } of members) this.#requests.ask([peer], shard, "exchange", report).catch(() => {});
   }
 

@@ -46,6 +46,12 @@ export class OwnShard {
     return this.#server.replica.leads;
   }
 
+  /** A value that changes whenever the leader or the members do. */
+  get epoch(): string {
+    const { status } = this.#server.replica;
+    return `${status?.term} ${status?.leaderId} ${status?.configurationIndex}`;
+  }
+
   get leaderPeer(): string | undefined {
     const leaderId = this.#server.replica.status?.leaderId;
     return leaderId === undefined ? undefined : this.#network.addressOf(leaderId);
