@@ -9,6 +9,12 @@ import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Call } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 
+/** A snapshot would contain only the first shard, and could not be restored. */
+const sharded = new EtcdError(
+  codes.failedPrecondition,
+  "kvorum: one snapshot cannot hold a sharded cluster: use kvorum backup",
+);
+
 /**
  * Streams snapshots to etcd clients: a backup that `kvorum restore` reads, followed by the SHA-256 digest
  * that etcd clients expect.
@@ -25,6 +31,7 @@ export class BackupSender {
 
   /** Takes a backup and streams it. The call ends when all of it is sent. */
   async send(call: Call, replica: Replica, version: string): Promise<void> {
+    if (replica.store.shard.isSharded) throw sharded;
     if (this.#running >= limits.backupsMax) throw new KvorumError("BUSY", "too many backups are under way");
     this.#running++;
     try {

@@ -77,8 +77,8 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         complexity: linearInMembers,
       },
       {
-        ...query,
         name: "replicas",
+        flags: ["admin", "stale"],
         arity: 3,
         since: "5.0.0",
         summary: "Describes the replicas of a master, one per element",
@@ -86,8 +86,8 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         syntax: "node-id",
       },
       {
-        ...query,
         name: "slaves",
+        flags: ["admin", "stale"],
         arity: 3,
         summary: "An older name of CLUSTER REPLICAS",
         complexity: linearInMembers,
