@@ -32,17 +32,28 @@ export async function splitUnderLoad(bench: Bench): Promise<SplitSeen> {
   await using cluster = await startShards(1, bench.dataFolder());
   bench.started(cluster.command);
   await fill((await cluster.ranges())[0]!, { from: 0, to: bench.isQuick ? quickKeys : splitKeys });
-  await using client = new KvClient(`127.0.0.1:${cluster.port}`);
-  await client.connect();
+  // Each caller has its own client, because a delayed write also delays the later replies on its connection.
   const callers = Array.from({ length: splitCallers }, (_, i) => {
     const slot = Math.floor(((i + 0.5) * slotCount) / splitCallers);
-    return { slot, tag: keyInSlot(slot), keys: [] as string[], longestMs: 0 };
+    return {
+      client: new KvClient(`127.0.0.1:${cluster.port}`),
+      slot,
+      tag: keyInSlot(slot),
+      keys: [] as string[],
+      longestMs: 0,
+    };
   });
+  using _clients = {
+    [Symbol.dispose](): void {
+      for (const { client } of callers) client.destroy();
+    },
+  };
+  await Promise.all(callers.map(({ client }) => client.connect()));
   let isRunning = true;
   const write = async (caller: (typeof callers)[number]): Promise<void> => {
     for (let lastMs = performance.now(); isRunning; await pause(callerPauseMs)) {
       const key = `{${caller.tag}}${caller.keys.length}`;
-      await client.set(key, "written");
+      await caller.client.set(key, "written");
       caller.keys.push(key);
       caller.longestMs = Math.max(caller.longestMs, performance.now() - lastMs);
       lastMs = performance.now();
@@ -61,7 +72,7 @@ export async function splitUnderLoad(bench: Bench): Promise<SplitSeen> {
     isRunning = false;
   };
   const [splitMs] = await Promise.all([split().finally(stop), ...callers.map(write)]);
-  const values = await Promise.all(callers.map(({ keys }) => client.getMany(keys)));
+  const values = await Promise.all(callers.map(({ client, keys }) => client.getMany(keys)));
   const boundary = (await cluster.ranges())[1]!.first;
   const longest = (isMoved: boolean): number =>
     Math.max(...callers.filter(({ slot }) => slot >= boundary === isMoved).map(({ longestMs }) => longestMs));
