@@ -279,7 +279,7 @@ export class Server implements ServerContext {
     return connection;
   }
 
-  /** Accepts a link from a member of any shard. `maxclients` limits the clients at that member instead. */
+  /** Accepts a link from a member of any shard. A link is never refused, but counts toward `maxclients`. */
   acceptLink(port: Port, stream: Stream): Connection {
     const connection = this.connect(port, stream);
     connection.state.isLink = true;

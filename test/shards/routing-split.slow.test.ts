@@ -89,6 +89,16 @@ test("commands stay in order when a freeze is canceled", async () => {
   });
 });
 
+test("during the first split, a transaction with DBSIZE acts on the client's own connection", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  const { replica } = cluster.nodes.get("n1")!;
+  await call(replica, ["KVORUM", "SHARD", "PREPARE", 1, 1, 8192]);
+  assert.ok(replica.store.shard.isActive);
+  using client = await cluster.client("n1");
+  const commands = [["MULTI"], ["DBSIZE"], ["CLIENT", "SETNAME", "x"], ["EXEC"], ["CLIENT", "GETNAME"]];
+  assert.deepEqual((await run(client, commands)).slice(3), [[0, "OK"], "x"]);
+});
+
 test("blocked commands, WATCH, SCAN, tracking and sessions outlast the first split", async () => {
   await using cluster = await ShardedCluster.start(1);
   using blocked = await cluster.client("n1");

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
+import { slotsMoving } from "../../src/engine/executor/slot-check.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { call } from "../../src/replica/caller.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
@@ -152,9 +154,18 @@ test("scripts are loaded in all shards and run where their keys are", async () =
   const library = "#!lua name=l\nredis.register_function('f', function(k) return k[1] end)";
   assert.equal(await client.call("FUNCTION", "LOAD", library), "l");
   assert.equal(await client.call("FCALL", "f", 1, b), b);
-  const imitation = "redis.call('INCR', KEYS[1]) return redis.error_reply('MOVED 1 x:1')";
-  assert.equal(await client.call("EVAL", imitation, 1, b), "-MOVED 1 x:1");
-  assert.equal(await client.call("GET", b), "1");
+});
+
+test("a forwarded script that returns the text of a refusal is executed once", async () => {
+  using client = await cluster.client("n1");
+  const script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
+  const id = String(await client.call("SESSION", "OPEN", 60_000));
+  for (const [i, error] of [moved(b, "n1.1"), `-${slotsMoving}`, crossSlot].entries()) {
+    const words = ["EVAL", script, 2, b, b2, error.slice(1)];
+    assert.equal(await client.call(...words), error);
+    assert.equal(await client.call("SESSION", "ID", id, i + 1, 1, ...words), error);
+  }
+  assert.equal(await client.call("GET", b), "6");
 });
 
 test("databases 1 to 15 are served by shard 0", async () => {
@@ -246,6 +257,15 @@ test("a numbered write is applied once in any shard, also over a direct connecti
   assert.match(String(await run(client, `SESSION ID ${Number(id) + 256_000} 1 1 INCR ${c}`)), /^-NOSESSION/);
 });
 
+test("a shard that has no users yet does not execute the commands of a restricted user", async () => {
+  using client = await cluster.client("n1");
+  // Unlike ACL SETUSER, this does not wait until the other shards have the user.
+  await call(cluster.nodes.get("n1")!.replica, ["KVORUM", "USER", "joe", "on", "nopass", `~${b}`, "+@all"]);
+  assert.equal(await client.call("AUTH", "joe", "any"), "OK");
+  const reply = await client.call("EVAL", `return redis.call('SET', '${b2}', 1)`, 1, b);
+  assert.match(String(reply), /^-NOPERM|^-ERR .*can't access/);
+});
+
 test("a forwarded command has its user's permissions, and a guest session keeps its owner", async () => {
   using admin = await cluster.client("n1");
   for (const user of ["ann", "bob"]) await run(admin, `ACL SETUSER ${user} on >pw +@all ~${b}`);
@@ -263,6 +283,14 @@ test("a forwarded command has its user's permissions, and a guest session keeps 
   assert.match(String(await run(bob, write)), /^-NOSESSION/);
   assert.deepEqual(await run(ann, write), [1]);
   assert.equal(await admin.call("GET", b2), null);
+});
+
+test("a forwarded transaction stays atomic if its user loses the permission for MULTI", async () => {
+  using client = await cluster.client("n1");
+  await run(client, "ACL SETUSER eve on >pw +@all ~*", "AUTH eve pw", "MULTI", `INCR ${b}`, `INCR ${b}`);
+  await ask("n1", "ACL SETUSER eve -multi");
+  assert.match(await ask("n1.1", "ACL LIST"), /-multi/);
+  assert.deepEqual(await client.call("EXEC"), [1, 2]);
 });
 
 test("with redirect moved, the rules of Redis Cluster apply", async () => {

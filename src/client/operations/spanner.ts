@@ -102,8 +102,11 @@ export class Spanner {
 
   /** Fetches the map from `node`, or from its shard's leader if that fails. */
   async #verify(operation: Operation, node: ClientNode, slot: number): Promise<void> {
-    const { cluster } = this.#parts.shards.ownerOf(slot);
-    for (let asked = node; !operation.isOver && !(await cluster.query(asked)); asked = cluster.leader ?? node)
+    const { shards } = this.#parts;
+    const { cluster } = shards.ownerOf(slot);
+    // A cluster that a newer map has replaced may be closed, and would then fail every query immediately.
+    const isNeeded = (): boolean => !operation.isOver && shards.ownerOf(slot).cluster === cluster;
+    for (let asked = node; isNeeded() && !(await cluster.query(asked)); asked = cluster.leader ?? node)
       await cluster.refresh();
   }
 }

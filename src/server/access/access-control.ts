@@ -218,7 +218,8 @@ export class AccessControl {
   /** Returns the NOPERM error if the client may not execute a command, or "" if it may. */
   refusalOf(client: ClientContext, command: Command, args: Arguments): string {
     const { users } = this;
-    if (this.#isOpen) return "";
+    // A link may act as a restricted user that has not reached this shard yet.
+    if (this.#isOpen && !client.state.isLink) return "";
     const user = users.get(client.state.user);
     const denial = user === undefined ? noUser : denialOf(user, command, args);
     // Members check a script's commands against the stored users.

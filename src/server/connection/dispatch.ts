@@ -43,7 +43,9 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
 export function refreshFastPath(connection: Connection): void {
   const { state, server } = connection;
   const { access, admission } = server;
-  const user = access.isOpen ? undefined : access.users.get(state.user);
+  // A link may act as a user that this shard does not know.
+  const isOpen = access.isOpen && !state.isLink;
+  const user = isOpen ? undefined : access.users.get(state.user);
   connection.restrictedUser = user?.isAll === true ? undefined : user;
   if (!state.isLink)
     connection.router =
@@ -52,7 +54,7 @@ export function refreshFastPath(connection: Connection): void {
     state.tracker === undefined &&
     state.replyMode === "on" &&
     admission.allowsFastPath(state) &&
-    (access.isOpen || user !== undefined);
+    (isOpen || user !== undefined);
 }
 
 function admitAndRoute(connection: Connection, top: Command | undefined, args: Arguments): boolean {
@@ -115,7 +117,6 @@ const clusterClientCommands: ReadonlySet<string> = new Set([
   "cluster|shards",
   "cluster|nodes",
   "readonly",
-  "asking",
 ]);
 
 /**

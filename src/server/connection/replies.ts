@@ -13,6 +13,7 @@ import { reachesThreshold } from "../stats/command-log.ts";
 import type { Stats } from "../stats/stats.ts";
 import type { ClientState } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
+import { isSlotRefusal, refusalType } from "./link-refusal.ts";
 
 /**
  * The reply buffer of a client. It also records command statistics: calls, errors, and the duration of
@@ -91,7 +92,11 @@ export class ClientReplies extends ReplyWriter {
 
   override error(text: string): void {
     if (text === slotsMoving && this.#depth === 0 && this.#connection.retriesBlocked()) return;
-    super.error(text);
+    // An error at depth 0 is not the result of a running command.
+    if (this.#depth === 0 && this.#connection.state.isLink && isSlotRefusal(text)) {
+      this.errors++;
+      this.raw(Buffer.from(`${refusalType}${text}\r\n`, "latin1"));
+    } else super.error(text);
     this.#stats.noteError(text);
   }
 

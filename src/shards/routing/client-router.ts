@@ -96,6 +96,8 @@ export class ShardRouter implements ClientRouter {
     const { own, directory } = this.#parts;
     const { first, last, split } = own.state.ownership;
     const { min, max, transaction } = place;
+    const bound = transaction && boundCommandOf(transaction);
+    if (bound !== undefined && !own.state.isSharded) return this.#direct(connection, command, args);
     if (place.isShardWide && this.#spansShards(connection, place))
       return transaction === undefined || !own.state.isSharded
         ? this.#forward(connection, command, args, transaction && { min: first, max: last })
@@ -103,7 +105,6 @@ export class ShardRouter implements ClientRouter {
     const isOwn = min >= first && max <= last;
     const isMoving = split !== undefined && (max >= split.first || place.isShardWide);
     const isEarly = connection.state.forwarding?.isBusy === true && command.route !== "local";
-    const bound = transaction && boundCommandOf(transaction);
     if (isOwn && (bound !== undefined || !(isMoving || isEarly)))
       return this.#direct(connection, command, args);
     const spreads = maySpread(place.command) && !this.#redirects(connection);

@@ -119,6 +119,8 @@ export class Forwarder implements Forwarding, LaneOwner {
     if (isRefused || (job.outstanding === 0 && job.reply === undefined)) {
       this.#mustRetry = true;
       this.#doubted.add(isRefused ? shard : undefined);
+      // The retry waits for all outstanding parts, including those on a paused link.
+      this.resume();
     }
     this.#deliver();
     if (--this.#outstanding === 0 && this.#mustRetry) this.#retrySoon();
@@ -129,7 +131,8 @@ export class Forwarder implements Forwarding, LaneOwner {
     const connection = this.#connection;
     if (connection.isGone) return true;
     if (connection.memory.waitingBytes > limits.outputHighWaterBytes) return false;
-    if ((lane.link?.partialBytes ?? 0) > limits.outputHighWaterBytes) connection.count();
+    if (Math.max(this.#replyBytes, lane.link?.partialBytes ?? 0) > limits.outputHighWaterBytes)
+      connection.count();
     return (
       this.#replyBytes <= limits.outputHighWaterBytes || this.#mustRetry || lane.oldest === this.#jobs.peek()
     );

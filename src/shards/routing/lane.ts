@@ -3,7 +3,7 @@ import type { Job, Part } from "./jobs/job.ts";
 import type { Link, LinkUser } from "./link.ts";
 import { slotsRequest } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
-import { errorOf, isError, numberOf } from "./reply-frames.ts";
+import { errorOf, isRefusal, numberOf } from "./reply-frames.ts";
 
 /** Receives the outcomes of a lane's parts. */
 export interface LaneOwner {
@@ -58,7 +58,7 @@ export class Lane implements LinkUser {
     if (beyond === 0) this.#result = reply;
     if (beyond < (part.asksSlots ? 1 : 0)) return;
     const result = this.#result!;
-    const isRefused = isError(result) && job.isRefusal(errorOf(result));
+    const isRefused = isRefusal(result) && job.retriesAfter(errorOf(result));
     this.#replies = 0;
     this.#result = undefined;
     this.#sent.shift();

@@ -4,6 +4,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { unblockLocal, unblockWaiting } from "../../server/commands/client/client.ts";
+import { Transaction } from "../../server/connection/client-state.ts";
 import type { Connection, Port, Router } from "../../server/connection/connection.ts";
 import { dispatch, refreshFastPath } from "../../server/connection/dispatch.ts";
 import type { ShardParts } from "../parts.ts";
@@ -121,7 +122,10 @@ class LinkPort implements Port, Router {
     if (args.is(1, "open")) return this.#open(connection, Number(args.text(2)));
     if (args.is(1, "as")) this.#actAs(connection, args);
     else if (args.is(1, "resume")) this.#freezes = this.#gate.freezes;
-    else if (args.is(1, "watched")) {
+    else if (args.is(1, "multi")) {
+      connection.state.transaction = new Transaction(connection.state.db);
+      refreshFastPath(connection);
+    } else if (args.is(1, "watched")) {
       const [db, revision] = [Number(args.text(2)), Number(args.text(4))];
       connection.state.watched.restore({ db, key: args.copyOf(3), revision });
     } else if (!args.is(1, "slots")) connection.disconnect(`LINK ${args.text(1)} is unknown`);

@@ -8,8 +8,11 @@ import type { ClientContext } from "../../server/context.ts";
  *     LINK OPEN shard           replies with the link's client ID, once the member serves that shard
  *     LINK AS user protocol …   no reply; sets the client state for the commands that follow
  *     LINK WATCHED db key rev   no reply; adds a watched key for the next EXEC
+ *     LINK MULTI                no reply; begins a transaction, and unlike MULTI cannot be refused
  *     LINK RESUME               no reply; accepts commands again after a freeze
  *     LINK SLOTS                replies with the shard's last slot, after all earlier replies
+ *
+ * Replies are RESP, with one more type for the refusal of a command's slots (`refusalType`).
  */
 export const linkCommand = "link";
 
@@ -39,5 +42,6 @@ export function watchedRequest({ db, key, revision }: Watched): Buffer {
   return encode(linkCommand, "watched", db, key, revision);
 }
 
+export const multiRequest: Buffer = encode(linkCommand, "multi");
 export const resumeRequest: Buffer = encode(linkCommand, "resume");
 export const slotsRequest: Buffer = encode(linkCommand, "slots");

@@ -4,7 +4,7 @@ import type { Stream, StreamHandler } from "../../platform/net/net.ts";
 import { encode, linkCommand, resumeRequest } from "./link-protocol.ts";
 import { ReplyFrames } from "./reply-frames.ts";
 
-/** Whoever currently uses a link. */
+/** The current user of a link. */
 export interface LinkUser {
   reply(reply: Buffer): void;
   /** Called after the replies of one read. Returns false to stop reading until `Link.resume`. */

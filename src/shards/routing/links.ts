@@ -93,7 +93,7 @@ export class Links implements ShardTask {
     return links;
   }
 
-  /** Returns the leader, or else the next member that has not failed lately, or else the one that failed first. */
+  /** Returns the leader, or else the next member that has not failed recently, or else the one that failed first. */
   #preferred(links: ShardLinks): MemberLinks | undefined {
     const { own, directory, server } = this.#parts;
     if (links.shard === own.number) return this.#memberAt(links, "");

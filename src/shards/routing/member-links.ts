@@ -23,7 +23,7 @@ export class MemberLinks implements LinkTarget {
   readonly #links = new Set<Link>();
   /** The idle links, the most recently used last. */
   #idle: Link[] = [];
-  /** The number of ticks in a row with outstanding commands and no sign of the member. */
+  /** The number of ticks in a row with outstanding commands and no data from the member. */
   #silentTicks = 0;
   #isProbing = false;
 
@@ -82,7 +82,7 @@ export class MemberLinks implements LinkTarget {
 
   /**
    * Called every `tickMs`. Silence is counted in ticks, so that a pause of this process does not count. A blocked
-   * or long command is silent too, so only a member that also ignores probes is given up.
+   * or long command is silent too, so only a member that also ignores probes is considered failed.
    */
   tick(tickMs: number): void {
     const { coarseMs, settings, clock } = this.#parts.server;

@@ -1,3 +1,6 @@
+import { refusalType } from "../../server/connection/link-refusal.ts";
+
+const REFUSAL = refusalType.charCodeAt(0);
 const LF = 10;
 const CR = 13;
 const MINUS = 45;
@@ -106,7 +109,12 @@ export function numberOf(reply: Buffer): number {
 }
 
 export function isError(reply: Buffer): boolean {
-  return reply[0] === MINUS;
+  return reply[0] === MINUS || isRefusal(reply);
+}
+
+/** Whether a reply is the error of a shard that did not execute the command because of its slots. */
+export function isRefusal(reply: Buffer): boolean {
+  return reply[0] === REFUSAL;
 }
 
 /** Returns the text of an error reply. */

@@ -1,4 +1,3 @@
-import { crossSlot, slotsMoving } from "../../../engine/executor/slot-check.ts";
 import type { ShardInfo } from "../../../protocol/shard-map.ts";
 import { errorOf, errorReply, isError } from "../reply-frames.ts";
 
@@ -35,7 +34,8 @@ export abstract class Job {
   changesSettings = false;
   /** The keys to invalidate after the reply, for a client with CLIENT TRACKING. */
   trackedKeys: string[] | undefined;
-  #error: Buffer | undefined;
+  /** The errors of the parts; undefined if there is none. */
+  #errors: string[] | undefined;
   #hasSucceeded = false;
 
   /** Returns the parts that are still to be executed. It may call `fail` instead. */
@@ -44,13 +44,13 @@ export abstract class Job {
   /** Returns the reply; undefined if parts are still to be executed. */
   protected abstract result(): Buffer | undefined;
 
-  /** Whether an error means that the shard did not execute a part because of a split, so that it can be sent again. */
-  isRefusal(error: string): boolean {
-    return error === slotsMoving || error === crossSlot || error.startsWith("MOVED ");
+  /** Whether to send a part again that a shard has refused with this error. If not, the part fails with it. */
+  retriesAfter(_refusal: string): boolean {
+    return true;
   }
 
   take(part: Part, reply: Buffer, last: number): void {
-    if (isError(reply)) this.#error ??= reply;
+    if (isError(reply)) this.fail(errorOf(reply));
     else {
       this.#hasSucceeded = true;
       part.accept(reply, last);
@@ -58,17 +58,23 @@ export abstract class Job {
   }
 
   fail(error: string): void {
-    this.#error ??= errorReply(error);
+    this.#errors ??= [];
+    this.#errors.push(error);
   }
 
   /** Sets `reply` if the command is complete. Called when no part is outstanding. */
   settle(): void {
-    const error = this.#error;
-    if (error === undefined) this.reply = this.result();
-    else if (!this.isWrite || !this.#hasSucceeded) this.reply = error;
-    else
-      this.reply = errorReply(
-        `UNKNOWN_OUTCOME only some shards have executed the command: ${errorOf(error)}`,
-      );
+    this.reply = this.#errors === undefined ? this.result() : errorReply(this.#combine(this.#errors));
+  }
+
+  /** Returns the error for the client. It never implies that a write was not applied if any part may have been. */
+  #combine(errors: readonly string[]): string {
+    if (!this.isWrite) return errors[0]!;
+    const unknown = errors.find((error) => error.startsWith("UNKNOWN_OUTCOME "));
+    if (unknown !== undefined) return unknown;
+    const failures = errors.filter((error) => !error.startsWith("UNDER_REPLICATED "));
+    const isPartial = this.#hasSucceeded || (failures.length > 0 && failures.length < errors.length);
+    const error = failures[0] ?? errors[0]!;
+    return isPartial ? `UNKNOWN_OUTCOME only some shards have executed the command: ${error}` : error;
   }
 }

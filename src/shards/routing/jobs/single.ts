@@ -33,10 +33,9 @@ export class SingleJob extends Job implements Part {
     return [];
   }
 
-  /** A script can return any error after it has written, so only one that fits the command's keys counts. */
-  override isRefusal(error: string): boolean {
-    if (error.startsWith("MOVED ")) return error.startsWith(`MOVED ${this.#min} `);
-    return error === crossSlot ? this.#min < this.#max : super.isRefusal(error);
+  /** CROSSSLOT is final for a command that was routed by one slot, as a numbered write is. */
+  override retriesAfter(refusal: string): boolean {
+    return refusal !== crossSlot || this.#min < this.#max;
   }
 
   accept(reply: Buffer): void {

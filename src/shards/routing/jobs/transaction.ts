@@ -1,12 +1,11 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import type { ClientState, Transaction } from "../../../server/connection/client-state.ts";
-import { encode, watchedRequest } from "../link-protocol.ts";
+import { multiRequest, watchedRequest } from "../link-protocol.ts";
 import { forEachCommand } from "../placement.ts";
 import { elementsOf, errorReply, numberOf } from "../reply-frames.ts";
 import { SingleJob, type Slots } from "./single.ts";
 
-const multiRequest = encode("multi");
 const okReply = Buffer.from("+OK\r\n");
 
 /** WATCH. The shard replies with the revisions of the keys, and the client's connection keeps them. */
@@ -44,7 +43,7 @@ export class TransactionJob extends SingleJob {
     super(slots, Buffer.concat(requests));
     this.#state = state;
     this.#db = transaction.hasLocalCommands ? transaction.db : undefined;
-    this.skipped = 1 + transaction.count;
+    this.skipped = transaction.count;
     this.isExclusive = transaction.hasLocalCommands;
     this.changesSettings = transaction.hasLocalCommands;
   }
