@@ -157,7 +157,7 @@ export class Directory implements Shards {
     return own.isCurrent ? { from: own.number, id: own.id, shards: this.map } : {};
   }
 
-  /** Takes a member's word on its own shard, and on those that this member does not know or cannot reach. */
+  /** Accepts a member's report on its own shard, and on those that this member does not know or cannot reach. */
   #learn({ from, id, shards }: PeerReply): void {
     for (const info of Array.isArray(shards) ? (shards.filter(isShardLocation) as ShardInfo[]) : []) {
       const known = this.#others.get(info.shard);
@@ -193,9 +193,9 @@ export class Directory implements Shards {
   #store(): void {
     if (this.#isStoring) return;
     const stored = new Set(this.#own.state.locations.map((location) => JSON.stringify(locationOf(location))));
-    const texts = this.map
-      .filter(({ leader }) => leader !== "")
-      .map((one) => JSON.stringify(locationOf(one)));
+    // A recovered shard that has missed its first split can store nothing until it has stored the new shard.
+    const shards = this.#own.state.isSharded ? this.map : this.#otherShards;
+    const texts = shards.filter(({ leader }) => leader !== "").map((one) => JSON.stringify(locationOf(one)));
     const changed = texts.find((text) => !stored.has(text));
     if (changed === undefined) return;
     this.#isStoring = true;

@@ -114,7 +114,7 @@ export class Survivor {
     const lock = await disk.lock(directory);
     try {
       const meta = await verifySnapshot(disk, join(directory, stateFile), onProgress);
-      return new Survivor(parts, survivorInfoOf(nodeId, meta), () => lock.release(), undefined);
+      return new Survivor(parts, await survivorInfoOf(parts, nodeId, meta), () => lock.release(), undefined);
     } catch (error) {
       await lock.release();
       throw error;
@@ -138,7 +138,10 @@ export class Survivor {
           "ERR",
           `${nodeId} is the only voter already: start it, there is nothing to recover`,
         );
-      const info: SurvivorInfo = { ...survivorInfoOf(nodeId, meta), ...(knownLoss && { knownLoss }) };
+      const info: SurvivorInfo = {
+        ...(await survivorInfoOf(parts, nodeId, meta)),
+        ...(knownLoss && { knownLoss }),
+      };
       return new Survivor(parts, info, () => directory.close(), { engine, meta });
     } catch (error) {
       await directory.close();
@@ -242,7 +245,21 @@ function writtenMsOf({ timeMs, wallAheadMs = 0 }: Pick<SnapshotMeta, "timeMs" | 
   return timeMs > 0 ? timeMs + wallAheadMs : 0;
 }
 
-function survivorInfoOf(nodeId: string, meta: SnapshotMeta): SurvivorInfo {
+/** Whether the machine has members of other shards, whose split a lagging survivor may have missed entirely. */
+async function hasOtherShards({ disk, directory }: SurvivorParts, clusterId: string): Promise<boolean> {
+  for (const name of await disk.list(directory)) {
+    if (!/^shard-\d+$/.test(name)) continue;
+    const other = await readIdentity(disk, join(directory, name)).catch(() => undefined);
+    if (other?.clusterId === clusterId && other.group !== undefined) return true;
+  }
+  return false;
+}
+
+async function survivorInfoOf(
+  parts: SurvivorParts,
+  nodeId: string,
+  meta: SnapshotMeta,
+): Promise<SurvivorInfo> {
   const { clusterId, index, term, configuration } = meta;
   const timeMs = writtenMsOf(meta);
   const keys = meta.keys.reduce((sum, count) => sum + count, 0);
@@ -258,7 +275,7 @@ function survivorInfoOf(nodeId: string, meta: SnapshotMeta): SurvivorInfo {
     term,
     timeMs,
     keys,
-    ...((isFrozen || isPartial(meta)) && { shard }),
+    ...((isFrozen || isPartial(meta) || (await hasOtherShards(parts, clusterId))) && { shard }),
   };
 }
 
