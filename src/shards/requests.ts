@@ -87,7 +87,7 @@ export interface ShardRequest {
 }
 
 /**
- * Sends an action to the nodes at `peers` in turn, until one executes it or refuses it for good. Rejects with
+ * Sends an action to the nodes at `peers` in turn, until one executes it or refuses it permanently. Rejects with
  * KvorumError otherwise.
  */
 export function askShard(

@@ -20,6 +20,7 @@ export type SplitPlan = {
 
 /** The result of the actions "split" and "cancel-split". "released" and "canceled" are final. */
 export type SplitProgress =
+  /** `missing` lists the members that have not joined, or that the parent cannot reach. */
   | { readonly phase: "joining"; readonly missing: readonly string[] }
   | { readonly phase: "copying"; readonly percent: number }
   | { readonly phase: "switching" | "released" }
@@ -44,7 +45,8 @@ export class SplitParent {
   readonly #parts: ShardParts;
   #isAdvancing = false;
   #isCleaning = false;
-  #copied = { ticket: 0, percent: 0 };
+  /** The result of the last check of the learners. `silent` lists those that did not answer. */
+  #copied = { ticket: 0, percent: 0, silent: [] as readonly string[] };
   /** Why this member has canceled a split. */
   #failure = { ticket: 0, reason: "", isRefused: false };
   /** The phase of the last split that this member has seen, and since when, in monotonic ms. */
@@ -128,7 +130,8 @@ export class SplitParent {
         });
     }
     if (split?.ticket === ticket) return { phase: "switching" };
-    return { phase: "copying", percent: this.#copied.ticket === ticket ? this.#copied.percent : 0 };
+    const { percent = 0, silent = [] } = this.#copied.ticket === ticket ? this.#copied : {};
+    return silent.length > 0 ? { phase: "joining", missing: silent } : { phase: "copying", percent };
   }
 
   async #advance({ ticket, shard, first }: SplitPlan, learners: readonly Learner[]): Promise<void> {
@@ -156,11 +159,13 @@ export class SplitParent {
   async #areCaughtUp(ticket: number, learners: readonly Learner[]): Promise<boolean> {
     const { own, requests } = this.#parts;
     const replies = await Promise.all(
-      learners.map(({ peer }) => requests.ask([peer], undefined, "catch-up", {})),
+      learners.map(({ peer }) => requests.ask([peer], undefined, "catch-up", {}).catch(() => undefined)),
     );
-    const keys = Math.min(...replies.map((reply) => Number(reply.keys)));
-    this.#copied = { ticket, percent: Math.min(99, Math.floor((100 * keys) / Math.max(1, own.info.keys))) };
-    return replies.every(({ isCaughtUp }) => isCaughtUp === true);
+    const silent = learners.filter((_, at) => replies[at] === undefined).map(({ id }) => id);
+    const keys = Math.min(...replies.map((reply) => Number(reply?.keys ?? 0)));
+    const percent = Math.min(99, Math.floor((100 * keys) / Math.max(1, own.info.keys)));
+    this.#copied = { ticket, percent, silent };
+    return replies.every((reply) => reply?.isCaughtUp === true);
   }
 
   async #cancel(ticket: number, reason: string, isRefused: boolean): Promise<void> {

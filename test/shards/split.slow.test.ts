@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
+import { cpSync, mkdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { systemPlatform } from "../../src/platform/platform.ts";
+import { Survivor } from "../../src/replica/snapshots/survivor.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
 
@@ -102,6 +105,35 @@ test("the parent takes its slots back if the new shard cannot elect a leader", a
   const ending = await Promise.race(plan.members.slice(0, 2).map((id) => cluster.nodes.get(id)!.stopped));
   assert.match(ending!.reason, /has canceled split 1|was removed/);
   await assertDivided(cluster, [0]);
+});
+
+test("a split names the learners that the parent cannot reach", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  const plan = await cluster.planSplit(0);
+  await cluster.nodes.get("n1.1")!.ready;
+  await cluster.kill("n1.1");
+  const progress = () => cluster.nodes.get("n1")!.shards!.ask(0, "split", plan);
+  await until(async () => (await progress()).phase !== "copying");
+  assert.deepEqual(await progress(), { phase: "joining", missing: ["n1.1"] });
+});
+
+test("a survivor that has missed the first split stays in its cluster, and gives up the moved slots", async () => {
+  await using cluster = await ShardedCluster.start(1, flags);
+  await fill(cluster);
+  const directory = cluster.directoryOf("n2");
+  await (await cluster.startNode("n2", { "replica-of": cluster.peerOf("n1") })).ready;
+  const client = await cluster.client("n2");
+  await until(async () => (await client.call("DBSIZE")) === keys.length);
+  await cluster.kill("n2");
+  await cluster.split(0);
+  await cluster.kill("n1");
+  mkdirSync(join(directory, "shard-1"));
+  cpSync(join(cluster.directoryOf("n1.1"), "identity.json"), join(directory, "shard-1", "identity.json"));
+  const survivor = await Survivor.open({ ...systemPlatform, directory });
+  await survivor.bootstrap();
+  await survivor.close();
+  const { shard } = (await cluster.startNode("n2")).replica.store;
+  await until(() => shard.ownership.last === 8191);
 });
 
 test("a split of a database with a history is refused with the reason", async () => {
