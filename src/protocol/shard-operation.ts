@@ -21,6 +21,8 @@ export type ShardOperation = {
   readonly to: string;
   /** The number of members that a rebalance has moved, added or removed so far. */
   readonly moves: number;
+  /** The machines that a rebalance drains, separated by commas; otherwise "". */
+  readonly drained: string;
   /** Why the operation has failed, or what it is waiting for; otherwise "". */
   readonly error: string;
 };

@@ -4,6 +4,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { machineOf } from "../../src/shards/control/reports.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { until } from "../support/until.ts";
 import { CounterLoad } from "./counter-load.ts";
@@ -59,19 +60,30 @@ test("a split survives the loss of the controller, and members move onto and off
   }
   await load.check();
 
-  // The machine is down for good, so its members must be replaced from the others.
+  // The machine is down permanently, so its members must be replaced from the others.
   await cluster.killMachine("n4");
-  assert.equal((await cluster.run("shard", "rebalance", "--drain", "n4")).stdout, "2 members were moved\n");
+  assert.equal((await cluster.control("REBALANCE", "DRAIN", "n4"))?.drained, "n4");
+  const drain = await cluster.run("shard", "rebalance", "--drain", "n4");
+  assert.match(drain.stderr, /attaching to the rebalance in progress/);
+  assert.equal(drain.stdout, "2 members were moved\n");
   await until(async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"), 100);
   await load.check();
 
   // A machine that has lost its disk rejoins all of its shards.
   await cluster.killMachine("n3");
   rmSync(cluster.directoryOf("n3"), { recursive: true });
-  await cluster.startMachine("n3").sees(/"node":"n3\.2","msg":"follows/, "stderr");
+  const readyFile = `${cluster.directoryOf("n3")}.ready`;
+  const added = { KVORUM_READY_FILE: readyFile, KVORUM_ETCD_LISTEN: `${cluster.addressOf("n3").host}:2379` };
+  const replacement = cluster.startMachine("n3", 2, { environment: { ...environment, ...added } });
+  await until(() => existsSync(readyFile), 20);
+  assert.ok(hasData(cluster, "n3", 1) && hasData(cluster, "n3", 2));
+  await replacement.sees(/"node":"n3\.2","msg":"follows/, "stderr");
   await cluster.machines.get("n3")!.sees(/"node":"n3\.1","msg":"follows/, "stderr");
   await until(async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"), 100);
   await load.check();
+  // Only founders choose the etcd database.
+  using client = await RawClient.connect(cluster.addressOf("n3").port, cluster.addressOf("n3").host);
+  assert.match(String(await client.call("INFO")), /etcd_database:0/);
 });
 
 test("a split that cannot start its member fails cleanly, and one can be canceled", async () => {
@@ -94,6 +106,8 @@ test("a split that cannot start its member fails cleanly, and one can be cancele
   assert.match((await cluster.run("shard", "cancel")).stderr, /no split or rebalance is in progress/);
 
   assert.equal(await cluster.split(), 1);
+  // Without the marker, no later cancellation of the ticket can erase the shard.
+  await until(() => !existsSync(join(cluster.directoryOf("n1"), "shard-1", "split.json")), 50);
   cluster.killMember("n1.1");
   await cluster.machines.get("n1")!.sees(/n1\.1 exited \(SIGKILL\): restarting/, "stderr");
   await load.check();

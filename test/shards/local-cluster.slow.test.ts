@@ -45,6 +45,23 @@ test("a plain kvorum cluster can be split, grows with --shards, and finds its sh
   assert.equal((await runKvorum(["get", "foo", "-c", `127.0.0.1:${basePort + 1}`])).stdout, "kept\n");
 });
 
+test("kvorum cluster --shards reports a refused split and prints its banner", async () => {
+  using folder = new TemporaryFolder();
+  const args = ["cluster", "--nodes", "1", "--dir", folder.path, "--base-port", String(basePort)];
+  {
+    const plain = startKvorum(args);
+    await using _ = stopping(plain);
+    await plain.sees(/Ctrl-C/);
+    using client = await RawClient.connect(basePort, "127.0.0.1");
+    const lease = await client.call("LEASE", "GRANT", "600000");
+    await client.call("LOCK", "ACQUIRE", "job", String(lease));
+  }
+  const refused = startKvorum([...args, "--shards", "2"]);
+  await using _ = stopping(refused);
+  await refused.sees(/a single-node cluster is ready/);
+  await refused.sees(/the cluster has 1 of 2 shards: /, "stderr");
+});
+
 test("kvorum start --memory --shards runs fixed shards with even slots", async () => {
   using folder = new TemporaryFolder();
   const [host, readyFile] = [`${reserveSubnet()}.1`, join(folder.path, "ready")];

@@ -90,18 +90,11 @@ function split(given: string | undefined, options: Options): Promise<void> {
 
 function rebalance(options: Options): Promise<void> {
   return withClient(options, async (client) => {
-    const drain = options.drain === undefined ? [] : ["DRAIN", ...String(options.drain).split(",")];
-    // A rebalance in progress may not drain these machines, so it must not pass for this one.
-    if (drain.length > 0 && (await retrying(() => client.status()))?.state === "running")
-      throw new KvorumError(
-        "ERR",
-        "an operation is in progress: wait for it, or follow a rebalance without --drain",
-      );
-    const operation = await startOperation(
-      client,
-      ["REBALANCE", ...drain],
-      ({ kind }) => kind === "rebalance",
-    );
+    const machines = options.drain === undefined ? [] : String(options.drain).split(",");
+    const words = ["REBALANCE", ...(machines.length === 0 ? [] : ["DRAIN", ...machines])];
+    const isSame = ({ kind, drained }: ShardOperation): boolean =>
+      kind === "rebalance" && machines.every((machine) => drained.split(",").includes(machine));
+    const operation = await startOperation(client, words, isSame);
     await finish(client, operation, "done", options);
   });
 }

@@ -79,7 +79,7 @@ async function start(command: Command): Promise<void> {
   const { createLogger } = await import("../logger.ts");
   ignoreOutputErrors();
   const logger = createLogger(config.loglevel, config.id);
-  if (role !== undefined) return runNode(config, logger, options, role);
+  if (role !== undefined) return runNode(config, logger, options, { role, machine });
   // Log warnings at error level, because the operator believes that the setting is in effect.
   for (const warning of warnings) logger.error(warning);
   for (const note of notes) logger.info(note);
@@ -105,13 +105,14 @@ async function warnOfShards(data: string, logger: Logger): Promise<void> {
       logger.error(`${data} has a member of shard ${shard}, which this process does not run: add --shards 1`);
 }
 
-/** Runs a node in this process. `role` is given if a supervisor has started it. */
+/** Runs a node in this process. `member` is given if a supervisor has started it. */
 async function runNode(
   config: NodeConfig,
   logger: Logger,
   options: OptionValues,
-  role?: MemberRole,
+  member?: { readonly role: MemberRole; readonly machine: NodeConfig },
 ): Promise<void> {
+  const role = member?.role;
   const { startNode } = await import("../../node/node.ts");
   const { tuneGarbageCollector } = await import("../../platform/gc-tuning.ts");
   tuneGarbageCollector();
@@ -129,6 +130,10 @@ async function runNode(
         : error;
     });
     rejoin?.mark(node).catch((error: unknown) => logger.error(`--rejoin-marker: ${String(error)}`));
+    if (member !== undefined && !isHome && !config.memory)
+      import("../shards/split-marker.ts")
+        .then(({ unmarkWhenAdopted }) => unmarkWhenAdopted(node, member.machine.data, member.role.shard))
+        .catch((error: unknown) => logger.error(`cannot remove the split marker: ${String(error)}`));
     return node;
   };
   const current = new Current(await launch({ ...config, resetsDefaultUser }));

@@ -78,6 +78,21 @@ export class ControllerLink {
     return assignments;
   }
 
+  /** Whether another member in --cluster answers, and belongs to a cluster already. */
+  findsCluster(): Promise<boolean> {
+    const { id, place } = this.#config;
+    const answers = [...place.listed]
+      .filter(([other]) => other !== id)
+      .map(async ([, address]) => {
+        const { answer } = await this.#send(address, "", { type: "who" });
+        if (answer.founders === undefined) throw new Error("the member has no cluster yet");
+      });
+    return Promise.any(answers).then(
+      () => true,
+      () => false,
+    );
+  }
+
   /** Ends the requests in progress. */
   close(): void {
     this.#isOpen = false;
@@ -100,31 +115,35 @@ export class ControllerLink {
 
   #ask(peer: string, cluster: string, request: ShardRequest): Promise<PeerReply> {
     const send = async (address: Address, question: PeerRequest): ReturnType<typeof ask> => {
-      if (!this.#isOpen) throw new KvorumError("ERR", "the supervisor is stopping");
-      const base = (this.#tls?.members ?? systemPlatform).dialer;
-      let connection: DialledStream | undefined;
-      const dialer: Dialer = {
-        connect: (options) => {
-          connection = base.connect(options);
-          this.#connections.add(connection);
-          return connection;
-        },
-      };
-      try {
-        const reply = await ask(address, question, {
-          own: this.#hello(cluster),
-          secrets: this.#secrets,
-          dialer,
-          clock,
-        });
-        if (request.to !== undefined && reply.answer.result !== undefined)
-          this.#lastPeer = formatAddress(address);
-        return reply;
-      } finally {
-        this.#connections.delete(connection!);
-      }
+      const reply = await this.#send(address, cluster, question);
+      if (request.to !== undefined && reply.answer.result !== undefined)
+        this.#lastPeer = formatAddress(address);
+      return reply;
     };
     return askShard({ network: { ask: send }, clock }, [peer], request);
+  }
+
+  async #send(address: Address, cluster: string, question: PeerRequest): ReturnType<typeof ask> {
+    if (!this.#isOpen) throw new KvorumError("ERR", "the supervisor is stopping");
+    const base = (this.#tls?.members ?? systemPlatform).dialer;
+    let connection: DialledStream | undefined;
+    const dialer: Dialer = {
+      connect: (options) => {
+        connection = base.connect(options);
+        this.#connections.add(connection);
+        return connection;
+      },
+    };
+    try {
+      return await ask(address, question, {
+        own: this.#hello(cluster),
+        secrets: this.#secrets,
+        dialer,
+        clock,
+      });
+    } finally {
+      this.#connections.delete(connection!);
+    }
   }
 
   #hello(cluster: string): Hello {

@@ -17,7 +17,7 @@ function isTransient(error: unknown): boolean {
   return error instanceof ConnectionError || error instanceof KvClientError;
 }
 
-/** Calls `work` until it succeeds, fails for good, or has failed for too long. */
+/** Calls `work` until it succeeds, fails permanently, or has failed for too long. */
 export async function retrying<T>(work: () => Promise<T>): Promise<T> {
   for (const endMs = performance.now() + outageMsMax; ; await sleep(pollMs))
     try {

@@ -41,18 +41,28 @@ export class LocalShards {
     for (const supervisor of this.#supervisors) supervisor.refresh();
   }
 
-  /** Resolves with the shards once the planned number of them serve, or once a split has failed. */
+  /** Resolves with the shards once the planned number of them serve, or once a split has failed or was refused. */
   async untilReady(target: Target): Promise<readonly ListedShard[]> {
     const client = new ShardClient(target);
+    /** The ID of the last operation that had ended before the start; 0 if there is none. */
+    let earlier: number | undefined;
     try {
       for (; this.#stopped === undefined; await sleep(pollMs)) {
         const [operation, shards] = await Promise.all([client.status(), client.list()]).catch(() => []);
-        if (shards === undefined || operation?.state === "running") continue;
+        if (shards === undefined) continue;
+        earlier ??= operation === undefined || operation.state === "running" ? 0 : operation.id;
+        if (operation?.state === "running") continue;
         if (shards.some(({ leader, isReachable }) => leader === "" || !isReachable)) continue;
         const members = this.#supervisors.flatMap(({ members }) => [...members.processes.values()]);
         if (members.some(({ isReady, problem }) => !isReady && problem === undefined)) continue;
-        if (shards.length >= this.#options.plan.shards || (operation && operation.state !== "done"))
-          return shards;
+        if (shards.length >= this.#options.plan.shards) return shards;
+        if (operation && operation.id !== earlier && operation.state !== "done") return shards;
+        const refusal = this.#supervisors.find(({ refusal }) => refusal !== undefined)?.refusal;
+        if (refusal === undefined) continue;
+        this.#options.print(
+          `the cluster has ${shards.length} of ${this.#options.plan.shards} shards: ${refusal}`,
+        );
+        return shards;
       }
       return [];
     } finally {

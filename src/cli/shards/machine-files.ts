@@ -8,7 +8,7 @@ import { shardDirectory } from "./member-config.ts";
 
 /** In the data directory: the last known peer addresses of shard 0. */
 const machineFile = "machine.json";
-/** In the directory of a shard: the ticket of the split for which it was created. */
+/** In the directory of a shard: the ticket of the split for which it was created, until that is complete. */
 const splitFile = "split.json";
 const format = 1;
 
@@ -60,7 +60,7 @@ export class MachineFiles {
     };
   }
 
-  /** Prepares the directory of a member that has not joined yet. */
+  /** Creates a member's directory if necessary, and writes or removes its split marker. */
   async prepare(shard: number, split: number | undefined): Promise<void> {
     const directory = shardDirectory(this.#data, shard);
     await systemDisk.makeDirectory(directory);

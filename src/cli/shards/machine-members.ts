@@ -33,7 +33,7 @@ export class MachineMembers {
   readonly joins: Map<number, Join> = new Map();
   /** Peer addresses of members of shard 0. */
   seeds: readonly string[] = [];
-  /** Whether the machine had no data when the supervisor started. */
+  /** Whether the machine had no data when the supervisor started, and has found no existing cluster. */
   isNew = false;
   /** The number of members that share the machine's memory, as far as it is known before they start. */
   expected = 1;
@@ -56,6 +56,7 @@ export class MachineMembers {
       ...{ id, environment, isRaw },
       args: (isFirstStart) => this.#argumentsOf(shard, isFirstStart),
       onOutput: (line) => onOutput(id, line),
+      retriesUnconfirmed: shard !== homeShard,
       onChange: this.#onChange,
       onExit: (message) => logger.error(message),
     });
@@ -68,7 +69,7 @@ export class MachineMembers {
     this.joins.delete(shard);
   }
 
-  /** Stops all members for good. Resolves with whether all of them have stopped cleanly. */
+  /** Stops all members permanently. Resolves with whether all of them have stopped cleanly. */
   async stopAll(): Promise<boolean> {
     const { config, logger } = this.#options;
     this.#isStopping = true;

@@ -31,6 +31,7 @@ test("etcd clients get database 1 only in a cluster that is founded with several
       .etcdDatabase;
   assert.equal(databaseOf({}, true), 1);
   assert.equal(databaseOf({}, false), 0);
+  assert.equal(databaseOf({ join: "127.0.0.1:7000" }, true), 0);
   assert.equal(databaseOf({ shards: "1" }, true), 0);
   assert.equal(databaseOf({ "etcd-database": "15" }, true), 15);
 });

@@ -13,7 +13,7 @@ export interface MemberRole {
   readonly seeds: readonly string[];
   /** The member's share of the container's memory; absent if there is no limit to share. */
   readonly containerBytes?: number | undefined;
-  /** Whether the machine had no data when its supervisor started. */
+  /** Whether the machine had no data when its supervisor started, and has found no existing cluster. */
   readonly isNew: boolean;
 }
 
@@ -49,8 +49,9 @@ export function memberConfig(machine: NodeConfig, role: MemberRole): NodeConfig 
 
 function homeConfig(machine: NodeConfig, { isNew, join: joining }: MemberRole): NodeConfig {
   const { etcdListen, sources, server } = machine;
+  const mayFound = isNew && !joining && machine.place.join === undefined;
   const movesEtcd =
-    isNew && !joining && machine.sharding!.shards > 1 && etcdListen && sources["etcd-database"] === "default";
+    mayFound && machine.sharding!.shards > 1 && etcdListen && sources["etcd-database"] === "default";
   return movesEtcd ? { ...machine, server: { ...server, etcdDatabase: shardedEtcdDatabase } } : machine;
 }
 

@@ -6,6 +6,8 @@ export interface MemberProcessOptions
   extends Pick<ChildOptions, "id" | "environment" | "onOutput" | "isRaw"> {
   /** Returns the command-line arguments for the next start. */
   readonly args: (isFirstStart: boolean) => readonly string[];
+  /** Whether the process is restarted after a removal that no other member has confirmed. */
+  readonly retriesUnconfirmed: boolean;
   /** Called when the process has become ready or has exited. */
   readonly onChange: () => void;
   /** Called with a message when the process has exited unexpectedly. */
@@ -50,7 +52,7 @@ export class MemberProcess {
     return this.#failures < 2 || (this.isReady && this.#hasRecovered) ? undefined : this.#lastError;
   }
 
-  /** Stops the process for good. Resolves with what went wrong, if anything. */
+  /** Stops the process permanently. Resolves with what went wrong, if anything. */
   async stop(): Promise<string | undefined> {
     this.#isStopping = true;
     clearTimeout(this.#restart);
@@ -94,9 +96,9 @@ export class MemberProcess {
   }
 
   #exited(how: string, code: number | undefined): void {
-    const { id, onChange, onExit } = this.#options;
+    const { id, onChange, onExit, retriesUnconfirmed } = this.#options;
     if (code === removedExitCodes.confirmed) this.removal = "confirmed";
-    else if (code === removedExitCodes.unconfirmed) this.removal = "unconfirmed";
+    else if (code === removedExitCodes.unconfirmed && !retriesUnconfirmed) this.removal = "unconfirmed";
     else {
       this.#failures = this.#hasRecovered ? 1 : this.#failures + 1;
       const delayMs = Math.min(restartMsMax, restartMsMin * 2 ** (this.#failures - 1));

@@ -37,14 +37,17 @@ export async function runMachine(
   const ended = new Promise<Error | undefined>((resolve) => {
     end = resolve;
   });
-  let hasBanner = false;
+  let [hasBanner, isMarkedReady] = [false, false];
   const check = (): void => {
     const { processes } = supervisor.members;
     const failure = failureOf(processes, config.memory, removedExitCode);
     if (failure !== undefined) end(failure);
-    if (hasBanner || failure !== undefined || [...processes.values()].some(({ isReady }) => !isReady)) return;
+    if (isMarkedReady || failure !== undefined || [...processes.values()].some(({ isReady }) => !isReady))
+      return;
+    if (!hasBanner) new LossyOutput(process.stdout).write(machineBanner(config, processes.has(homeShard)));
     hasBanner = true;
-    new LossyOutput(process.stdout).write(machineBanner(config, processes.has(homeShard)));
+    if (supervisor.awaitsAssignments) return;
+    isMarkedReady = true;
     if (readyFile !== undefined)
       touch(readyFile).catch(({ message }: Error) => logger.error(`--ready-file: ${message}`));
   };
@@ -59,6 +62,8 @@ export async function runMachine(
   onStopSignals(logger, async () => end());
   await supervisor.start().then(check, end);
   const failure = await ended;
+  // Assignments that arrive during the shutdown must not create the file.
+  isMarkedReady = true;
   if (readyFile !== undefined) await removeIfExists(systemDisk, readyFile).catch(() => {});
   const isClean = await supervisor.stop();
   if (failure !== undefined) throw failure;

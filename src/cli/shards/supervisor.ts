@@ -24,6 +24,10 @@ const quietMs = 10_000;
  */
 export class Supervisor {
   readonly members: MachineMembers;
+  /** Whether the machine may lack members: it started without data, and has not received its assignments yet. */
+  awaitsAssignments = false;
+  /** Why the cluster does not add the shards that the `shards` setting asks for, as last reported. */
+  refusal: string | undefined;
   readonly #options: MachineOptions;
   readonly #files: MachineFiles;
   readonly #link: ControllerLink;
@@ -60,11 +64,15 @@ export class Supervisor {
     const shards: number[] = [];
     for (const shard of [homeShard, ...(await this.#files.shards())])
       if (await this.#files.hasData(shard)) shards.push(shard);
+    this.awaitsAssignments = shards.length === 0;
     members.isNew = shards.length === 0 && this.#storedSeeds.length === 0;
     // Without --cluster, an empty directory becomes a cluster of its own.
     const founds = config.place.join === undefined && (members.isNew || config.place.listed.size > 1);
     if (founds && !shards.includes(homeShard)) shards.unshift(homeShard);
     members.expected = members.isNew ? config.sharding!.shards : shards.length;
+    // Only the default of `etcd-database` differs between a founder and the replacement of a machine.
+    if (members.isNew && config.etcdListen && isHomeReady === undefined)
+      members.isNew = !(await this.#link.findsCluster());
     members.seeds = this.#seedsWith(this.#storedSeeds, shards.includes(homeShard));
     for (const shard of shards) if (shard !== homeShard || isHomeReady === undefined) members.start(shard);
     this.#loop = this.#run();
@@ -105,6 +113,9 @@ export class Supervisor {
         if (assignments === undefined || this.#isStopping) continue;
         known = undefined;
         await this.#apply(assignments);
+        this.refusal = assignments.refusal;
+        this.awaitsAssignments = false;
+        this.#options.onChange?.();
         [known, answeredMs, hasLogged] = [assignments, systemClock.monotonicMs(), false];
       } catch (error) {
         const isLasting = systemClock.monotonicMs() - answeredMs > quietMs;
@@ -169,7 +180,7 @@ export class Supervisor {
         canceled.includes(stored.split) &&
         (stored.cluster ?? cluster) === cluster
       )
-        await this.#erase(shard, "was started for a split that is canceled");
+        await this.#eraseCopy(shard);
       else if (
         stored &&
         stored.cluster === undefined &&
@@ -195,6 +206,14 @@ export class Supervisor {
   async #abandonJoin(shard: number): Promise<void> {
     await this.members.stop(shard);
     if (await this.#files.hasData(shard)) this.members.start(shard);
+  }
+
+  /** Erases the copy for a canceled split, unless its member has adopted the slots at the last moment. */
+  async #eraseCopy(shard: number): Promise<void> {
+    await this.members.processes.get(shard)?.stop();
+    const stored = await this.#files.read(shard).catch(() => undefined);
+    if (stored?.split === undefined) this.members.start(shard);
+    else await this.#erase(shard, "was started for a split that is canceled");
   }
 
   async #erase(shard: number, reason: string): Promise<void> {

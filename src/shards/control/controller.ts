@@ -25,6 +25,8 @@ const discoveryMs = 2_000;
 const pollMs = 50;
 /** The delay before the `shards` setting causes another split, after one was refused or has failed. */
 const growthRetryMs = 30_000;
+/** Each failed split uses up tickets, so the delay doubles after each failure, up to this value. */
+const growthRetryMsMax = 3_600_000;
 
 /**
  * Starts and executes splits and rebalances, one at a time. It acts only on the leader of shard 0, and is idle
@@ -41,6 +43,8 @@ export class Controller {
   #isStepping = false;
   /** When the `shards` setting may cause the next split. */
   #growthMs = 0;
+  /** The delay after the next failed split. */
+  #failureDelayMs = growthRetryMs;
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
@@ -152,13 +156,17 @@ export class Controller {
     const most = Math.max(...this.#machines.available.map((id) => this.#machines.get(id)!.shards));
     if (most <= Math.max(1, state.lastShard + 1) || this.#nowMs < this.#growthMs) return false;
     const wanted = Math.min(...votersOf(own.info).map((id) => this.#machines.get(id)?.shards ?? 0));
+    if (wanted > directory.map.length && wanted === state.declinedShards)
+      this.#machines.setRefusal("the automatic split was canceled: run kvorum shard split");
     const isDue = wanted > directory.map.length && wanted !== state.declinedShards;
     const isServing = (): boolean =>
       directory.map.every(({ isReachable, leader }) => isReachable && leader !== "");
     if (!isDue || !isServing() || server.replica.store.version < shardsSince) return false;
     const { operation } = state;
+    if (operation?.state === "done") this.#failureDelayMs = growthRetryMs;
     if (operation?.state === "failed" && this.#growthMs === 0) {
-      this.#growthMs = this.#nowMs + growthRetryMs;
+      this.#growthMs = this.#nowMs + this.#failureDelayMs;
+      this.#failureDelayMs = Math.min(2 * this.#failureDelayMs, growthRetryMsMax);
       return false;
     }
     this.#growthMs = 0;
@@ -166,9 +174,11 @@ export class Controller {
       const cut = (): Cut | undefined =>
         directory.map.length < wanted ? growthCut(directory.map, wanted) : undefined;
       await this.#beginSplit(state, "", cut, wanted);
+      this.#machines.setRefusal(undefined);
     } catch (error) {
       if (!(error instanceof KvorumError) || error.code !== "ERR" || !isServing()) throw error;
       this.#growthMs = this.#nowMs + growthRetryMs;
+      this.#machines.setRefusal(error.message);
       server.parts.logger.error(`shards is ${wanted}, but no shard can be added: ${error.message}`);
     }
     return true;

@@ -16,6 +16,7 @@ export class Machines {
   readonly #reports = new Map<string, { readonly report: MachineReport; readonly atMs: number }>();
   /** Callbacks that make the held reports check their assignments again. */
   readonly #held = new Set<() => void>();
+  #refusal: string | undefined;
   #isOpen = true;
 
   constructor(parts: ShardParts, record: ControlRecord) {
@@ -66,9 +67,17 @@ export class Machines {
     }
   }
 
+  /** Tells the supervisors why no shard is added for the `shards` setting; undefined withdraws the reason. */
+  setRefusal(refusal: string | undefined): void {
+    if (refusal === this.#refusal) return;
+    this.#refusal = refusal;
+    this.#wake();
+  }
+
   /** Forgets all machines and answers their reports, so that they look for the new leader. */
   clear(): void {
     this.#reports.clear();
+    this.#refusal = undefined;
     this.#wake();
   }
 
@@ -108,6 +117,7 @@ export class Machines {
         (join) => join ?? [],
       ),
       canceled: canceled.filter((ticket) => report.members.some(({ split }) => split === ticket)),
+      refusal: this.#refusal,
     };
   }
 

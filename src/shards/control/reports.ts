@@ -31,6 +31,8 @@ export type Assignments = {
   readonly joins: readonly Join[];
   /** The tickets in the report whose splits were canceled. Their directories hold only copies. */
   readonly canceled: readonly number[];
+  /** Why the cluster does not add the shards that the `shards` setting asks for; absent unless it has refused. */
+  readonly refusal?: string | undefined;
 };
 
 /** How a new member joins its shard. */

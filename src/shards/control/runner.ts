@@ -44,11 +44,12 @@ export class OperationRunner {
       state === "running"
         ? { ...running, ...(ending && { phase: "canceling" }) }
         : { phase: "", percent: state === "done" ? 100 : 0, error };
-    const none = { shard: -1, newShard: -1, first: -1, last: -1, from: "", to: "", moves: 0 };
+    const none = { shard: -1, newShard: -1, first: -1, last: -1, from: "", to: "", moves: 0, drained: "" };
     const common = { id, kind, state, ...progress, ...none };
     if (operation.kind === "rebalance") {
       const { move, moves } = operation;
-      return { ...common, ...move, from: move?.from ?? "", to: move?.to ?? "", moves };
+      const drained = operation.drained.join(",");
+      return { ...common, ...move, from: move?.from ?? "", to: move?.to ?? "", moves, drained };
     }
     const { parent, shard, first, last, machines } = operation;
     return { ...common, shard: parent, newShard: shard, first, last, to: machines.join(",") };
@@ -200,5 +201,6 @@ export class OperationRunner {
 }
 
 function keyOf(operation: Operation): string {
-  return `${operation.id} ${operation.kind === "split" ? operation.ticket : operation.moves}`;
+  if (operation.kind === "split") return `${operation.id} ${operation.ticket}`;
+  return `${operation.id} ${operation.moves} ${operation.move === undefined ? "planning" : "moving"}`;
 }

@@ -82,7 +82,11 @@ export class ControlRecord {
     const state: ControlState = isRestored
       ? {
           ...stored,
-          operation: { ...operation, state: "failed", error: "the cluster was restored meanwhile" },
+          operation: {
+            ...operation,
+            state: "failed",
+            error: "the cluster was restored from a backup during the operation",
+          },
         }
       : stored;
     this.#texts.set(state, text);
