@@ -1,8 +1,11 @@
 import { pause } from "../platform/clock.ts";
 import type { ShardParts } from "./parts.ts";
 
-/** The time between two log entries that delete keys, which leaves most of the CPU to clients. */
-const intervalMs = 3;
+/**
+ * After each log entry, the sweeper waits this many times as long as the entry took. The followers apply it
+ * later than the leader, and would otherwise fall behind and delay their clients.
+ */
+const restFactor = 3;
 /** The first entry waits until the new shard serves its slots, since both often share a machine. */
 const delayMs = 300;
 
@@ -29,6 +32,10 @@ export class Sweeper {
   async #sweep(): Promise<void> {
     const { own, server } = this.#parts;
     await pause(server.clock, delayMs);
-    while (own.leads && (await own.change("SWEEP"))) await pause(server.clock, intervalMs);
+    while (own.leads) {
+      const startMs = server.clock.monotonicMs();
+      if (!(await own.change("SWEEP"))) return;
+      await pause(server.clock, Math.ceil(restFactor * (server.clock.monotonicMs() - startMs)));
+    }
   }
 }

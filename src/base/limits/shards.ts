@@ -11,7 +11,7 @@ export const shardLimits = {
    * The number of keys, and of their bytes, that one log entry examines while a shard deletes the keys that a
    * split has moved. That takes about 1 ms. A change needs a new engine version.
    */
-  sweptKeysPerEntry: 2_000,
+  sweptKeysPerEntry: 400,
   sweptBytesPerEntry: 1_048_576,
   /**
    * How long the slots of a split may stay frozen before the parent shard cancels it and serves them again. It
