@@ -10,6 +10,7 @@ const longest: readonly string[] = [
   "test/paper/mutants.slow",
   "sim/mutants/mutants.slow",
   "sim/shards/run.slow",
+  "test/shards/",
   "src/engine/executor/work.slow",
   "test/etcd/bounds.slow",
   "test/http/dashboard.slow",

@@ -128,7 +128,10 @@ export class ClusterKeys {
     this.#shardCheck ??= this.callShards(["KVORUM", "STATUS"]).then((replies) => {
       if (replies.length === 1) return;
       if (new Set(replies.map((reply) => String(replyFieldsOf(reply).redirect))).size === 1) return;
-      throw new KvorumError("ERR", `the shards of ${this.#name} differ in the setting redirect: set it on all members`);
+      throw new KvorumError(
+        "ERR",
+        `the shards of ${this.#name} differ in the setting redirect: set it on all members`,
+      );
     });
     return this.#shardCheck;
   }

@@ -7,6 +7,8 @@ import { Span } from "../storage/trees/item.ts";
 import { Pack } from "../storage/trees/pack.ts";
 import { rowsKind } from "./chunk.ts";
 
+const space = 0x20;
+
 /** The rows of the system table `shard`. A snapshot repeats them in its header, since its rows come last. */
 export interface ShardRows {
   readonly ownership: Ownership;
@@ -31,6 +33,6 @@ export function replaceShardRows(chunk: Buffer, replacement: ShardRows): void {
     const text = Buffer.from(JSON.stringify(replacement[name]));
     if (text.length > value.to - value.from)
       throw new KvorumError("ERR", `the ${name} of the shard in the snapshot differ from its header`);
-    text.copy(chunk.fill(" ", value.from, value.to), value.from);
+    text.copy(chunk.fill(space, value.from, value.to), value.from);
   }
 }
