@@ -24,8 +24,9 @@ export function redirection(client: ClientContext, command: Command, args: Argum
 }
 
 /** Returns the error for a subcommand of CLUSTER that reads keys, if this node is not a cluster; otherwise "". */
-export function refusalWithoutCluster({ server }: ClientContext, { group, route }: Command): string {
-  const isRefused = group === "cluster" && route === "read" && !redisTopologyOf(server)?.isCluster;
+export function refusalWithoutCluster({ server }: ClientContext, { fullName, route }: Command): string {
+  const isRefused =
+    route === "read" && fullName.startsWith("cluster|") && !redisTopologyOf(server)?.isCluster;
   return isRefused ? "ERR This instance has cluster support disabled" : "";
 }
 
