@@ -1,6 +1,7 @@
 import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
+const queuedSince = 8;
 const query = { flags: ["stale"] } as const;
 const own = { complexity: "O(1)", since: "kvorum", flags: ["stale", "fast"] } as const;
 const slotKeys = {
@@ -64,6 +65,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
       {
         ...query,
         name: "myshardid",
+        queuedSince,
         arity: 2,
         since: "7.2.0",
         summary: "Returns the id of this node's shard",
@@ -78,6 +80,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
       },
       {
         name: "replicas",
+        queuedSince,
         flags: ["admin", "stale"],
         arity: 3,
         since: "5.0.0",
@@ -87,6 +90,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
       },
       {
         name: "slaves",
+        queuedSince,
         flags: ["admin", "stale"],
         arity: 3,
         summary: "An older name of CLUSTER REPLICAS",
@@ -113,10 +117,11 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
   {
     ...container,
     name: "shard",
+    queuedSince,
     since: "kvorum",
     summary: "Lists, splits and rebalances the shards of the cluster",
     subcommands: [
-      help("SHARD"),
+      help("SHARD", { queuedSince }),
       {
         ...shardControl,
         name: "cancel",
