@@ -75,15 +75,18 @@ test("a follower that sleeps between its ticks starts an election as early as on
   };
   // The loop is synchronous, so that no message and no other tick comes in between.
   const startMs = consensus.pauses.awakeMs();
+  // A stall of this process during the start extends the election timeout.
+  let marginMs = 0;
   let sleptMs = 0;
   t.mock.method(consensus.pauses, "awakeMs", () => startMs + sleptMs);
   while (!hasAsked && sleptMs < 60_000) {
     consensus.sleep(sleepMs);
     sleptMs += sleepMs;
     consensus.tick();
+    marginMs = Math.max(marginMs, consensus.marginMs);
   }
   ok(
-    sleptMs > (electionTicksMin * tickMs) / 2 && sleptMs <= electionTicksMax * tickMs + sleepMs,
+    sleptMs > (electionTicksMin * tickMs) / 2 && sleptMs <= electionTicksMax * tickMs + marginMs + sleepMs,
     `${sleptMs}`,
   );
 });
