@@ -7,7 +7,7 @@ import { type ClusterPlan, listOf, type PlannedNode } from "../cluster/cluster-p
 import type { Target } from "../target.ts";
 import { ShardClient } from "./shard-client.ts";
 import type { ListedShard } from "./shard-list.ts";
-import { Supervisor } from "./supervisor.ts";
+import { MachineSupervisor } from "./supervisor.ts";
 
 export interface LocalShardsOptions {
   readonly plan: ClusterPlan;
@@ -25,7 +25,7 @@ const pollMs = 100;
 /** The shards of `kvorum cluster` after the first. Each node of shard 0 counts as a machine, with a supervisor. */
 export class LocalShards {
   readonly #options: LocalShardsOptions;
-  readonly #supervisors: Supervisor[] = [];
+  readonly #supervisors: MachineSupervisor[] = [];
   readonly #started: Promise<void>;
   #stopped: Promise<boolean> | undefined;
 
@@ -94,7 +94,7 @@ export class LocalShards {
       const { id, data, client, peer } = node;
       const addresses = { listen: formatAddress(client), "peer-listen": formatAddress(peer) };
       const flags = { id, data, ...addresses, cluster: listOf(plan), ...sharding };
-      const supervisor = new Supervisor({
+      const supervisor = new MachineSupervisor({
         config: readConfig({ flags, environment, file }).config,
         args: [
           ...argumentsOf(node),

@@ -16,7 +16,7 @@ import { lossText } from "../logger.ts";
 import { ownCommand } from "../print/banner.ts";
 import { colorsFor } from "../print/output.ts";
 import type { MemberProcess } from "./member-process.ts";
-import { Supervisor } from "./supervisor.ts";
+import { MachineSupervisor } from "./supervisor.ts";
 
 export interface RunOptions {
   readonly removedExitCode: number;
@@ -51,7 +51,7 @@ export async function runMachine(
     if (readyFile !== undefined)
       touch(readyFile).catch(({ message }: Error) => logger.error(`--ready-file: ${message}`));
   };
-  const supervisor: Supervisor = new Supervisor({
+  const supervisor: MachineSupervisor = new MachineSupervisor({
     ...{ config, logger, isRaw },
     args: process.argv.slice(2),
     environment: process.env,

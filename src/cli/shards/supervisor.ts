@@ -22,7 +22,7 @@ const quietMs = 10_000;
  * Runs the members of one machine. It starts those that have a data directory on its own, and learns from the
  * controller which ones to add. It erases a directory only if the cluster has confirmed that it is not needed.
  */
-export class Supervisor {
+export class MachineSupervisor {
   readonly members: MachineMembers;
   /** Whether the machine may lack members: it started without data, and has not received its assignments yet. */
   awaitsAssignments = false;

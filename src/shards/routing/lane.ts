@@ -1,6 +1,6 @@
 import { Fifo } from "../../base/fifo.ts";
 import type { Job, Part } from "./jobs/job.ts";
-import type { Link, LinkUser } from "./link.ts";
+import type { LinkUser, ShardLink } from "./link.ts";
 import { slotsRequest } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
 import { errorOf, isRefusal, numberOf } from "./reply-frames.ts";
@@ -18,7 +18,7 @@ export interface LaneOwner {
 export class Lane implements LinkUser {
   readonly shard: number;
   /** Undefined until a link is available. */
-  link: Link | undefined;
+  link: ShardLink | undefined;
   readonly #owner: LaneOwner;
   readonly #links: Links;
   readonly #sent = new Fifo<{ readonly job: Job; readonly part: Part }>();
@@ -85,7 +85,7 @@ export class Lane implements LinkUser {
     }
   }
 
-  #leased(link: Link | undefined): void {
+  #leased(link: ShardLink | undefined): void {
     if (link !== undefined && !this.#isCanceled) {
       this.link = link;
       link.user = this;
@@ -102,14 +102,14 @@ export class Lane implements LinkUser {
     }
   }
 
-  #release(link: Link): void {
+  #release(link: ShardLink): void {
     if (this.#wasRefused) link.acknowledgeFreeze();
     this.#owner.emptied(this);
     this.#links.release(link);
   }
 }
 
-function write(link: Link, job: Job, { request, asksSlots }: Part): void {
+function write(link: ShardLink, job: Job, { request, asksSlots }: Part): void {
   link.actAs(job.settings);
   link.send(request);
   if (asksSlots) link.send(slotsRequest);

@@ -7,7 +7,7 @@ import { ReplyFrames } from "./reply-frames.ts";
 /** The current user of a link. */
 export interface LinkUser {
   reply(reply: Buffer): void;
-  /** Called after the replies of one read. Returns false to stop reading until `Link.resume`. */
+  /** Called after the replies of one read. Returns false to stop reading until `ShardLink.resume`. */
   wantsMore(): boolean;
   broken(): void;
 }
@@ -19,11 +19,11 @@ export interface LinkTarget {
   readonly peer: string;
   /** Called whenever bytes arrive from it. */
   heard(): void;
-  closed(link: Link): void;
+  closed(link: ShardLink): void;
 }
 
 /** The sending end of a connection to a member that executes commands for this member's clients. */
-export class Link implements StreamHandler {
+export class ShardLink implements StreamHandler {
   readonly target: LinkTarget;
   /** Undefined while the link is idle. */
   user: LinkUser | undefined;

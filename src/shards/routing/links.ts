@@ -1,12 +1,12 @@
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
-import type { Link } from "./link.ts";
+import type { ShardLink } from "./link.ts";
 import { MemberLinks } from "./member-links.ts";
 import type { Acceptor } from "./pipe.ts";
 
 /** Receives a link, or undefined if no member of the shard could be reached within the write timeout. */
-type Taker = (link: Link | undefined) => void;
+type Taker = (link: ShardLink | undefined) => void;
 
 interface ShardLinks {
   readonly shard: number;
@@ -52,7 +52,7 @@ export class Links implements ShardTask {
   }
 
   /** Takes back a link that has no outstanding commands. */
-  release(link: Link): void {
+  release(link: ShardLink): void {
     link.user = undefined;
     link.resume();
     const links = this.#linksTo(link.target.shard);

@@ -2,7 +2,7 @@ import { parseAddress } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { ShardParts } from "../parts.ts";
-import { Link, type LinkTarget } from "./link.ts";
+import { type LinkTarget, ShardLink } from "./link.ts";
 import { encode, linkCommand, linkService } from "./link-protocol.ts";
 import { type Acceptor, connectInProcess } from "./pipe.ts";
 import { isError, numberOf } from "./reply-frames.ts";
@@ -20,9 +20,9 @@ export class MemberLinks implements LinkTarget {
   failedMs: number = Number.NEGATIVE_INFINITY;
   readonly #parts: ShardParts;
   readonly #acceptLocal: Acceptor;
-  readonly #links = new Set<Link>();
+  readonly #links = new Set<ShardLink>();
   /** The idle links, the most recently used last. */
-  #idle: Link[] = [];
+  #idle: ShardLink[] = [];
   /** The number of ticks in a row with outstanding commands and no data from the member. */
   #silentTicks = 0;
   #isProbing = false;
@@ -34,19 +34,19 @@ export class MemberLinks implements LinkTarget {
     this.peer = peer;
   }
 
-  takeIdle(): Link | undefined {
+  takeIdle(): ShardLink | undefined {
     return this.#idle.pop();
   }
 
-  keepIdle(link: Link): void {
+  keepIdle(link: ShardLink): void {
     link.idleSinceMs = this.#parts.server.coarseMs;
     this.#idle.push(link);
   }
 
   /** Opens a link. Calls `done` in a later event loop iteration, without a link if that failed. */
-  dial(done: (link: Link | undefined) => void): void {
+  dial(done: (link: ShardLink | undefined) => void): void {
     const { clock, settings } = this.#parts.server;
-    let link: Link | undefined;
+    let link: ShardLink | undefined;
     let isDone = false;
     const finish = (isOpen: boolean): void => {
       if (isDone) return;
@@ -74,7 +74,7 @@ export class MemberLinks implements LinkTarget {
     this.#silentTicks = 0;
   }
 
-  closed(link: Link): void {
+  closed(link: ShardLink): void {
     this.#links.delete(link);
     const at = this.#idle.indexOf(link);
     if (at >= 0) this.#idle.splice(at, 1);
@@ -120,8 +120,8 @@ export class MemberLinks implements LinkTarget {
     return () => {};
   }
 
-  #greet(stream: Stream, finish: (isOpen: boolean) => void): Link {
-    const link = new Link(stream, this, this.#parts.server.clock);
+  #greet(stream: Stream, finish: (isOpen: boolean) => void): ShardLink {
+    const link = new ShardLink(stream, this, this.#parts.server.clock);
     this.#links.add(link);
     link.user = {
       reply(reply) {
