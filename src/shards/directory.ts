@@ -81,7 +81,11 @@ export class Directory implements Shards {
 
   ask(shard: number, action: string, fields: PeerReply = {}): Promise<PeerReply> {
     if (shard === this.#own.number && this.#own.isCurrent) return this.#requests.askOwn(action, fields);
-    const members = this.map.find((one) => one.shard === shard)?.members ?? [];
+    const { locations, ownership } = this.#own.state;
+    const known = this.map.find((one) => one.shard === shard)?.members ?? [];
+    const stored = locations.find((one) => one.shard === shard)?.members ?? [];
+    // The freeze has just stored the members of a new shard's parent. The map may have those of an older snapshot.
+    const members = shard === ownership.parent ? [...stored, ...known] : [...known, ...stored];
     const peers = [...members.map(({ peer }) => peer), ...(shard === homeShard ? this.#seeds : [])];
     return this.#requests.ask([...new Set(peers)], shard, action, fields);
   }

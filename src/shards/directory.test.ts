@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { systemClock } from "../platform/clock.ts";
+import { Directory } from "./directory.ts";
+import type { OwnShard } from "./own-shard.ts";
+import type { ShardRequests } from "./requests.ts";
+
+const locationAt = (...peers: string[]) => ({
+  ...{ shard: 1, first: 8_192, ticket: 1 },
+  members: peers.map((peer) => ({ id: peer, isVoter: true, client: "", peer })),
+});
+
+test("a new shard asks its parent at the addresses of the freeze, not at those of an older snapshot", async () => {
+  // A restore stores no members, and a rebalance leaves former ones in older snapshots.
+  for (const outdated of [[], ["moved:1"]]) {
+    const state = { isSharded: true, listen() {}, locations: [locationAt(...outdated)], ownership: {} };
+    const own = { state, number: 1, info: locationAt(...outdated) };
+    const requests = { onAction() {}, ask: async (peers: string[]) => ({ peers }) };
+    const directory = new Directory(
+      own as unknown as OwnShard,
+      requests as unknown as ShardRequests,
+      systemClock,
+      [],
+    );
+    assert.equal(directory.map.length, 1);
+
+    Object.assign(state, { locations: [locationAt("current:1")], ownership: { parent: 1 } });
+    Object.assign(own, { number: 2, info: { shard: 2, first: 12_288, ticket: 2, members: [] } });
+    directory.tick();
+    assert.deepEqual(await directory.ask(1, "release"), { peers: ["current:1", ...outdated] });
+  }
+});
