@@ -352,6 +352,11 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "WAIT counts the other members that hold a write, at any node, and gives up in time",
   },
   {
+    title: "Moving slots",
+    file: "test/shards/split.slow.test.ts",
+    test: "a shard and its child are split, and all three survive a restart of every member",
+  },
+  {
     title: "Offsets in `ROLE` and `INFO`",
     file: "test/cluster/replication.slow.test.ts",
     test: "ROLE and INFO tell a leader from those who follow it, learners too, and where they are",
