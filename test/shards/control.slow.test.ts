@@ -6,7 +6,6 @@ import { test } from "node:test";
 import { machineOf } from "../../src/shards/control/reports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
-import { until } from "../support/until.ts";
 import { CounterLoad } from "./counter-load.ts";
 
 const environment = { KVORUM_CLUSTER_SECRET: "a secret that supervisors need too" };
@@ -41,14 +40,17 @@ test("a split survives the loss of the controller, and members move onto and off
     [0, 8192, 12000],
   );
   await load.check();
-  await until(async () => {
+  await cluster.until(async () => {
     const leaders = (await cluster.list()).map(({ shard, leader }) => machineOf(leader, shard));
     return leaders.sort().join() === "n1,n2,n3";
   }, 100);
 
   await cluster.startMachine("n4").sees(/shard rebalance/);
   assert.equal((await cluster.run("shard", "rebalance")).stdout, "2 members were moved\n");
-  await until(async () => (await layoutOf(cluster)).flat().filter((id) => id === "n4").length === 2, 100);
+  await cluster.until(
+    async () => (await layoutOf(cluster)).flat().filter((id) => id === "n4").length === 2,
+    100,
+  );
   const layout = await layoutOf(cluster);
   assert.deepEqual(
     layout.map((voters) => voters.length),
@@ -56,7 +58,7 @@ test("a split survives the loss of the controller, and members move onto and off
   );
   for (const shard of [1, 2]) {
     const former = cluster.founders.find((id) => !layout[shard]!.includes(id))!;
-    await until(() => !hasData(cluster, former, shard), 50);
+    await cluster.until(() => !hasData(cluster, former, shard));
   }
   await load.check();
 
@@ -66,7 +68,10 @@ test("a split survives the loss of the controller, and members move onto and off
   const drain = await cluster.run("shard", "rebalance", "--drain", "n4");
   assert.match(drain.stderr, /attaching to the rebalance in progress/);
   assert.equal(drain.stdout, "2 members were moved\n");
-  await until(async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"), 100);
+  await cluster.until(
+    async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"),
+    100,
+  );
   await load.check();
 
   // A machine that has lost its disk rejoins all of its shards.
@@ -75,11 +80,14 @@ test("a split survives the loss of the controller, and members move onto and off
   const readyFile = `${cluster.directoryOf("n3")}.ready`;
   const added = { KVORUM_READY_FILE: readyFile, KVORUM_ETCD_LISTEN: `${cluster.addressOf("n3").host}:2379` };
   const replacement = cluster.startMachine("n3", 2, { environment: { ...environment, ...added } });
-  await until(() => existsSync(readyFile), 20);
+  await cluster.until(() => existsSync(readyFile), 20);
   assert.ok(hasData(cluster, "n3", 1) && hasData(cluster, "n3", 2));
   await replacement.sees(/"node":"n3\.2","msg":"follows/, "stderr");
   await cluster.machines.get("n3")!.sees(/"node":"n3\.1","msg":"follows/, "stderr");
-  await until(async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"), 100);
+  await cluster.until(
+    async () => (await layoutOf(cluster)).every((voters) => voters.join() === "n1,n2,n3"),
+    100,
+  );
   await load.check();
   // Only founders choose the etcd database.
   using client = await RawClient.connect(cluster.addressOf("n3").port, cluster.addressOf("n3").host);
@@ -97,17 +105,19 @@ test("a split that cannot start its member fails cleanly, and one can be cancele
     /the split has failed \(shard 0 keeps its slots\): n1\.1 keeps exiting: .*7001.* in use/,
   );
   other.close();
+  // The member has created its identity, although it has never joined.
+  await cluster.until(() => !hasData(cluster, "n1", 1));
 
   await cluster.control("SPLIT");
   assert.equal((await cluster.control("CANCEL"))?.phase, "canceling");
   await cluster.untilServing(1);
   assert.equal((await cluster.control("STATUS"))?.state, "canceled");
-  await until(() => !hasData(cluster, "n1", 1), 50);
+  await cluster.until(() => !hasData(cluster, "n1", 1));
   assert.match((await cluster.run("shard", "cancel")).stderr, /no split or rebalance is in progress/);
 
   assert.equal(await cluster.split(), 1);
   // Without the marker, no later cancellation of the ticket can erase the shard.
-  await until(() => !existsSync(join(cluster.directoryOf("n1"), "shard-1", "split.json")), 50);
+  await cluster.until(() => !existsSync(join(cluster.directoryOf("n1"), "shard-1", "split.json")));
   cluster.killMember("n1.1");
   await cluster.machines.get("n1")!.sees(/n1\.1 exited \(SIGKILL\): restarting/, "stderr");
   await load.check();

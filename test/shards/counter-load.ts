@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { inspect } from "node:util";
 import type { Address } from "../../src/base/address.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 
 const counters = 8;
+/** The time in which every counter must make progress. It allows for restarts on a busy machine. */
+const progressMsMax = 120_000;
 
 /** Increments counters in all parts of the slot range, and checks that no increment is lost or applied twice. */
 export class CounterLoad {
@@ -14,6 +17,9 @@ export class CounterLoad {
   /** The acknowledged increments of each counter. */
   readonly #acknowledged: number[] = Array(counters).fill(0);
   readonly #violations: string[] = [];
+  /** The current connection of each counter, and its last reply or error. */
+  readonly #clients: (RawClient | undefined)[] = [];
+  readonly #lastReplies: unknown[] = [];
   #isRunning = true;
 
   /** `addresses` are tried in turn. The client knows nothing of shards. */
@@ -25,12 +31,20 @@ export class CounterLoad {
   /** Waits until every counter has been incremented again, then checks all replies so far. */
   async check(): Promise<void> {
     const before = [...this.#acknowledged];
-    await until(() => this.#acknowledged.every((count, counter) => count > before[counter]! + 1), 20);
+    const endMs = performance.now() + progressMsMax;
+    const stalled = (): number =>
+      this.#acknowledged.findIndex((count, counter) => count <= before[counter]! + 1);
+    await until(() => stalled() < 0 || performance.now() > endMs, 20);
+    assert.ok(
+      stalled() < 0,
+      `counter ${stalled()} has stalled after ${inspect(this.#lastReplies[stalled()])}`,
+    );
     assert.deepEqual(this.#violations, []);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isRunning = false;
+    for (const client of this.#clients) client?.socket.destroy();
     await Promise.all(this.#workers);
   }
 
@@ -41,8 +55,10 @@ export class CounterLoad {
     for (let attempt = counter; this.#isRunning; attempt++, await sleep(20)) {
       const { host, port } = this.#addresses[attempt % this.#addresses.length]!;
       using client = await RawClient.connect(port, host).catch(() => undefined);
+      this.#clients[counter] = client;
       for (; client !== undefined && this.#isRunning; await sleep(20)) {
-        const reply: Reply = await client.call("INCR", key).catch(() => null);
+        const reply: Reply = await client.call("INCR", key).catch(String);
+        this.#lastReplies[counter] = reply;
         if (typeof reply !== "number") {
           unknown++;
           break;

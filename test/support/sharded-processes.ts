@@ -21,6 +21,10 @@ export interface ShardedOptions {
 }
 
 const basePort = 7000;
+/** The timeout for a condition. It allows for several splits on a busy machine. */
+const waitMsMax = 120_000;
+/** The number of characters of each machine's log that a timeout error includes. */
+const logTailLength = 4_000;
 
 /**
  * A sharded cluster of real processes: one `kvorum start --shards` for each of the machines n1, n2, …. Each has
@@ -45,7 +49,10 @@ export class ShardedProcesses {
   static async start(options: ShardedOptions = {}): Promise<ShardedProcesses> {
     const cluster = new ShardedProcesses(options);
     for (const id of cluster.founders) cluster.startMachine(id);
-    await cluster.untilServing(options.shards ?? 1);
+    await cluster.untilServing(options.shards ?? 1).catch(async (error: unknown) => {
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    });
     return cluster;
   }
 
@@ -88,10 +95,11 @@ export class ShardedProcesses {
   }
 
   /** Stops a machine gracefully. */
-  stopMachine(id: string): Promise<Ending> {
+  async stopMachine(id: string): Promise<Ending> {
     const running = this.machines.get(id)!;
-    this.machines.delete(id);
     running.process.kill("SIGTERM");
+    await this.until(() => (running.process.exitCode ?? running.process.signalCode) !== null);
+    this.machines.delete(id);
     return running.ended;
   }
 
@@ -115,10 +123,10 @@ export class ShardedProcesses {
   /** Waits until a shard has a leader, and returns its ID. */
   async leaderOf(shard: number): Promise<string> {
     let leader = "";
-    await until(async () => {
+    await this.until(async () => {
       leader = (await this.list().catch(() => [])).find((one) => one.shard === shard)?.leader ?? "";
       return leader !== "";
-    }, 50);
+    });
     return leader;
   }
 
@@ -154,11 +162,23 @@ export class ShardedProcesses {
 
   /** Waits until there are `count` shards, each with a leader, and no operation is running. */
   untilServing(count: number): Promise<void> {
-    return until(async () => {
+    return this.until(async () => {
       const [shards, operation] = await Promise.all([this.list(), this.control("STATUS")]).catch(() => []);
       const serving = shards?.filter(({ leader, isReachable }) => leader !== "" && isReachable);
       return serving?.length === count && operation?.state !== "running";
     }, 100);
+  }
+
+  /** Polls a condition until it is true. On timeout, rejects with the state of the shards and the machines' logs. */
+  until(condition: () => boolean | Promise<boolean>, intervalMs: number = 50): Promise<void> {
+    const endMs = performance.now() + waitMsMax;
+    return until(async () => {
+      if (await condition()) return true;
+      if (performance.now() < endMs) return false;
+      const state = await Promise.all([this.list().catch(String), this.control("STATUS").catch(String)]);
+      const logs = [...this.machines].map(([id, { stderr }]) => `${id}:\n${stderr.slice(-logTailLength)}`);
+      throw new Error([`timed out waiting for ${condition}`, JSON.stringify(state), ...logs].join("\n"));
+    }, intervalMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -3,6 +3,7 @@ import { readIdentity } from "../../log/directory/identity.ts";
 import { readSmallFile, replaceSmallFile } from "../../log/directory/small-file.ts";
 import { listIfExists, removeIfExists } from "../../log/file-helpers.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import { eraseNode, resumeErasure } from "../cluster/rejoin.ts";
 import { shardDirectory } from "./member-config.ts";
 
@@ -36,7 +37,8 @@ export class MachineFiles {
 
   /** Completes the erasures that a crash has interrupted. */
   async resumeErasures(): Promise<void> {
-    for (const shard of await this.shards()) await resumeErasure(shardDirectory(this.#data, shard));
+    for (const shard of [homeShard, ...(await this.shards())])
+      await resumeErasure(shardDirectory(this.#data, shard));
   }
 
   /** Whether a shard's directory belongs to a member. If it is damaged, the member's process reports that. */
@@ -69,7 +71,7 @@ export class MachineFiles {
     await systemDisk.syncDirectory(directory);
   }
 
-  /** Erases the data of a member that has stopped. That of shard 0 is never erased. */
+  /** Erases the data of a member that has stopped. The directories of other shards are kept. */
   async erase(shard: number): Promise<void> {
     await eraseNode(shardDirectory(this.#data, shard));
     await this.prepare(shard, undefined);

@@ -187,7 +187,7 @@ export class MachineSupervisor {
         current &&
         JSON.stringify(current) !== JSON.stringify(next)
       )
-        await this.#abandonJoin(shard);
+        await this.#abandonJoin(shard, next !== undefined && next.split === current.split);
     }
     for (const join of joins)
       if (!members.processes.has(join.shard) && !(join.shard === homeShard && hasHome))
@@ -202,10 +202,18 @@ export class MachineSupervisor {
     this.members.start(shard, join);
   }
 
-  /** Stops a member that is no longer wanted or must join elsewhere, unless it has joined at the last moment. */
-  async #abandonJoin(shard: number): Promise<void> {
-    await this.members.stop(shard);
-    if (await this.#files.hasData(shard)) this.members.start(shard);
+  /**
+   * Stops a member that is no longer wanted or must join elsewhere, unless it has joined at the last moment. An
+   * unwanted one is erased now, because a member without a process is not reported and gets no later cancellation.
+   */
+  async #abandonJoin(shard: number, isWanted: boolean): Promise<void> {
+    await this.members.processes.get(shard)?.stop();
+    if (await this.#files.hasData(shard)) return this.members.start(shard);
+    try {
+      if (!isWanted) await this.#files.erase(shard);
+    } finally {
+      await this.members.stop(shard);
+    }
   }
 
   /** Erases the copy for a canceled split, unless its member has adopted the slots at the last moment. */
