@@ -96,6 +96,8 @@ export class ClusterLink {
     client: "0.0.0.0:0",
     peers: ["0.0.0.0:0"],
   };
+  /** The address of the last join request. */
+  #joinAddress: Address | undefined;
   #isRunning = true;
 
   constructor(config: ClusterLinkConfig, parts: ClusterLinkParts) {
@@ -217,6 +219,7 @@ export class ClusterLink {
       member,
       network: this.network,
       syncsLate: this.#config.syncsLate,
+      addedBy: this.#joinAddress,
     });
   }
 
@@ -237,7 +240,10 @@ export class ClusterLink {
       ...this.#parts,
       address,
       about: () => this.#about(),
-      ask: (at, request) => this.network.ask(at, request),
+      ask: (at, request) => {
+        this.#joinAddress = at;
+        return this.network.ask(at, request);
+      },
       isWanted: () => this.#isRunning,
     });
   }

@@ -1,4 +1,4 @@
-import { parseAddress } from "../base/address.ts";
+import { type Address, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
 import { decodeAbout, encodeAbout, isAbout, type MemberMetadata } from "../peers/about.ts";
@@ -19,6 +19,8 @@ export interface MembershipParts {
    * lose its log entries.
    */
   readonly syncsLate: boolean;
+  /** The peer address of the leader that has added this node, if it has joined since it started. */
+  readonly addedBy?: Address | undefined;
   readonly member: Member;
   readonly network: PeerNetwork;
   readonly directory: DataDirectory;
@@ -230,15 +232,18 @@ export class MembershipManager {
    */
   async #follow(): Promise<void> {
     if (this.#leader !== undefined) return;
-    const { network, directory, member } = this.#parts;
+    const { network, directory, member, addedBy } = this.#parts;
     const { nodeId, joinedAt = 0 } = directory.identity;
     const { index, configuration } = member.placed;
     // A newly joined node also replays entries from before its join, whose memberships do not include it.
     const from = Math.max(index, joinedAt);
     const ownFate = this.#fateIn({ members: configuration.members, membersIndex: index }, joinedAt);
-    for (const { id } of this.#members) {
-      const address = parseAddress(network.addressOf(id) ?? "");
-      if (id === nodeId || address === undefined) continue;
+    const addresses = this.#members
+      .filter(({ id }) => id !== nodeId)
+      .flatMap(({ id }) => parseAddress(network.addressOf(id) ?? "") ?? []);
+    // A node that is removed before it receives the log knows no members.
+    if (index < joinedAt && addedBy !== undefined) addresses.push(addedBy);
+    for (const address of addresses) {
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
       // During a split, a former member of this shard reports the members of its new one.
       if (answered === undefined || answered.from.group !== directory.identity.group) continue;

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import { join } from "node:path";
 import { test } from "node:test";
+import { MachineFiles } from "../../src/cli/shards/machine-files.ts";
 import { machineOf } from "../../src/shards/control/reports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
@@ -94,7 +96,7 @@ test("a split survives the loss of the controller, and members move onto and off
   assert.match(String(await client.call("INFO")), /etcd_database:0/);
 });
 
-test("a split that cannot start its member fails cleanly, and one can be canceled", async () => {
+test("a split or rebalance that cannot start its member fails cleanly, and can be canceled", async () => {
   await using cluster = await ShardedProcesses.start({ machines: 1 });
   await using load = new CounterLoad([cluster.addressOf()]);
   const other = createServer().listen(cluster.addressOf("n1.1")).unref();
@@ -123,5 +125,31 @@ test("a split that cannot start its member fails cleanly, and one can be cancele
   await load.check();
   assert.equal((await cluster.stopMachine("n1")).code, 0);
   cluster.startMachine("n1");
+  await load.check();
+
+  // A rebalance adds a member of shard 0, as after a restore. One that cannot start does not end its supervisor.
+  const { host } = cluster.addressOf("n2");
+  const added = cluster.startMachine("n2", 1, { environment: { KVORUM_PEER_ANNOUNCE: `${host}:18000` } });
+  await added.sees(/shard rebalance/);
+  const third = cluster.startMachine("n3");
+  await third.sees(/shard rebalance/);
+  other.listen(cluster.addressOf("n2"));
+  assert.match((await cluster.run("shard", "rebalance")).stderr, /n2 keeps exiting: .*7000.* in use/);
+  other.close();
+
+  // Nothing listens on the announced port, so the member remains a learner until the rebalance is canceled.
+  await cluster.control("REBALANCE");
+  await cluster.until(async () => (await cluster.list())[0]!.members.length === 2);
+  await cluster.until(() => new MachineFiles(cluster.directoryOf("n2")).hasData(0));
+  assert.equal((await cluster.run("shard", "cancel")).code, 0);
+  await added.sees(/n2 is no longer a member: its data was erased/, "stderr");
+
+  // Once the ports are forwarded, the member is added again. As a voter it is no longer provisional.
+  for (const shard of [0, 1])
+    createServer((socket) => pipeline(socket, connect(17_000 + shard, host), socket, () => {}))
+      .listen(18_000 + shard, host)
+      .unref();
+  assert.equal((await cluster.run("shard", "rebalance")).stdout, "4 members were moved\n");
+  await cluster.until(async () => !(await new MachineFiles(cluster.directoryOf("n2")).isHomeProvisional()));
   await load.check();
 });

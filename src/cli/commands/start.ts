@@ -117,8 +117,8 @@ async function runNode(
   const { tuneGarbageCollector } = await import("../../platform/gc-tuning.ts");
   tuneGarbageCollector();
   const ownExitCode = removedExitCodeOf(options.removedExitCode);
-  const exitCodeAfter = (removal: Removal): number =>
-    role === undefined ? ownExitCode : removedExitCodes[removal];
+  const exitCodeAfter = async (removal: Removal): Promise<number> =>
+    role === undefined ? ownExitCode : memberExitCode(role.shard, config.data, removal);
   const isSupervised = (options.supervised === true || role !== undefined) && process.send !== undefined;
   const isHome = (role?.shard ?? homeShard) === homeShard;
   const resetsDefaultUser = isHome && options.resetDefaultUser === true;
@@ -126,14 +126,20 @@ async function runNode(
   const launch = async (given: NodeConfig): Promise<Node> => {
     const node = await startNode(given, logger).catch(async (error: Error) => {
       throw (await isOutdatedCopy(config))
-        ? new RemovedError(error.message, exitCodeAfter("unconfirmed"))
+        ? new RemovedError(error.message, await exitCodeAfter("unconfirmed"))
         : error;
     });
     rejoin?.mark(node).catch((error: unknown) => logger.error(`--rejoin-marker: ${String(error)}`));
-    if (member !== undefined && !isHome && !config.memory)
-      import("../shards/split-marker.ts")
-        .then(({ unmarkWhenAdopted }) => unmarkWhenAdopted(node, member.machine.data, member.role.shard))
-        .catch((error: unknown) => logger.error(`cannot remove the split marker: ${String(error)}`));
+    if (member !== undefined && !config.memory)
+      import("../shards/markers.ts")
+        .then(({ unmarkWhenAdopted, unmarkWhenPromoted }) =>
+          isHome
+            ? unmarkWhenPromoted(node, config.data, config.id)
+            : unmarkWhenAdopted(node, member.machine.data, member.role.shard),
+        )
+        .catch((error: unknown) =>
+          logger.error(`cannot remove the marker of a new member: ${String(error)}`),
+        );
     return node;
   };
   const current = new Current(await launch({ ...config, resetsDefaultUser }));
@@ -152,7 +158,7 @@ async function runNode(
       );
       await rejoin.erase();
     } else if (ending.removal !== undefined)
-      throw new RemovedError(ending.reason, exitCodeAfter(ending.removal));
+      throw new RemovedError(ending.reason, await exitCodeAfter(ending.removal));
     else if (!ending.startsAgain) throw new KvorumError("ERR", ending.reason);
     if (current.isStopRequested) break;
     current.node = await launch(config);
@@ -160,6 +166,15 @@ async function runNode(
     await current.node.ready;
   }
   logger.info("stopped");
+}
+
+/** Returns the exit code that tells a supervisor what to do with a removed member, whose directory is `data`. */
+async function memberExitCode(shard: number, data: string, removal: Removal): Promise<number> {
+  const { MachineFiles } = await import("../shards/machine-files.ts");
+  if (shard === homeShard && !(await new MachineFiles(data).isHomeProvisional()))
+    return removedExitCodes.keep;
+  // After a failure the member is restarted, and asks for a confirmation again.
+  return removal === "confirmed" ? removedExitCodes.erase : exitCodes.failed;
 }
 
 function removedExitCodeOf(text: string = String(exitCodes.failed)): number {

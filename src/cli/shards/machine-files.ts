@@ -4,13 +4,15 @@ import { readSmallFile, replaceSmallFile } from "../../log/directory/small-file.
 import { listIfExists, removeIfExists } from "../../log/file-helpers.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
-import { eraseNode, resumeErasure } from "../cluster/rejoin.ts";
+import { eraseNode, resumeErasure, touch } from "../cluster/rejoin.ts";
 import { shardDirectory } from "./member-config.ts";
 
 /** In the data directory: the last known peer addresses of shard 0. */
 const machineFile = "machine.json";
 /** In the directory of a shard: the ticket of the split for which it was created, until that is complete. */
 const splitFile = "split.json";
+/** In the data directory: exists until a member of shard 0 that a rebalance has added becomes a voter. */
+const provisionalFile = "provisional";
 const format = 1;
 
 /** What the data directory of a member says about it. */
@@ -75,6 +77,19 @@ export class MachineFiles {
   async erase(shard: number): Promise<void> {
     await eraseNode(shardDirectory(this.#data, shard));
     await this.prepare(shard, undefined);
+    if (shard === homeShard) await this.setHomeProvisional(false);
+  }
+
+  /** Whether a rebalance has added the member of shard 0, and it has not become a voter yet. */
+  async isHomeProvisional(): Promise<boolean> {
+    return (await listIfExists(systemDisk, this.#data)).includes(provisionalFile);
+  }
+
+  async setHomeProvisional(isProvisional: boolean): Promise<void> {
+    const path = join(this.#data, provisionalFile);
+    if (isProvisional) return touch(path);
+    await removeIfExists(systemDisk, path);
+    await systemDisk.syncDirectory(this.#data);
   }
 
   async readSeeds(): Promise<string[]> {

@@ -56,7 +56,6 @@ export class MachineMembers {
       ...{ id, environment, isRaw },
       args: (isFirstStart) => this.#argumentsOf(shard, isFirstStart),
       onOutput: (line) => onOutput(id, line),
-      retriesUnconfirmed: shard !== homeShard,
       onChange: this.#onChange,
       onExit: (message) => logger.error(message),
     });

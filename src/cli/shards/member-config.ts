@@ -17,8 +17,8 @@ export interface MemberRole {
   readonly isNew: boolean;
 }
 
-/** The exit codes with which a member tells its supervisor that its shard has removed it. */
-export const removedExitCodes = { unconfirmed: 3, confirmed: 4 } as const;
+/** The exit codes with which a member tells its supervisor that its shard has removed it, and what to do with its data. */
+export const removedExitCodes = { keep: 3, erase: 4 } as const;
 
 /** The database for etcd clients in a cluster that is founded with several shards. They cannot use database 0. */
 export const shardedEtcdDatabase = 1;

@@ -6,8 +6,6 @@ export interface MemberProcessOptions
   extends Pick<ChildOptions, "id" | "environment" | "onOutput" | "isRaw"> {
   /** Returns the command-line arguments for the next start. */
   readonly args: (isFirstStart: boolean) => readonly string[];
-  /** Whether the process is restarted after a removal that no other member has confirmed. */
-  readonly retriesUnconfirmed: boolean;
   /** Called when the process has become ready or has exited. */
   readonly onChange: () => void;
   /** Called with a message when the process has exited unexpectedly. */
@@ -27,7 +25,7 @@ export class MemberProcess {
   isReady = false;
   /** Whether the process has ever been ready. */
   wasReady = false;
-  /** Set once the process has exited because its shard has removed it. */
+  /** Set once the process has exited because its shard has removed it: what to do with its data. */
   removal: keyof typeof removedExitCodes | undefined;
   readonly #options: MemberProcessOptions;
   #child: ChildNode;
@@ -96,9 +94,9 @@ export class MemberProcess {
   }
 
   #exited(how: string, code: number | undefined): void {
-    const { id, onChange, onExit, retriesUnconfirmed } = this.#options;
-    if (code === removedExitCodes.confirmed) this.removal = "confirmed";
-    else if (code === removedExitCodes.unconfirmed && !retriesUnconfirmed) this.removal = "unconfirmed";
+    const { id, onChange, onExit } = this.#options;
+    if (code === removedExitCodes.erase) this.removal = "erase";
+    else if (code === removedExitCodes.keep) this.removal = "keep";
     else {
       this.#failures = this.#hasRecovered ? 1 : this.#failures + 1;
       const delayMs = Math.min(restartMsMax, restartMsMin * 2 ** (this.#failures - 1));

@@ -15,7 +15,7 @@ import { RemovedError, ReportedError } from "../failure.ts";
 import { lossText } from "../logger.ts";
 import { ownCommand } from "../print/banner.ts";
 import { colorsFor } from "../print/output.ts";
-import type { MemberProcess } from "./member-process.ts";
+import type { MachineMembers } from "./machine-members.ts";
 import { MachineSupervisor } from "./supervisor.ts";
 
 export interface RunOptions {
@@ -40,7 +40,7 @@ export async function runMachine(
   let [hasBanner, isMarkedReady] = [false, false];
   const check = (): void => {
     const { processes } = supervisor.members;
-    const failure = failureOf(processes, config.memory, removedExitCode);
+    const failure = failureOf(supervisor.members, config.memory, removedExitCode);
     if (failure !== undefined) end(failure);
     if (isMarkedReady || failure !== undefined || [...processes.values()].some(({ isReady }) => !isReady))
       return;
@@ -76,14 +76,16 @@ export async function runMachine(
  * was removed. With --memory, one shard that cannot start is enough.
  */
 function failureOf(
-  processes: ReadonlyMap<number, MemberProcess>,
+  { processes, joins }: MachineMembers,
   isInMemory: boolean,
   removedExitCode: number,
 ): Error | undefined {
   const home = processes.get(homeShard);
-  if (home === undefined) return undefined;
+  if (home === undefined || home.removal === "erase") return undefined;
   if (home.removal !== undefined && processes.size === 1)
     return new RemovedError(home.problem!, removedExitCode);
+  // The rebalance that has added the member reports why it cannot start.
+  if (joins.get(homeShard)?.isProvisional) return undefined;
   const failed = [...processes.values()].filter(
     ({ wasReady, problem }) => !wasReady && problem !== undefined,
   );

@@ -157,7 +157,7 @@ export class MachineSupervisor {
   /** Erases the members whose removal their shard has confirmed. Returns whether there were any. */
   async #eraseRemoved(): Promise<boolean> {
     const removed = [...this.members.processes].filter(
-      ([shard, { removal }]) => removal === "confirmed" && shard !== homeShard,
+      ([, { removal }]) => removal === "erase",
     );
     for (const [shard] of removed) await this.#erase(shard, "is no longer a member");
     return removed.length > 0;
@@ -199,6 +199,7 @@ export class MachineSupervisor {
     // A directory may have appeared since the start, and must not be marked as the copy for a split.
     if (await this.#files.hasData(shard)) return this.members.start(shard);
     await this.#files.prepare(shard, split);
+    if (shard === homeShard) await this.#files.setHomeProvisional(join.isProvisional === true);
     this.members.start(shard, join);
   }
 

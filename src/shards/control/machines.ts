@@ -127,14 +127,16 @@ export class Machines {
     if (operation === undefined || operation.ending !== undefined) return undefined;
     if (operation.kind === "rebalance") {
       const { move } = operation;
-      return move?.to === machine ? this.#joinAt(move.shard, { shard: move.shard }) : undefined;
+      if (move?.to !== machine) return undefined;
+      const { shard } = move;
+      return this.#joinAt(shard, { shard, ...(shard === homeShard && { isProvisional: true }) });
     }
     const { parent, shard, ticket, machines } = operation;
     const exists = this.#parts.directory.map.some((info) => info.shard === shard);
     return machines.includes(machine) && !exists ? this.#joinAt(parent, { shard, split: ticket }) : undefined;
   }
 
-  #joinAt(shard: number, join: Pick<Join, "shard" | "split">): Join | undefined {
+  #joinAt(shard: number, join: Omit<Join, "peer" | "wantsVote">): Join | undefined {
     const members = this.#parts.directory.map.find((info) => info.shard === shard)?.members;
     return members?.[0] && { ...join, peer: members[0].peer, wantsVote: false };
   }

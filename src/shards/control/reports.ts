@@ -44,6 +44,8 @@ export interface Join {
   readonly wantsVote: boolean;
   /** The ticket of the split that will create the shard. `peer` is then a member of the parent. */
   readonly split?: number | undefined;
+  /** Set for a member of shard 0 that a rebalance adds. It is erased if it is removed before it becomes a voter. */
+  readonly isProvisional?: true;
 }
 
 /** Returns the ID of a machine's member of a shard. */
