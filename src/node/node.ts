@@ -145,6 +145,7 @@ export async function startNode(
       relay: config.memory ? undefined : storage.network,
       nodeId: config.id,
       clusterId: storage.clusterId,
+      ignoresEtcdDatabase: () => config.sources["etcd-database"] === "default" && storage.hasJoined(),
       writeQuorum: config.writeQuorum,
       runId: platform.random.bytes(20).toString("hex"),
       process: platform.process,
@@ -279,6 +280,8 @@ interface Storage {
   readonly network: PeerNetwork | undefined;
   /** Returns the cluster id, or "" if there is none or it is not known yet. */
   readonly clusterId: () => string;
+  /** Returns whether the node has joined an existing cluster, instead of founding one. */
+  readonly hasJoined: () => boolean;
   /** Opens the peer port and resolves with its number. Advertises the client addresses to the other members. */
   listen(clientPort: number, others: OtherPorts): Promise<number | undefined>;
   /** Tells the other members that the client port has moved. */
@@ -325,6 +328,7 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
     replica,
     network,
     clusterId: () => network?.self.cluster ?? "",
+    hasJoined: () => false,
     listen: async () => network?.open(config.peerListen),
     advertise: () => {},
     reaches: () => true,
@@ -414,6 +418,7 @@ async function durable(
     replica: durable.replica,
     network: link.network,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
+    hasJoined: () => directory.identity.joinedAt !== undefined,
     listen: (clientPort, others) => listen(link, config, clientPort, others),
     advertise: (client) => link.moveClientAddress(client),
     reaches: (id) => link.network.isUp(id),

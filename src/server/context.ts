@@ -157,6 +157,8 @@ export interface ServerParts {
   readonly nodeId: string;
   /** Id of the cluster; "" if there is none, or this node does not know it yet. */
   readonly clusterId: () => string;
+  /** Whether `etcd-database` is only the default for a new cluster, and this node has joined an existing one. */
+  readonly ignoresEtcdDatabase?: () => boolean;
   /**
    * The number of voters that must have a write before it is acknowledged, unless the client sets its own; 0
    * means a majority.

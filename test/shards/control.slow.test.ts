@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
-import { pipeline } from "node:stream";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { test } from "node:test";
 import { MachineFiles } from "../../src/cli/shards/machine-files.ts";
 import { machineOf } from "../../src/shards/control/reports.ts";
@@ -76,12 +76,14 @@ test("a split survives the loss of the controller, and members move onto and off
   );
   await load.check();
 
-  // A machine that has lost its disk rejoins all of its shards.
-  await cluster.killMachine("n3");
+  // A machine that has lost its disk rejoins all of its shards, even if it reaches no other machine at first.
+  for (const id of cluster.founders) await cluster.killMachine(id);
   rmSync(cluster.directoryOf("n3"), { recursive: true });
   const readyFile = `${cluster.directoryOf("n3")}.ready`;
   const added = { KVORUM_READY_FILE: readyFile, KVORUM_ETCD_LISTEN: `${cluster.addressOf("n3").host}:2379` };
   const replacement = cluster.startMachine("n3", 2, { environment: { ...environment, ...added } });
+  await cluster.until(() => existsSync(join(cluster.directoryOf("n3"), "identity.json")));
+  for (const id of ["n1", "n2"]) cluster.startMachine(id);
   await cluster.until(() => existsSync(readyFile), 20);
   assert.ok(hasData(cluster, "n3", 1) && hasData(cluster, "n3", 2));
   await replacement.sees(/"node":"n3\.2","msg":"follows/, "stderr");

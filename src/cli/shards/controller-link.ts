@@ -78,21 +78,6 @@ export class ControllerLink {
     return assignments;
   }
 
-  /** Whether another member in --cluster answers, and belongs to a cluster already. */
-  findsCluster(): Promise<boolean> {
-    const { id, place } = this.#config;
-    const answers = [...place.listed]
-      .filter(([other]) => other !== id)
-      .map(async ([, address]) => {
-        const { answer } = await this.#send(address, "", { type: "who" });
-        if (answer.founders === undefined) throw new Error("the member has no cluster yet");
-      });
-    return Promise.any(answers).then(
-      () => true,
-      () => false,
-    );
-  }
-
   /** Ends the requests in progress. */
   close(): void {
     this.#isOpen = false;

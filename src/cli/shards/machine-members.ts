@@ -33,7 +33,7 @@ export class MachineMembers {
   readonly joins: Map<number, Join> = new Map();
   /** Peer addresses of members of shard 0. */
   seeds: readonly string[] = [];
-  /** Whether the machine had no data when the supervisor started, and has found no existing cluster. */
+  /** Whether the machine had no data when the supervisor started. */
   isNew = false;
   /** The number of members that share the machine's memory, as far as it is known before they start. */
   expected = 1;

@@ -13,7 +13,7 @@ export interface MemberRole {
   readonly seeds: readonly string[];
   /** The member's share of the container's memory; absent if there is no limit to share. */
   readonly containerBytes?: number | undefined;
-  /** Whether the machine had no data when its supervisor started, and has found no existing cluster. */
+  /** Whether the machine had no data when its supervisor started. */
   readonly isNew: boolean;
 }
 

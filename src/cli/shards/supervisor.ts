@@ -70,9 +70,6 @@ export class MachineSupervisor {
     const founds = config.place.join === undefined && (members.isNew || config.place.listed.size > 1);
     if (founds && !shards.includes(homeShard)) shards.unshift(homeShard);
     members.expected = members.isNew ? config.sharding!.shards : shards.length;
-    // Only the default of `etcd-database` differs between a founder and the replacement of a machine.
-    if (members.isNew && config.etcdListen && isHomeReady === undefined)
-      members.isNew = !(await this.#link.findsCluster());
     members.seeds = this.#seedsWith(this.#storedSeeds, shards.includes(homeShard));
     for (const shard of shards) if (shard !== homeShard || isHomeReady === undefined) members.start(shard);
     this.#loop = this.#run();
@@ -156,9 +153,7 @@ export class MachineSupervisor {
 
   /** Erases the members whose removal their shard has confirmed. Returns whether there were any. */
   async #eraseRemoved(): Promise<boolean> {
-    const removed = [...this.members.processes].filter(
-      ([, { removal }]) => removal === "erase",
-    );
+    const removed = [...this.members.processes].filter(([, { removal }]) => removal === "erase");
     for (const [shard] of removed) await this.#erase(shard, "is no longer a member");
     return removed.length > 0;
   }

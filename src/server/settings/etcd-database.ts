@@ -13,6 +13,8 @@ export interface EtcdDatabaseParts {
   readonly logger: Logger;
   /** The value of `--etcd-database` on this member. */
   readonly configured: number;
+  /** Whether `configured` is only the default for a new cluster, and this member has joined an existing one. */
+  readonly ignoresEtcdDatabase?: (() => boolean) | undefined;
 }
 
 /**
@@ -42,8 +44,8 @@ export class EtcdDatabase {
 
   /** Explains why the configured value is not in effect; undefined if it is, or may still be. */
   get conflict(): string | undefined {
-    const { configured, replica } = this.#parts;
-    const { etcdDatabase } = replica.store;
+    const configured = this.#configured;
+    const { etcdDatabase } = this.#parts.replica.store;
     if (configured === 0 || configured === etcdDatabase || !this.#isStored) return undefined;
     return (
       `etcd-database is ${configured} on this node, but the cluster serves etcd clients from database ${etcdDatabase}. ` +
@@ -63,8 +65,10 @@ export class EtcdDatabase {
 
   /** Proposes the configured value if necessary, and logs a conflict. The server calls this periodically. */
   tick(): void {
-    const { replica, configured, logger } = this.#parts;
+    const { replica, logger } = this.#parts;
     if (replica.trouble?.everything !== undefined) return;
+    const configured = this.#configured;
+    if (configured === 0 && this.isPending) this.#notify(true, "");
     this.refresh();
     const { conflict } = this;
     if (conflict !== undefined && conflict !== this.#loggedConflict) logger.error(conflict);
@@ -87,6 +91,10 @@ export class EtcdDatabase {
     if (etcdDatabase === this.#notified && !(this.isPending && this.#isStored)) return;
     this.#notified = etcdDatabase;
     this.#notify(this.#isStored, "");
+  }
+
+  get #configured(): number {
+    return this.#parts.ignoresEtcdDatabase?.() ? 0 : this.#parts.configured;
   }
 
   get #isStored(): boolean {
