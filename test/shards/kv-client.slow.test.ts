@@ -91,8 +91,23 @@ for (const redirect of ["forward", "moved"]) {
     await using stack = new Clients();
     const stale = await Promise.all(Array.from({ length: 6 }, async () => stack.add(await unaware(cluster))));
     await stale[0]!.setMany(many.map((key) => [key, key] as const));
+    await stale[0]!.call("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@read", "+@write", "+session");
+    const login = { username: "app", password: "secret" };
+    const restricted = stack.add(await unaware(cluster, login));
+    assert.deepEqual(await scanned(restricted.scan({ count: 20 })), many);
     await cluster.split(0);
     await cluster.split(1);
+
+    // A user who may not read the map gets all keys or an error.
+    for (const one of [restricted, stack.add(clientOf(cluster, ["n1.1"], login))]) {
+      const denied = { code: "NOPERM", message: /\+kvorum\|status/, applied: "no" };
+      if (redirect === "forward") assert.deepEqual(await scanned(one.scan()), many);
+      else {
+        await assert.rejects(scanned(one.scan()), denied);
+        await assert.rejects(one.call("FLUSHALL"), denied);
+      }
+      assert.deepEqual(await one.getMany(many.slice(0, 9)), many.slice(0, 9));
+    }
 
     assert.deepEqual(await stale[0]!.getMany([...many, "absent"]), [...many, null]);
     assert.deepEqual(await scanned(stale[1]!.scan({ count: 20 })), many);

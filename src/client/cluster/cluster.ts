@@ -1,8 +1,10 @@
 import { type Address, parseAddress, parseAddressOrPath } from "../../base/address.ts";
 import { pause, type Timer } from "../../platform/clock.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import type { Events } from "../api/events.ts";
 import type { ClientEnvironment } from "../connection/connection.ts";
+import type { Lane } from "../connection/lane.ts";
 import type { ConnectionError } from "../errors.ts";
 import { ask } from "../operations/ask.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
@@ -227,8 +229,10 @@ export class ClientCluster {
       const reply = await ask(lane, ["KVORUM", "STATUS"]);
       if (this.#isClosed) return false;
       node.answeredIn(clock.monotonicMs() - askedMs);
-      const report = lacksStatusCommand(reply) ? aloneAt(node, this.#shard) : reportIn(reply);
-      if (report === undefined) return false;
+      const report = lacksStatusCommand(reply)
+        ? { ...aloneAt(node, this.#shard), ...(await coverageAt(lane, reply)) }
+        : reportIn(reply);
+      if (report === undefined || this.#isClosed) return false;
       if ((report.shard ?? homeShard) === this.#shard) this.learn(report, node.name);
       this.#sink.reported(report, node.name, this);
       return true;
@@ -406,6 +410,13 @@ function aloneAt(node: ClientNode, shard: number): Report {
     leaderId: node.name,
     members: [{ id: node.name, client: node.address }],
   };
+}
+
+/** If KVORUM STATUS was denied, finds out with HELLO whether the node serves only its own shard. */
+async function coverageAt(lane: Lane, status: Reply): Promise<Pick<Report, "coverage">> {
+  if (!(status instanceof ReplyError && status.code === "NOPERM")) return {};
+  const hello = await ask(lane, ["HELLO"]);
+  return { coverage: hello instanceof Map && hello.has("slots") ? "partial" : "complete" };
 }
 
 /** Picks up to `most` elements at random. */

@@ -30,6 +30,8 @@ export class ClientShards implements ReportSink {
   all: readonly ClientShard[];
   /** Whether the servers run with `redirect moved`, so that they execute commands only in their own shard. */
   redirects = false;
+  /** Set while the user may not read the map: whether commands such as SCAN cover all keys at one node. */
+  coverage: Report["coverage"];
   /** Whether any node has reported its status. Until then, the seeds may belong to any shard. */
   isKnown = false;
   /** Called when shards have been added or removed. */
@@ -79,6 +81,7 @@ export class ClientShards implements ReportSink {
   reported(report: Report, from: string, receiver: ClientCluster): void {
     this.isKnown = true;
     this.redirects = report.redirects === true;
+    this.coverage = report.coverage;
     const { shard: id = homeShard, shards: listed = [] } = report;
     if (listed.length === 0 && !this.isSharded) return;
     const owner = (): ClientCluster | undefined => this.all.find((shard) => shard.id === id)?.cluster;

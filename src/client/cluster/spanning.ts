@@ -6,7 +6,7 @@ import { KvClientError } from "../errors.ts";
 import type { Operation } from "../operations/operation.ts";
 import type { ClientNode } from "./node.ts";
 import type { ClientShard, ClientShards } from "./shards.ts";
-import { slotOfKey } from "./slots.ts";
+import { homeSlot, slotOfKey } from "./slots.ts";
 
 /** The reply to a part of a command, and the node that sent it. */
 export interface PartReply {
@@ -31,6 +31,26 @@ interface SpanningCall {
 export function spanOfKeyless(words: readonly RequestArgument[], database: number): Span | undefined {
   const name = definitionOf(words)?.fullName ?? "";
   return forAllDatabases.get(name) ?? (database === 0 ? forDatabase0.get(name) : undefined);
+}
+
+/**
+ * Executes a command that concerns all shards for a user who may not read the map. Rejects if the node covers only
+ * its own shard. That is checked again afterwards, because the client may have missed a split.
+ */
+export async function withoutMap({ command, shards, run, verify }: SpanningCall): Promise<Reply> {
+  const name = lower(command.words[0]);
+  const check = (): void => {
+    if (shards.coverage === "partial" || (shards.redirects && shards.isSharded))
+      throw new KvClientError(
+        "NOPERM",
+        `NOPERM '${name}' needs the map of shards: grant this user +kvorum|status, or set redirect to forward`,
+      );
+  };
+  check();
+  const { reply, node } = await run(command.words, homeSlot);
+  if (name !== "scan" || String(list(reply)[0]) === "0") await verify(node, homeSlot);
+  check();
+  return reply;
 }
 
 /** Whether a command has several keys, and can be executed separately for each of them. */

@@ -17,6 +17,8 @@ export interface Report {
   readonly shards?: readonly ShardLocation[];
   /** Set if the node runs with `redirect moved`. */
   readonly redirects?: true;
+  /** Set if the user may not read the status: whether commands such as SCAN cover all keys at this node. */
+  readonly coverage?: "complete" | "partial";
 }
 
 /** Parses the reply to KVORUM STATUS. Returns undefined if it has an unexpected shape. */

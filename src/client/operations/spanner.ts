@@ -2,7 +2,14 @@ import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { ClientNode } from "../cluster/node.ts";
 import type { ClientShards } from "../cluster/shards.ts";
-import { byKeys, isDivisible, type PartReply, type Span, spanOfKeyless } from "../cluster/spanning.ts";
+import {
+  byKeys,
+  isDivisible,
+  type PartReply,
+  type Span,
+  spanOfKeyless,
+  withoutMap,
+} from "../cluster/spanning.ts";
 import { KvClientError } from "../errors.ts";
 import { Operation, type Owner, TransactionOperation } from "./operation.ts";
 
@@ -33,10 +40,11 @@ export class Spanner {
     const { shards, database } = this.#parts;
     if (shards.isSharded && this.divides(operation)) return true;
     // With `redirect forward`, the server itself sends a command without keys to all shards.
-    if ((shards.isKnown && !shards.redirects) || !isWhole(operation)) return false;
+    if ((shards.isKnown && !shards.redirects && shards.coverage === undefined) || !isWhole(operation))
+      return false;
     const span = spanOfKeyless(operation.words, database);
     if (span === undefined) return false;
-    if (shards.isKnown) this.#run(operation, span);
+    if (shards.isKnown) this.#runKeyless(operation, span);
     else void this.#runWhenKnown(operation, span);
     return true;
   }
@@ -49,14 +57,19 @@ export class Spanner {
   }
 
   async #runWhenKnown(operation: Operation, span: Span): Promise<void> {
-    const { shards, sendWhole } = this.#parts;
+    const { shards } = this.#parts;
     for (let isFirst = true; !shards.isKnown && !operation.isOver; isFirst = false) {
       // A node that is connected and still has not reported will answer the command with its error.
       if (!isFirst && shards.home.cluster.healthy.length > 0) break;
       await shards.home.cluster.refresh();
     }
-    if (operation.isOver) return;
-    if (shards.redirects) this.#run(operation, span);
+    if (!operation.isOver) this.#runKeyless(operation, span);
+  }
+
+  #runKeyless(operation: Operation, span: Span): void {
+    const { shards, sendWhole } = this.#parts;
+    if (shards.coverage !== undefined) this.#run(operation, withoutMap);
+    else if (shards.redirects) this.#run(operation, span);
     else sendWhole(operation);
   }
 

@@ -38,6 +38,7 @@ export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandle
     return {
       mode: topology?.isCluster ? "cluster" : "standalone",
       role: isLedBySelf(topology) ? "master" : "replica",
+      ...slotsOf(server),
     };
   },
 });
@@ -155,6 +156,12 @@ function applyOptions(
     }
   }
   return "";
+}
+
+/** Returns the field `slots` if commands such as SCAN cover only this shard. Every user may read it with HELLO. */
+function slotsOf({ replica, settings }: ClientContext["server"]): { slots?: string } {
+  const { isSharded, ownership } = replica.store.shard;
+  return isSharded && settings.redirect === "moved" ? { slots: `${ownership.first}-${ownership.last}` } : {};
 }
 
 function writeHelloReply(
