@@ -72,11 +72,15 @@ export class OwnShard {
     const leader = status === undefined ? this.id : (status.leaderId ?? "");
     let keys = 0;
     for (let db = 0; db < limits.databases; db++) keys += store.keyspace(db).keys;
+    // A partly loaded database would give a wrong sample.
+    const foreign =
+      replica.trouble?.everything === undefined ? this.state.foreignSize() : { keys: 0, bytes: 0 };
     return {
-      ...{ shard, first, last, ticket, leader, keys },
+      ...{ shard, first, last, ticket, leader },
+      keys: Math.max(0, keys - foreign.keys),
       members: this.#members().sort((a, b) => Number(b.id === leader) - Number(a.id === leader)),
       term: status?.term ?? 0,
-      bytes: store.residentBytes,
+      bytes: store.residentBytes - foreign.bytes,
       commandsPerSecond: Math.round(stats.commandRate.perSecond),
       isReachable: true,
     };

@@ -97,6 +97,11 @@ for (const redirect of ["forward", "moved"]) {
     assert.deepEqual(await scanned(restricted.scan({ count: 20 })), many);
     await cluster.split(0);
     await cluster.split(1);
+    // The moved keys still await deletion, and must not be counted twice.
+    assert.equal(
+      (await cluster.map()).reduce((sum, { keys }) => sum + keys, 0),
+      many.length,
+    );
 
     // A user who may not read the map gets all keys or an error.
     for (const one of [restricted, stack.add(clientOf(cluster, ["n1.1"], login))]) {

@@ -147,7 +147,7 @@ export class State {
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables);
     this.users = new Users(this.tables);
-    this.shard = new ShardState(this.tables);
+    this.shard = new ShardState(this.tables, () => this.keyspaces[0]!);
     this.sessions = new Sessions(context, (id) => {
       this.users.sessionOwners.remove(id);
       this.shard.sessionEnded(id);

@@ -166,6 +166,8 @@ test("moved keys are invisible until they are deleted, without events", () => {
     const copy = new EngineClient(loadedCopy(shard.engine));
     do {
       assert.equal(shard.run("DBSIZE"), String(own.length));
+      const estimate = shard.engine.keyspaces[0]!.records - shard.engine.shard.foreignSize().keys;
+      assert.ok(Math.abs(estimate - own.length) < own.length / 20, `estimated ${estimate} keys`);
       assert.deepEqual((shard.reply("KEYS", "*") as Buffer[]).map(String).sort(), own);
       assert.equal(shard.run("KEYS", foreign), "[]");
       assert.equal(shard.run("CLUSTER", "COUNTKEYSINSLOT", keySlot(Buffer.from(foreign))), "0");

@@ -5,12 +5,20 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
+import { ForeignSize } from "./foreign-size.ts";
 import { type Ownership, type Split, unsplit } from "./ownership.ts";
 
 /** What the layers above the engine may read of a shard's state. */
 export type ShardView = Pick<
   ShardState,
-  "ownership" | "locations" | "isSharded" | "isActive" | "record" | "listen" | "shardOfSession"
+  | "ownership"
+  | "locations"
+  | "isSharded"
+  | "isActive"
+  | "record"
+  | "listen"
+  | "shardOfSession"
+  | "foreignSize"
 >;
 
 /**
@@ -29,13 +37,17 @@ export class ShardState {
   hasForeignKeys = false;
   /** Local: the split whose slots a command has just frozen, until `takeFrozen` is called. */
   justFrozen: Split | undefined;
+  readonly #database: () => Keyspace;
+  readonly #foreignSize = new ForeignSize();
   readonly #rows: TextRows;
   readonly #records: TextRows;
   readonly #listeners: (() => void)[] = [];
   /** The texts from which `ownership` and `locations` were parsed. */
   #loaded: readonly [ownership: string, locations: string] = ["", ""];
 
-  constructor(store: Tables) {
+  /** `database` returns database 0. */
+  constructor(store: Tables, database: () => Keyspace) {
+    this.#database = database;
     this.#rows = new TextRows(store, tables.shard);
     this.#records = new TextRows(store, tables.shardRecords);
   }
@@ -87,6 +99,12 @@ export class ShardState {
     const start = keyStart(arena, handle);
     const slot = keySlot(bytesOf(arena, handle), start, start + keyLength(arena, handle));
     return slot < this.ownership.first || slot > this.ownership.last;
+  }
+
+  /** Local: estimates the number and memory of the keys that belong to another shard and await deletion. */
+  foreignSize(): ReturnType<ForeignSize["measure"]> {
+    const keyspace = this.#database();
+    return this.#foreignSize.measure(keyspace, this.ownership, (handle) => this.isForeign(keyspace, handle));
   }
 
   /** Returns the ID for a new session: the lowest after `revision` that no other shard can issue. */
