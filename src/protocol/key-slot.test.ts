@@ -21,6 +21,11 @@ const keys = [
   "a{b",
   "ä{ö}ü",
   "\0\xff\r\n",
+  // A tag of each length at each position, because four bytes are processed at a time.
+  ...Array.from(
+    { length: 100 },
+    (_, i) => `${"prefix:ä:".slice(0, i % 10)}{${"üser:1000".slice(0, i / 10)}}`,
+  ),
 ];
 
 test("slots are correct for the specification's check value, keys with one tag, and keys within others", () => {
