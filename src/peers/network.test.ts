@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { until } from "../../test/support/until.ts";
 import type { Address } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
-import { systemClock } from "../platform/clock.ts";
+import { type Clock, systemClock } from "../platform/clock.ts";
 import { silentLogger } from "../platform/logger.ts";
 import { systemDialer } from "../platform/net/net-connect.ts";
 import { systemNet } from "../platform/net/net-system.ts";
@@ -15,6 +15,7 @@ import { aliveFrames } from "./codec.ts";
 import type { Hello } from "./hello.ts";
 import type { Forward, PeerMessage } from "./message.ts";
 import { PeerNetwork } from "./network.ts";
+import { idleMsMax, stalledMs } from "./request-pool.ts";
 import { ClusterSecrets } from "./secrets.ts";
 
 const cluster = "0123456789abcdef0123456789abcdef";
@@ -41,6 +42,43 @@ test("messages up to the maximum size go both ways, and urgent ones do not queue
   assert.ok(types.indexOf("snapshotProgress") < two.received.indexOf(large()!), types.join(" "));
   assert.ok((large() as { payload: Buffer }).payload.equals(payload));
   assert.deepEqual(one.received, [progress("n2", "n1", 4)]);
+});
+
+test("pooled requests share a connection until it stalls, is idle or is closed", async () => {
+  let nowMs = 0;
+  await using one = await Peer.start("n1", { clock: { ...systemClock, monotonicMs: () => nowMs } });
+  await using two = await Peer.start("n2");
+  const held: (() => void)[] = [];
+  const handshakes = new Set<string>();
+  two.network.answer(async ({ type }, { nonce }) => {
+    handshakes.add(nonce);
+    if (type === "hold") await new Promise<void>((resolve) => held.push(resolve));
+    if (type === "fail") throw new Error("it has failed");
+    return { type };
+  });
+  const ask = async (type: string): Promise<unknown> =>
+    (await one.network.requests.ask({ host: "127.0.0.1", port: two.port }, { type })).answer.type;
+
+  const slow = ask("hold");
+  await assert.rejects(ask("fail"), /it has failed/);
+  const types = ["a", "ä\n".repeat(30_000), "b"];
+  assert.deepEqual(await Promise.all(types.map(ask)), types);
+  assert.equal(handshakes.size, 1);
+
+  nowMs += stalledMs + 1;
+  await ask("a");
+  assert.equal(handshakes.size, 2);
+  held.pop()!();
+  assert.equal(await slow, "hold");
+
+  nowMs += idleMsMax + 1;
+  one.network.requests.tick();
+  const lost = ask("hold");
+  await until(() => held.length > 0);
+  assert.equal(handshakes.size, 3);
+  two.network.reconnect("the secret has changed");
+  await assert.rejects(lost, /closed the connection|ECONNRESET/);
+  assert.equal(await ask("a"), "a");
 });
 
 test("small messages queued for the network arrive unchanged", async () => {
@@ -295,6 +333,7 @@ test("a replayed greeting does not authenticate", async () => {
 const incarnation = "0".repeat(16);
 
 interface PeerOptions {
+  readonly clock?: Clock;
   readonly id?: string;
   readonly cluster?: string;
   readonly secret?: string;
@@ -325,7 +364,7 @@ class Peer {
   };
 
   private constructor(id: string, options: PeerOptions) {
-    const { hints: _, advertised, secret = "secret", previousSecret, ...self } = options;
+    const { hints: _, advertised, secret = "secret", previousSecret, clock = systemClock, ...self } = options;
     this.#self = {
       id,
       cluster,
@@ -339,7 +378,7 @@ class Peer {
     this.network = new PeerNetwork(() => this.#self, {
       net: systemNet,
       dialer: systemDialer,
-      clock: systemClock,
+      clock,
       random: systemRandom,
       logger: { ...silentLogger, info: note, debug: note },
       secrets: new ClusterSecrets(secret, previousSecret),

@@ -20,7 +20,8 @@ import { Incoming } from "./incoming.ts";
 import { Link } from "./link.ts";
 import type { LivenessThread } from "./liveness/liveness-thread.ts";
 import type { PeerMessage } from "./message.ts";
-import { ask, type PeerReply, type PeerRequest, type ReceivedReply, serveRequest } from "./requests.ts";
+import { RequestPool } from "./request-pool.ts";
+import { ask, type PeerReply, type PeerRequest, type ReceivedReply } from "./requests.ts";
 import type { ClusterSecrets } from "./secrets.ts";
 import { PeerTraffic, probeOf } from "./traffic.ts";
 import { openTunnel, type TunnelAcceptor, type TunnelHandlers } from "./tunnel.ts";
@@ -83,6 +84,8 @@ const formerMembersMs = 1_000;
 
 /** Connects this node with the other members of its cluster. */
 export class PeerNetwork implements Peers, Relay {
+  /** For frequent requests. Unlike `ask`, it works only with nodes that support shards. */
+  readonly requests: RequestPool;
   readonly #parts: NetworkParts;
   readonly #run: string;
   readonly #links = new Map<NodeId, Link>();
@@ -120,6 +123,7 @@ export class PeerNetwork implements Peers, Relay {
     this.#self = self;
     this.#parts = parts;
     this.#run = parts.random.bytes(8).toString("hex");
+    this.requests = new RequestPool(parts.clock, () => ({ ...parts, own: this.#hello("ask") }));
     this.#ticks = parts.clock.every(limits.peerAliveMs, () => this.#tick());
   }
 
@@ -167,6 +171,7 @@ export class PeerNetwork implements Peers, Relay {
   reconnect(reason: string): void {
     for (const handshake of this.#handshakes) handshake.cancel();
     this.#handshakes.clear();
+    this.requests.disconnect(reason);
     for (const incoming of [...this.#incoming]) incoming.close(reason);
     for (const link of this.#links.values()) link.reconnect(reason);
   }
@@ -293,6 +298,7 @@ export class PeerNetwork implements Peers, Relay {
 
   async close(): Promise<void> {
     this.#ticks.cancel();
+    this.requests.close();
     this.#listener = undefined;
     this.#relayListener = undefined;
     for (const port of this.#ports) await port.close();
@@ -404,7 +410,7 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   #serveRequest(stream: Stream, from: Hello): StreamHandler {
-    return serveRequest(stream, async (request) => {
+    return this.requests.serve(stream, async (request) => {
       if (this.#requestHandler === undefined) throw new Error(`${this.self.id} is starting`);
       return this.#requestHandler(request, from);
     });
@@ -480,6 +486,7 @@ export class PeerNetwork implements Peers, Relay {
   #tick(): void {
     this.#held.trim(this.#parts.clock.monotonicMs());
     for (const link of this.#links.values()) link.tick();
+    this.requests.tick();
     if (this.#sendsProbes) this.#probe();
     for (const incoming of [...this.#incoming]) incoming.tick();
   }

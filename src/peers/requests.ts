@@ -1,20 +1,19 @@
-import type { Address } from "../base/address.ts";
-import { formatAddress } from "../base/address.ts";
+import { type Address, formatAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
-import { limits } from "../base/limits.ts";
-import type { Clock } from "../platform/clock.ts";
-import type { Stream, StreamHandler } from "../platform/net/net.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
+import type { Stream } from "../platform/net/net.ts";
 import type { Dialer } from "../platform/net/net-connect.ts";
 import { HandshakeConnection } from "./greeting.ts";
 import type { Hello } from "./hello.ts";
+import { JsonLines, type JsonObject } from "./json-lines.ts";
 import type { ClusterSecrets } from "./secrets.ts";
 
 /**
- * A low-priority request between nodes, such as a join request. Each uses its own connection and exchanges
- * one line of JSON in each direction.
+ * A low-priority request between nodes, such as a join request. The request and its reply are one line of JSON
+ * each. The connection is closed after the reply, unless the request has a `serial`, which the reply repeats.
  */
 export type PeerRequest = { readonly type: string; readonly [field: string]: unknown };
-export type PeerReply = { readonly [field: string]: unknown };
+export type PeerReply = JsonObject;
 
 export interface AskParts {
   readonly own: Hello;
@@ -30,140 +29,106 @@ export interface ReceivedReply {
 }
 
 /**
- * Sends a request to a node and resolves with its reply. Rejects with KvorumError if the node is unreachable,
- * has a different cluster secret, or replies with an error.
- */
-export function ask(address: Address, question: PeerRequest, parts: AskParts): Promise<ReceivedReply> {
-  return new Promise((resolve, reject) => {
-    const fail = (reason: string): void => {
-      timer.cancel();
-      reject(new KvorumError("ERR", `${formatAddress(address)}: ${reason}`));
-    };
-    const timer = parts.clock.after(requestTimeoutMs, () => {
-      handshake.cancel();
-      fail("no answer in time");
-    });
-    const handshake: HandshakeConnection = new HandshakeConnection("dialer", {
-      ...parts,
-      authorize: () => undefined,
-      failed: ({ reason }) => fail(reason),
-      opened(stream, from) {
-        stream.write(lineOf(question));
-        return new LineHandler(
-          stream,
-          (line) => {
-            const answer = parseLine(line);
-            stream.end();
-            if (answer === undefined) fail("its answer is not valid");
-            else if (typeof answer.error === "string") fail(answer.error);
-            else {
-              timer.cancel();
-              resolve({ from, answer });
-            }
-          },
-          fail,
-        );
-      },
-    });
-    handshake.use(parts.dialer.connect({ ...address, keepAliveMs: 0, handler: handshake }));
-  });
-}
-
-/**
  * Request timeout in ms. It is long because a membership change waits for a quorum and for the new member to
  * catch up.
  */
 const requestTimeoutMs = 10_000;
 
-/** Serves one request on a connection. If `answer` rejects, the error message is sent as the reply. */
-export function serveRequest(
-  stream: Stream,
-  answer: (question: PeerRequest) => Promise<PeerReply>,
-): StreamHandler {
-  return new LineHandler(
-    stream,
-    (line) => {
-      const request = parseLine(line);
-      void answerOrError(request, answer).then((reply) => {
-        stream.write(lineOf(reply));
-        stream.end();
-      });
-    },
-    () => {},
-  );
+/** Sends a request on a connection of its own. See `RequestConnection.ask`. */
+export function ask(address: Address, request: PeerRequest, parts: AskParts): Promise<ReceivedReply> {
+  return new RequestConnection(address, parts).ask(request);
 }
 
-async function answerOrError(
-  question: PeerReply | undefined,
-  answer: (question: PeerRequest) => Promise<PeerReply>,
-): Promise<PeerReply> {
-  try {
-    if (isRequest(question)) return await answer(question);
-    return { error: "the question is not valid" };
-  } catch (error) {
-    return { error: error instanceof Error ? error.message : String(error) };
-  }
+interface Pending {
+  readonly request: PeerRequest;
+  readonly sinceMs: number;
+  readonly timer: Timer;
+  resolve(reply: ReceivedReply): void;
+  reject(error: KvorumError): void;
 }
 
-/** Stream handler that reads the first line of a connection and passes it to `onLine`. */
-class LineHandler implements StreamHandler {
-  readonly #stream: Stream;
-  readonly #onLine: (line: string) => void;
-  readonly #onFailed: (reason: string) => void;
-  readonly #chunks: Buffer[] = [];
-  #bytes = 0;
-  #isFinished = false;
+/** The sending end of a connection for requests. */
+export class RequestConnection {
+  isOpen = true;
+  /** When the last request was made. */
+  usedMs = 0;
+  readonly #address: Address;
+  readonly #clock: Clock;
+  readonly #handshake: HandshakeConnection;
+  /** The requests that await their reply, by serial, oldest first. */
+  readonly #pending = new Map<unknown, Pending>();
+  /** Undefined until the handshake is done. */
+  #lines: JsonLines | undefined;
 
-  constructor(stream: Stream, onLine: (line: string) => void, onFailed: (reason: string) => void) {
-    this.#stream = stream;
-    this.#onLine = onLine;
-    this.#onFailed = onFailed;
+  constructor(address: Address, parts: AskParts) {
+    this.#address = address;
+    this.#clock = parts.clock;
+    this.#handshake = new HandshakeConnection("dialer", {
+      ...parts,
+      authorize: () => undefined,
+      failed: ({ reason }) => this.#fail(reason),
+      opened: (stream, from) => this.#opened(stream, from),
+    });
+    this.#handshake.use(parts.dialer.connect({ ...address, keepAliveMs: 0, handler: this.#handshake }));
   }
 
-  received(buffer: Buffer, length: number): boolean {
-    if (this.#isFinished) return true;
-    const end = buffer.subarray(0, length).indexOf(10);
-    this.#chunks.push(Buffer.from(buffer.subarray(0, end < 0 ? length : end)));
-    this.#bytes += length;
-    if (this.#bytes > limits.peerAnswerBytesMax) this.#fail("its message is too long");
-    else if (end >= 0) {
-      this.#isFinished = true;
-      this.#onLine(Buffer.concat(this.#chunks).toString());
+  /** When the oldest request without a reply was made; undefined if there is none. */
+  get waitingSinceMs(): number | undefined {
+    return this.#pending.values().next().value?.sinceMs;
+  }
+
+  /**
+   * Sends a request and resolves with its reply. Rejects with KvorumError if the node is unreachable, has a
+   * different cluster secret, or replies with an error.
+   */
+  ask(request: PeerRequest): Promise<ReceivedReply> {
+    this.usedMs = this.#clock.monotonicMs();
+    return new Promise((resolve, reject) => {
+      const timer = this.#clock.after(requestTimeoutMs, () => this.close("no answer in time"));
+      this.#pending.set(request.serial, { request, sinceMs: this.usedMs, timer, resolve, reject });
+      this.#lines?.send(request);
+    });
+  }
+
+  /** Closes the connection, and rejects the pending requests with `reason`. */
+  close(reason: string): void {
+    this.#fail(reason);
+    this.#handshake.cancel();
+  }
+
+  #opened(stream: Stream, from: Hello): JsonLines {
+    const lines = new JsonLines(stream, {
+      received: (reply) => this.#received(reply, from),
+      closed: (reason) => this.#fail(reason),
+    });
+    this.#lines = lines;
+    for (const { request } of this.#pending.values()) lines.send(request);
+    return lines;
+  }
+
+  #received(answer: PeerReply | undefined, from: Hello): void {
+    const pending = this.#pending.get(answer?.serial);
+    if (answer === undefined || pending === undefined) {
+      this.close("its answer is not valid");
+      return;
     }
-    return true;
-  }
-
-  drained(): void {}
-
-  ended(): void {
-    this.#fail("it closed the connection");
-  }
-
-  closed(error: Error | undefined): void {
-    this.#fail(error?.message ?? "it closed the connection");
+    this.#pending.delete(answer.serial);
+    pending.timer.cancel();
+    if (answer.serial === undefined) this.#lines!.end();
+    if (typeof answer.error === "string") pending.reject(this.#errorOf(answer.error));
+    else pending.resolve({ from, answer });
   }
 
   #fail(reason: string): void {
-    if (this.#isFinished) return;
-    this.#isFinished = true;
-    this.#stream.destroy();
-    this.#onFailed(reason);
+    this.isOpen = false;
+    for (const { timer, reject } of this.#pending.values()) {
+      timer.cancel();
+      reject(this.#errorOf(reason));
+    }
+    this.#pending.clear();
   }
-}
 
-function lineOf(value: object): Buffer {
-  return Buffer.from(`${JSON.stringify(value)}\n`);
-}
-
-function parseLine(line: string): PeerReply | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    return typeof value === "object" && value !== null ? (value as PeerReply) : undefined;
-  } catch {
-    return undefined;
+  #errorOf(reason: string): KvorumError {
+    return new KvorumError("ERR", `${formatAddress(this.#address)}: ${reason}`);
   }
-}
-
-function isRequest(value: PeerReply | undefined): value is PeerRequest {
-  return typeof value?.type === "string";
 }

@@ -22,14 +22,15 @@ const transientCodes: ReadonlySet<string> = new Set([
 /** Serves the actions of this member, and sends actions to others, over the peer port. */
 export class ShardRequests {
   readonly #own: OwnShard;
-  readonly #network: PeerNetwork;
+  readonly #network: Asker;
   readonly #clock: Clock;
   readonly #handlers = new Map<string, { readonly run: ActionHandler; readonly needsLeader: boolean }>();
 
-  constructor(own: OwnShard, network: PeerNetwork, clock: Clock) {
+  constructor(own: OwnShard, network: Asker, clock: Clock) {
     this.#own = own;
     this.#network = network;
     this.#clock = clock;
+    this.onAction("ping", () => ({}));
   }
 
   /** Registers an action that any member executes. */

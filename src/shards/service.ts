@@ -32,7 +32,7 @@ export class ShardService {
   constructor({ server, network, random, seeds, onCanceled }: ShardServiceParts) {
     const { clock } = server;
     const own = new OwnShard(server, network);
-    const requests = new ShardRequests(own, network, clock);
+    const requests = new ShardRequests(own, network.requests, clock);
     const directory = new Directory(own, requests, clock, seeds);
     const parts = { server, network, random, own, requests, directory };
     this.requests = requests;
