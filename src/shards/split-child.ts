@@ -8,6 +8,7 @@ export class SplitChild {
   readonly #parts: ShardParts;
   readonly #onCanceled: (reason: string) => void;
   #isAsking = false;
+  #hasWritten = false;
 
   /** `onCanceled` is called if the parent has kept the slots, so that this shard will never serve. */
   constructor(parts: ShardParts, onCanceled: (reason: string) => void) {
@@ -18,7 +19,11 @@ export class SplitChild {
   tick(): void {
     const { own, server } = this.#parts;
     const { parent, ticket } = own.state.ownership;
-    if (parent === undefined || !own.leads || this.#isAsking) return;
+    if (parent === undefined) return;
+    // A member's first write opens its session. SWEEP does nothing yet, and spares ADOPT and clients that delay.
+    if (!this.#hasWritten) own.change("SWEEP").catch(() => {});
+    this.#hasWritten = true;
+    if (!own.leads || this.#isAsking) return;
     this.#isAsking = true;
     this.#adopt(parent, ticket)
       .catch((error: Error) => server.parts.logger.debug(`split ${ticket}: ${error.message}`))
@@ -29,15 +34,13 @@ export class SplitChild {
 
   async #adopt(parent: number, ticket: number): Promise<void> {
     const { own, directory, server } = this.#parts;
-    // A member's first write opens its session. SWEEP does nothing yet, and takes that delay out of ADOPT.
-    const [{ isReleased }] = await Promise.all([
-      directory.ask(parent, "release", { ticket }),
-      own.change("SWEEP"),
-    ]);
-    // After a restart, ADOPT may have been in the log already. It is applied by now, since SWEEP followed it.
-    if (own.state.ownership.parent === undefined) return;
-    if (isReleased === false)
-      this.#onCanceled(`shard ${parent} has canceled split ${ticket}, for which this node was started`);
+    const { isReleased } = await directory.ask(parent, "release", { ticket });
+    if (isReleased === false) {
+      // After a restart, ADOPT may be in the log already. It has been applied once a later write is.
+      await own.change("SWEEP");
+      if (own.state.ownership.parent !== undefined)
+        this.#onCanceled(`shard ${parent} has canceled split ${ticket}, for which this node was started`);
+    }
     if (isReleased !== true) return;
     await own.change("ADOPT", ticket);
     const { shard, first, last } = own.state.ownership;

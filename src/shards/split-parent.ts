@@ -31,8 +31,10 @@ type Learner = OwnShard["splitLearners"][number];
 
 /** A learner is caught up if it applies everything that was committed within this time. */
 const caughtUpMs = 500;
-/** The time between PREPARE and FREEZE in which the commands that members had already submitted are applied. */
-const drainMs = 200;
+/** The minimum time between PREPARE and FREEZE, in which members open links for the clients of the moving slots. */
+const preparedMsMin = 200;
+/** How long FREEZE waits for a member that is unreachable or lagging. */
+const readyMsMax = 2_000;
 /** How long a slow learner gets to apply the freeze after the new shard has formed without it. */
 const learnerGraceMs = 300;
 
@@ -67,6 +69,7 @@ export class SplitParent {
     requests.onAction("release", async ({ ticket }) => ({
       isReleased: await own.change("RELEASE", Number(ticket)),
     }));
+    requests.onAction("get-ready", () => this.#getReady().then(() => ({})));
     requests.onAction("catch-up", async () => {
       const isLoading =
         server.replica.trouble?.everything !== undefined || server.replica.status?.leaderId === undefined;
@@ -138,7 +141,8 @@ export class SplitParent {
     const { own, server } = this.#parts;
     if (!(await this.#areCaughtUp(ticket, learners))) return;
     if (!(await own.change("PREPARE", ticket, shard, first))) return;
-    await Promise.all([own.call("KVORUM", "SPLITTABLE"), pause(server.clock, drainMs)]);
+    await Promise.all([own.call("KVORUM", "SPLITTABLE"), pause(server.clock, preparedMsMin)]);
+    await this.#askAll([...own.info.members, ...learners], "get-ready");
     if (!(await this.#areCaughtUp(ticket, learners))) return;
     const { info } = own;
     const members = learners.map(({ id, client, peer, http }) => ({
@@ -154,6 +158,27 @@ export class SplitParent {
       child: { shard, first, ticket, members },
     };
     await own.change("FREEZE", ticket, JSON.stringify(freeze));
+  }
+
+  /**
+   * Executed by all members and learners between PREPARE and FREEZE. A member finishes the commands that it
+   * submitted before PREPARE, because it could not retry them. Both sides connect to each other now, so that no
+   * handshake prolongs the freeze.
+   */
+  async #getReady(): Promise<void> {
+    const { own, server } = this.#parts;
+    const learners = own.splitLearners;
+    if (learners.some(({ id }) => id === own.id)) return this.#askAll(own.info.members, "ping");
+    await catchUp(server.replica);
+    // A member's writes are applied in order, and SWEEP is harmless at any time.
+    await Promise.all([own.change("SWEEP"), this.#askAll(learners, "ping")]);
+  }
+
+  /** Resolves when all nodes have executed an action or failed to, or after `readyMsMax`. */
+  async #askAll(nodes: readonly { readonly peer: string }[], action: string): Promise<void> {
+    const { requests, server } = this.#parts;
+    const replies = nodes.map(({ peer }) => requests.ask([peer], undefined, action, {}));
+    await Promise.race([Promise.allSettled(replies), pause(server.clock, readyMsMax)]);
   }
 
   async #areCaughtUp(ticket: number, learners: readonly Learner[]): Promise<boolean> {

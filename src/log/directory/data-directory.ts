@@ -50,6 +50,8 @@ export class DataDirectory {
    */
   corruptAt: number | undefined;
   #identity: Identity;
+  /** The hard state that this process saved last; undefined before the first save, and during or after a failed one. */
+  #hardState: StoredHardState | undefined;
   readonly #parts: DataDirectoryParts;
   readonly #lock: DiskLock;
   /**
@@ -190,12 +192,15 @@ export class DataDirectory {
 
   /** Reads the saved Raft term, vote and commit index. Defaults to term 0 and no vote. */
   async hardState(): Promise<StoredHardState> {
-    return (await readHardState(this.#logDisk, this.#parts.directory)) ?? { term: 0, vote: "", commit: 0 };
+    const saved = this.#hardState ?? (await readHardState(this.#logDisk, this.#parts.directory));
+    return saved ?? { term: 0, vote: "", commit: 0 };
   }
 
   /** Saves term and vote; durable when this resolves. Calls must not overlap. */
-  saveHardState(state: StoredHardState): Promise<void> {
-    return saveHardState(this.#logDisk, this.#parts.directory, state);
+  async saveHardState(state: StoredHardState): Promise<void> {
+    this.#hardState = undefined;
+    await saveHardState(this.#logDisk, this.#parts.directory, state);
+    this.#hardState = state;
   }
 
   /** Puts a time limit on disk retries, because the node is shutting down. */

@@ -27,7 +27,6 @@ export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Accep
     return connection;
   };
   network.onTunnel(linkService, accept);
-  requests.onAction("ping", () => ({}));
   requests.onAction("unblock", async ({ id, isError }) => {
     const link = server.clients.get(Number(id));
     if (!link?.state.isLink) return { outcome: false };
@@ -52,7 +51,7 @@ class LinkPort implements Port, Router {
   readonly #guests: Guests;
   #user: string = defaultUser;
   /** The value of `Gate.freezes` that the sender has acknowledged. */
-  #freezes: number;
+  #freezes = 0;
   /** The moving slots that outstanding commands use; undefined if they may use any. */
   #busySlots: Set<number> | undefined;
   /** The split to which `#busySlots` refers. */
@@ -62,7 +61,6 @@ class LinkPort implements Port, Router {
     this.#parts = parts;
     this.#gate = gate;
     this.#guests = guests;
-    this.#freezes = gate.freezes;
   }
 
   dispatch(connection: Connection, args: Arguments): boolean {
@@ -137,8 +135,11 @@ class LinkPort implements Port, Router {
   #open(connection: Connection, shard: number): boolean {
     const { own } = this.#parts;
     const isOwn = own.number === shard;
-    const isAboutToServe = isOwn && own.state.ownership.parent !== undefined;
+    const { parent, split } = own.state.ownership;
+    const isFounder = split?.shard === shard && split.founders?.some(({ id }) => id === own.id);
+    const isAboutToServe = isOwn ? parent !== undefined : isFounder;
     if (isAboutToServe && this.#gate.hold(connection) === false) return false;
+    this.#freezes = this.#gate.freezes;
     if (isOwn && own.isCurrent) connection.out.integer(connection.state.id);
     else connection.out.error(`LOADING ${own.id} does not serve shard ${shard} at the moment`);
     return true;

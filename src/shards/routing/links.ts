@@ -1,5 +1,7 @@
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
+import type { ShardInfo, ShardMember } from "../../protocol/shard-map.ts";
+import { machineOf, memberIdOf } from "../control/reports.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 import type { ShardLink } from "./link.ts";
 import { MemberLinks } from "./member-links.ts";
@@ -14,11 +16,16 @@ interface ShardLinks {
   readonly members: Map<string, MemberLinks>;
   readonly waiting: Fifo<{ readonly take: Taker; readonly sinceMs: number }>;
   dials: number;
+  /** The members in order of preference, and the map from which they were taken. */
+  candidates: readonly MemberLinks[];
+  map: readonly ShardInfo[];
 }
 
 const tickMs = 100;
 /** The time before a member that has just failed is tried again, if all others have failed too. */
 const redialMs = 50;
+/** The number of links to a new shard that can be opened before the freeze. Further clients share them at first. */
+const spareLinksMax = 64;
 
 /** The pool of links to all shards. A client leases one per shard while it has outstanding commands there. */
 export class Links implements ShardTask {
@@ -68,6 +75,7 @@ export class Links implements ShardTask {
     // Changes of the shard's state cause additional ticks.
     const isRegular = nowMs - this.#tickedMs >= tickMs * 0.9;
     if (isRegular) this.#tickedMs = nowMs;
+    this.#connectToLearners();
     for (const links of this.#shards.values()) {
       if (isRegular) for (const member of links.members.values()) member.tick(tickMs);
       while (nowMs - (links.waiting.peek()?.sinceMs ?? nowMs) > settings.writeTimeoutMs - tickMs / 2)
@@ -84,26 +92,59 @@ export class Links implements ShardTask {
     }
   }
 
+  /** Opens a connection to the future shard for each client of the moving slots, before they are frozen. */
+  #connectToLearners(): void {
+    const { own, server } = this.#parts;
+    const { split } = own.state.ownership;
+    if (split === undefined || split.founders !== undefined || server.settings.redirect === "moved") return;
+    const learners = own.splitLearners.filter((learner) => learner.split === split.ticket);
+    const learner = learners.find(({ id }) => id === this.#neighborIn(split.shard)) ?? learners[0];
+    const clients = Math.min(this.#memberAt(this.#linksTo(own.number), "").size, spareLinksMax);
+    if (learner !== undefined) this.#memberAt(this.#linksTo(split.shard), learner.peer).connectAhead(clients);
+  }
+
+  /** Returns the ID that a shard's member on this machine has, if there is such a member. */
+  #neighborIn(shard: number): string {
+    const { own } = this.#parts;
+    return memberIdOf(machineOf(own.id, own.number), shard);
+  }
+
   #linksTo(shard: number): ShardLinks {
     let links = this.#shards.get(shard);
     if (links === undefined) {
-      links = { shard, members: new Map(), waiting: new Fifo(), dials: 0 };
+      links = { shard, members: new Map(), waiting: new Fifo(), dials: 0, candidates: [], map: [] };
       this.#shards.set(shard, links);
     }
     return links;
   }
 
-  /** Returns the leader, or else the next member that has not failed recently, or else the one that failed first. */
+  /** Returns the first candidate that has not failed recently, or else the one that failed first. */
   #preferred(links: ShardLinks): MemberLinks | undefined {
-    const { own, directory, server } = this.#parts;
+    const { own, server } = this.#parts;
     if (links.shard === own.number) return this.#memberAt(links, "");
     let best: MemberLinks | undefined;
-    for (const { peer } of directory.map.find(({ shard }) => shard === links.shard)?.members ?? []) {
-      const member = this.#memberAt(links, peer);
+    for (const member of this.#candidatesOf(links)) {
       if (server.coarseMs - member.failedMs > server.settings.writeTimeoutMs) return member;
       if (best === undefined || member.failedMs < best.failedMs) best = member;
     }
     return best;
+  }
+
+  /**
+   * Returns the members of another shard: the voter on this machine, then the leader, then the others. A member
+   * retries writes through a failover, whereas a link to a machine that fails leaves their outcome unknown.
+   */
+  #candidatesOf(links: ShardLinks): readonly MemberLinks[] {
+    const { map } = this.#parts.directory;
+    if (links.map === map) return links.candidates;
+    const neighbor = this.#neighborIn(links.shard);
+    const rankOf = ({ id, isVoter }: ShardMember): number => (isVoter && id === neighbor ? 0 : 1);
+    const members = map.find(({ shard }) => shard === links.shard)?.members ?? [];
+    links.map = map;
+    links.candidates = members
+      .toSorted((a, b) => rankOf(a) - rankOf(b))
+      .map(({ peer }) => this.#memberAt(links, peer));
+    return links.candidates;
   }
 
   #memberAt({ members, shard }: ShardLinks, peer: string): MemberLinks {
@@ -118,7 +159,7 @@ export class Links implements ShardTask {
   /** Finds or opens links for the clients that wait for one. */
   #dial(links: ShardLinks): void {
     const { directory, server } = this.#parts;
-    while (this.#isOpen && links.dials < Math.min(links.waiting.size, limits.linkDialsMax)) {
+    while (this.#isOpen && links.dials < links.waiting.size) {
       const member = this.#preferred(links);
       const idle = member?.takeIdle();
       if (idle !== undefined) {
@@ -126,6 +167,7 @@ export class Links implements ShardTask {
         continue;
       }
       if (member === undefined || server.clock.monotonicMs() - member.failedMs < redialMs) return;
+      if (links.dials >= limits.linkDialsMax && !member.hasSpare) return;
       links.dials++;
       member.dial((link) => {
         links.dials--;

@@ -23,6 +23,10 @@ export class MemberLinks implements LinkTarget {
   readonly #links = new Set<ShardLink>();
   /** The idle links, the most recently used last. */
   #idle: ShardLink[] = [];
+  /** The connections that `connectAhead` has opened. LINK OPEN has not been sent on them. */
+  readonly #spare = new Set<ShardLink>();
+  /** Functions that cancel the attempts of `connectAhead` that are in progress. */
+  readonly #connecting = new Set<() => void>();
   /** The number of ticks in a row with outstanding commands and no data from the member. */
   #silentTicks = 0;
   #isProbing = false;
@@ -32,6 +36,33 @@ export class MemberLinks implements LinkTarget {
     this.#acceptLocal = acceptLocal;
     this.shard = shard;
     this.peer = peer;
+  }
+
+  /** The number of links, whether in use or idle. */
+  get size(): number {
+    return this.#links.size;
+  }
+
+  /** Whether the next `dial` needs no handshake. */
+  get hasSpare(): boolean {
+    return this.#spare.size > 0;
+  }
+
+  /** Opens up to `count` connections for later calls of `dial`, to a learner that is about to found a shard. */
+  connectAhead(count: number): void {
+    const { clock, coarseMs } = this.#parts.server;
+    while (this.#connecting.size < Math.min(count - this.#spare.size, limits.linkDialsMax)) {
+      const opened = (stream: Stream): ShardLink => {
+        const link = new ShardLink(stream, this, clock);
+        link.idleSinceMs = coarseMs;
+        this.#connecting.delete(cancel);
+        this.#spare.add(link);
+        if (this.size === 0) this.connectAhead(count);
+        return link;
+      };
+      const cancel = this.#connect(opened, () => this.#connecting.delete(cancel));
+      this.#connecting.add(cancel);
+    }
   }
 
   takeIdle(): ShardLink | undefined {
@@ -46,7 +77,7 @@ export class MemberLinks implements LinkTarget {
   /** Opens a link. Calls `done` in a later event loop iteration, without a link if that failed. */
   dial(done: (link: ShardLink | undefined) => void): void {
     const { clock, settings } = this.#parts.server;
-    let link: ShardLink | undefined;
+    let [link] = this.#spare;
     let isDone = false;
     const finish = (isOpen: boolean): void => {
       if (isDone) return;
@@ -61,9 +92,14 @@ export class MemberLinks implements LinkTarget {
       done(isOpen ? link : undefined);
     };
     const timer = clock.after(settings.writeTimeoutMs * dialFraction, () => finish(false));
+    if (link !== undefined) {
+      this.#greet(link, finish);
+      return;
+    }
     const cancel = this.#connect(
       (stream) => {
-        link = this.#greet(stream, finish);
+        link = new ShardLink(stream, this, clock);
+        this.#greet(link, finish);
         return link;
       },
       () => clock.nextTurn(() => finish(false)),
@@ -76,6 +112,7 @@ export class MemberLinks implements LinkTarget {
 
   closed(link: ShardLink): void {
     this.#links.delete(link);
+    this.#spare.delete(link);
     const at = this.#idle.indexOf(link);
     if (at >= 0) this.#idle.splice(at, 1);
   }
@@ -87,6 +124,7 @@ export class MemberLinks implements LinkTarget {
   tick(tickMs: number): void {
     const { coarseMs, settings, clock } = this.#parts.server;
     while (coarseMs - (this.#idle[0]?.idleSinceMs ?? coarseMs) > limits.linkIdleMs) this.#idle[0]!.destroy();
+    for (const link of this.#spare) if (coarseMs - link.idleSinceMs > limits.linkIdleMs) link.destroy();
     const isWaiting = this.peer !== "" && this.#links.size > this.#idle.length;
     this.#silentTicks = isWaiting ? this.#silentTicks + 1 : 0;
     const silence = (this.#silentTicks * tickMs) / settings.writeTimeoutMs;
@@ -99,7 +137,9 @@ export class MemberLinks implements LinkTarget {
   close(): void {
     this.#idle = [];
     this.#silentTicks = 0;
-    for (const link of [...this.#links]) link.destroy();
+    for (const cancel of this.#connecting) cancel();
+    this.#connecting.clear();
+    for (const link of [...this.#spare, ...this.#links]) link.destroy();
   }
 
   async #probe(): Promise<void> {
@@ -120,8 +160,8 @@ export class MemberLinks implements LinkTarget {
     return () => {};
   }
 
-  #greet(stream: Stream, finish: (isOpen: boolean) => void): ShardLink {
-    const link = new ShardLink(stream, this, this.#parts.server.clock);
+  #greet(link: ShardLink, finish: (isOpen: boolean) => void): void {
+    this.#spare.delete(link);
     this.#links.add(link);
     link.user = {
       reply(reply) {
@@ -132,6 +172,5 @@ export class MemberLinks implements LinkTarget {
       broken: () => finish(false),
     };
     link.send(encode(linkCommand, "open", this.shard));
-    return link;
   }
 }
