@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest, type RequestArgument } from "../../src/protocol/request-encoder.ts";
 import { call } from "../../src/replica/caller.ts";
+import { machineOf } from "../../src/shards/control/reports.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
@@ -89,6 +90,48 @@ test("commands stay in order when a freeze is canceled", async () => {
   });
 });
 
+test("a blocked XREAD with $ gets an entry that is added before it blocks again", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await cluster.split(0);
+  const admin = cluster.nodes.get("n1.1")!.replica;
+  const parent = (await cluster.map()).find(({ shard }) => shard === 1)!;
+  await call(admin, ["XADD", high, "1-0", "f", "old"]);
+  for (const [ticket, id, timeoutMs] of [
+    [2, "n1.1", 0],
+    [3, "n1", 600_000],
+  ] as const) {
+    using reader = await cluster.client(id);
+    const read = reader.call("XREAD", "COUNT", 1, "BLOCK", timeoutMs, "STREAMS", high2, high, "$", "$");
+    await blockingNode(cluster, ["n1.1"]);
+    const child = { shard: 2, first: 12_288, ticket, members: [] };
+    const plan = JSON.stringify({ founders: [{ id: "absent", about: "" }], parent, child });
+    await Promise.all([
+      call(admin, ["KVORUM", "SHARD", "PREPARE", ticket, 2, child.first]),
+      call(admin, ["KVORUM", "SHARD", "FREEZE", ticket, plan]),
+      call(admin, ["KVORUM", "SHARD", "CANCEL", ticket]),
+      call(admin, ["XADD", high, `${ticket}-0`, "f", "new"]),
+    ]);
+    assert.deepEqual(await read, [[high, [[`${ticket}-0`, ["f", "new"]]]]]);
+  }
+});
+
+test("the loss of a machine causes no error for the clients of the others, whichever shards it leads", async () => {
+  await using cluster = await ShardedCluster.start(3);
+  await cluster.split(0);
+  const leader = await cluster.leaderOf(1);
+  const machine = machineOf(leader, 1);
+  const others = cluster.idsOf(0).filter((id) => id !== machine);
+  using blocked = await cluster.client(others[0]!);
+  const popped = blocked.call("BLPOP", high, 0);
+  await blockingNode(cluster, cluster.idsOf(1));
+  await underLoad(cluster, others, async () => {
+    await Promise.all([cluster.kill(leader), cluster.kill(machine)]);
+    using client = await cluster.client(others[1]!);
+    assert.equal(await client.call("RPUSH", high, "x"), 1);
+  });
+  assert.deepEqual(await popped, [high, "x"]);
+});
+
 test("during the first split, a transaction with DBSIZE acts on the client's own connection", async () => {
   await using cluster = await ShardedCluster.start(1);
   const { replica } = cluster.nodes.get("n1")!;
@@ -162,7 +205,7 @@ test("with redirect moved, a split causes no error but MOVED, and fails a WATCH 
   assert.deepEqual(await run(watcher, [["MULTI"], ["INCR", low], ["EXEC"]]), ["OK", "QUEUED", null]);
 });
 
-test("forwarding survives the loss of a leader, and reports the loss of a shard", async () => {
+test("forwarding survives the loss of the member that it uses, and reports the loss of a shard", async () => {
   await using cluster = await ShardedCluster.start(3, { "write-timeout": "2000" });
   await cluster.split(0);
   using client = await cluster.client("n1");

@@ -11,6 +11,8 @@ import { forEachQueued } from "./transaction.ts";
 export const crossSlot = "CROSSSLOT Keys in request don't hash to the same slot";
 /** The error for a command that was not executed because a split is moving its keys. It can be retried. */
 export const slotsMoving = "TRYAGAIN a split is moving slots to another shard: retry the command";
+/** `slotsMoving` for a blocked XREAD. Its IDs follow, since a retry with `$` would skip the entries added meanwhile. */
+export const streamsMoving: string = `${slotsMoving} with the IDs `;
 
 /**
  * Returns why this shard may not execute a command, or "" if it may. A transaction, or a command that wraps

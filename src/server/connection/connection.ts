@@ -56,8 +56,8 @@ export interface Router {
 
 /** The router of clients, as opposed to that of a link. */
 export interface ClientRouter extends Router {
-  /** Takes over a blocking command that a split has ended. Its reply is still outstanding. */
-  blockAgain(connection: Connection, args: Arguments, sinceMs: number): void;
+  /** Takes over a blocking command that a split has ended with `refusal`. Its reply is still outstanding. */
+  blockAgain(connection: Connection, args: Arguments, sinceMs: number, refusal: string): void;
 }
 
 /** A protocol error reported by the decoder. */
@@ -132,8 +132,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #mayWait = false;
   /** A copy of the blocking command that the replica has, in case a split moves its keys. */
   #blocked: { readonly args: Arguments; readonly sinceMs: number } | undefined;
-  /** Whether a split has ended that command, so that the next call of `answered` brings no reply. */
-  #wasDismissed = false;
+  /** The error with which a split has ended that command. The next call of `answered` then brings no reply. */
+  #dismissal: string | undefined;
   /** Whether a call of `flush` is scheduled for the end of this event loop iteration. */
   #isFlushing = false;
   /** Whether commands are being decoded and executed right now. */
@@ -243,8 +243,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   answered(): void {
-    if (this.#wasDismissed) {
-      this.#blockAgain();
+    if (this.#dismissal !== undefined) {
+      this.#blockAgain(this.#dismissal);
       return;
     }
     this.#replies.answered();
@@ -263,17 +263,17 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * Called instead of writing the error that a split is moving a command's keys. Returns true if that is the
    * blocking command, which is then sent again without the client's knowledge.
    */
-  retriesBlocked(): boolean {
-    this.#wasDismissed = this.#blocked !== undefined && this.#replies.owed === 1;
-    return this.#wasDismissed;
+  retriesBlocked(error: string): boolean {
+    this.#dismissal = this.#blocked !== undefined && this.#replies.owed === 1 ? error : undefined;
+    return this.#dismissal !== undefined;
   }
 
-  #blockAgain(): void {
+  #blockAgain(refusal: string): void {
     const { args, sinceMs } = this.#blocked!;
-    this.#wasDismissed = false;
+    this.#dismissal = undefined;
     this.#blocked = undefined;
     if (this.isClosing) this.answered();
-    else this.server.router!.blockAgain(this, args, sinceMs);
+    else this.server.router!.blockAgain(this, args, sinceMs, refusal);
   }
 
   /** Records that the router has taken a command, and calls `answered` once it has written the reply. */

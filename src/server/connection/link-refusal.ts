@@ -8,5 +8,5 @@ export const refusalType = "?";
 
 /** Whether an error has the text with which a shard refuses a command's slots. */
 export function isSlotRefusal(error: string): boolean {
-  return error === slotsMoving || error === crossSlot || error.startsWith("MOVED ");
+  return error.startsWith(slotsMoving) || error === crossSlot || error.startsWith("MOVED ");
 }

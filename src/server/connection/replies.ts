@@ -91,7 +91,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   override error(text: string): void {
-    if (text === slotsMoving && this.#depth === 0 && this.#connection.retriesBlocked()) return;
+    if (this.#depth === 0 && text.startsWith(slotsMoving) && this.#connection.retriesBlocked(text)) return;
     // An error at depth 0 is not the result of a running command.
     if (this.#depth === 0 && this.#connection.state.isLink && isSlotRefusal(text)) {
       this.errors++;

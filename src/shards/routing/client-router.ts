@@ -61,9 +61,10 @@ export class ShardRouter implements ClientRouter {
     return verdict;
   }
 
-  blockAgain(connection: Connection, args: Arguments, sinceMs: number): void {
+  blockAgain(connection: Connection, args: Arguments, sinceMs: number, refusal: string): void {
     const place = this.#placement.locate(connection.state, commandOf(args), args);
     const job = new BlockingJob(place, args, this.#parts.server.clock, sinceMs);
+    job.resumeAfter(refusal);
     this.#forwarderOf(connection).addRefused(describe(job, connection, place));
     place.clear();
   }

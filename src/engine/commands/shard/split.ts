@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { SlotSpan } from "../../../protocol/commands/slot-span.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { slotsMoving } from "../../executor/slot-check.ts";
+import { slotsMoving, streamsMoving } from "../../executor/slot-check.ts";
 import { isFreeze, parseJson, type Split } from "../../state/shard/ownership.ts";
 import type { State } from "../../state/state.ts";
 import type { Waiter } from "../../state/waiters/waiter.ts";
@@ -129,7 +129,9 @@ function waitsForMovedKey({ db, args, firstKey, endKey }: Waiter, { first }: Spl
 
 /** Ends a blocked command with an error. Its session stores no reply, so that it can be retried with its number. */
 function dismiss({ waiters }: State, waiter: Waiter): void {
+  const { args, endKey } = waiter;
+  const error = args.is(0, "xread") ? streamsMoving + args.copiesOf().slice(endKey).join(" ") : slotsMoving;
   waiters.remove(waiter);
-  waiters.callers.outOf(waiter).error(slotsMoving);
+  waiters.callers.outOf(waiter).error(error);
   waiters.callers.answered(waiter);
 }

@@ -1,3 +1,5 @@
+import { streamsMoving } from "../../../engine/executor/slot-check.ts";
+import { encodeArguments } from "../../../engine/executor/transaction.ts";
 import type { Clock } from "../../../platform/clock.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { commandOf, findCommand } from "../../../protocol/commands/table.ts";
@@ -8,7 +10,7 @@ import { SingleJob, type Slots } from "./single.ts";
 
 /** A command that may block. If a split makes it start again, it waits only for the rest of its timeout. */
 export class BlockingJob extends SingleJob {
-  readonly #args: Arguments;
+  #args: Arguments;
   readonly #clock: Pick<Clock, "monotonicMs">;
   /** When the command was first sent; undefined before that. */
   #sinceMs: number | undefined;
@@ -28,6 +30,23 @@ export class BlockingJob extends SingleJob {
     if (this.#sinceMs !== undefined) this.#shortenTimeout(nowMs - this.#sinceMs);
     this.#sinceMs ??= nowMs;
     return super.plan(map);
+  }
+
+  override retriesAfter(refusal: string): boolean {
+    this.resumeAfter(refusal);
+    return super.retriesAfter(refusal);
+  }
+
+  /** Makes an XREAD continue at the IDs that a refusal names, if it names any. */
+  resumeAfter(refusal: string): void {
+    if (!refusal.startsWith(streamsMoving)) return;
+    const ids = refusal.slice(streamsMoving.length).split(" ");
+    const words = [
+      ...this.#args.copiesOf(this.#args.count - ids.length),
+      ...ids.map((id) => Buffer.from(id)),
+    ];
+    this.#args = encodeArguments(words);
+    this.request = encodeAll(words);
   }
 
   #shortenTimeout(waitedMs: number): void {
