@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import {
   copyFileSync,
+  cpSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -22,6 +23,7 @@ import { silentLogger } from "../../src/platform/logger.ts";
 import { call } from "../../src/replica/caller.ts";
 import { readBackup, takeBackup } from "../../src/server/take-backup.ts";
 import { runKvorum } from "../support/command-line.ts";
+import { S3Server, s3Server } from "../support/s3-server.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { callAt, callOwner, outputOf, runAt, untilSettled } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -60,7 +62,7 @@ function identityOf(directory: string): { clusterId: string; group?: number } {
   return JSON.parse(readFileSync(join(directory, "identity.json"), "utf8"));
 }
 
-test("a backup of all shards is restored as one new cluster, and no part of it alone", async () => {
+test("a backup of all shards is restored as one new cluster, and no part of it alone", async (t) => {
   using folder = new TemporaryFolder();
   const [name, data] = [join(folder.path, "monday.kvorum"), join(folder.path, "data")];
   const fileOf = (shard: number): string => join(folder.path, `monday.shard-${shard}.kvorum`);
@@ -77,6 +79,15 @@ test("a backup of all shards is restored as one new cluster, and no part of it a
     [0, 1, 2].map((shard) => `monday.shard-${shard}.kvorum`),
   );
   assert.match((await runAt(cluster, "n1", "backup", name)).stderr, /monday.shard-0.kvorum exists/);
+
+  await t.test("the set is found by its name in S3", s3Server, async () => {
+    await using s3 = await S3Server.start("backups");
+    cpSync(folder.path, join(s3.path, "backups", "weekly"), { recursive: true });
+    const [url, options] = ["s3://backups/weekly/monday.kvorum", { environment: s3.environment }];
+    const restore = await runKvorum(["restore", url, "--data", join(s3.path, "data")], options);
+    assert.match(outputOf(restore), /restored 30 keys of 3 shards/);
+    assert.match((await runAt(cluster, "n1", "backup", url)).stderr, /writes local files/);
+  });
 
   const part = await runKvorum(["restore", fileOf(0), "--data", data]);
   assert.equal(part.code, 1);

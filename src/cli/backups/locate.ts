@@ -7,7 +7,7 @@ import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { S3Bucket } from "../../platform/s3/bucket.ts";
 import { isS3, parseS3Location, s3AccessOf, s3KeysMissing } from "../../platform/s3/location.ts";
 import { UsageError } from "../failure.ts";
-import { filesOfSet } from "./set-names.ts";
+import { filesOfSet, isFileOfSet } from "./set-names.ts";
 
 /** A path or S3 URL that names a backup or a directory of backups. */
 export interface BackupLocation {
@@ -42,13 +42,23 @@ async function locateInBucket(path: string): Promise<BackupLocation> {
   const bucket = new S3Bucket(location.bucket, access, systemClock);
   const root = `s3://${location.bucket}/`;
   const source: FileSource = { open: (url) => bucket.open(url.slice(root.length)) };
-  const keys = await keysInFolder(bucket, location.key);
+  const keys = await (location.key.endsWith(backupExtension) ? keysOfSet : keysInFolder)(
+    bucket,
+    location.key,
+  );
   return { path, source, files: keys?.map((key) => `${root}${key}`) };
+}
+
+/** Returns the keys of the shards of the backup `key`, or undefined if `key` is to be read as an object. */
+async function keysOfSet(bucket: S3Bucket, key: string): Promise<string[] | undefined> {
+  // Listing may be denied. Any other problem is reported when the object is read.
+  const keys = await bucket.list(key.slice(0, -backupExtension.length)).catch((): string[] => []);
+  const set = keys.filter((found) => isFileOfSet(found, key));
+  return set.length === 0 || keys.includes(key) ? undefined : set;
 }
 
 /** Returns the keys directly in the folder `key`, or undefined if `key` is to be read as an object. */
 async function keysInFolder(bucket: S3Bucket, key: string): Promise<string[] | undefined> {
-  if (key.endsWith(backupExtension)) return undefined;
   const isFolder = key === "" || key.endsWith("/");
   const prefix = isFolder ? key : `${key}/`;
   const keys = await bucket.list(prefix).catch((error: unknown) => {

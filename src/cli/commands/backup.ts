@@ -1,6 +1,8 @@
 import type { Command } from "commander";
+import { isS3 } from "../../platform/s3/location.ts";
 import { BackupRun } from "../backups/backup-run.ts";
 import { contentsOf, keysText } from "../backups/verify.ts";
+import { UsageError } from "../failure.ts";
 import { write } from "../print/output.ts";
 import { Interruption } from "../shell/interruption.ts";
 import { addServerOptions, targetOf } from "../target.ts";
@@ -19,6 +21,10 @@ export function addBackupCommand(program: Command): void {
 }
 
 async function backup(file: string, options: Readonly<Record<string, unknown>>): Promise<void> {
+  if (isS3(file))
+    throw new UsageError(
+      "kvorum backup writes local files: for S3, upload them, or start the nodes with --backup-dir",
+    );
   const run = new BackupRun({
     file,
     target: targetOf(options),
