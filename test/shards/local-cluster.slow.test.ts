@@ -87,4 +87,15 @@ test("kvorum start --memory --shards runs fixed shards with even slots", async (
   assert.match(await errorOf("REBALANCE", "DRAIN"), /syntax error/);
   const { stdout } = await runKvorum(["shard", "list", "-c", `${host}:7000`]);
   assert.match(stdout, /\n0 +0-8191 +0 .*\n1 +8192-16383 +1 /);
+
+  using home = await RawClient.connect(7000, host);
+  assert.equal(await client.call("ACL", "SETUSER", "default", ">secret"), "OK");
+  assert.equal(await home.call("AUTH", "secret"), "OK");
+  await client.call("SUBSCRIBE", "news");
+  await home.call("PUBLISH", "news", "hello");
+  assert.deepEqual(await client.reply(), ["message", "news", "hello"]);
+
+  // The password is lost with shard 0, so the keys that it has protected must not remain.
+  await assert.rejects(home.call("SHUTDOWN"));
+  await running.sees(/n1\.1 exited/, "stderr");
 });

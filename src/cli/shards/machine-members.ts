@@ -52,12 +52,16 @@ export class MachineMembers {
     const id = memberIdOf(config.id, shard);
     if (join === undefined) this.joins.delete(shard);
     else this.joins.set(shard, join);
-    const member = new MemberProcess({
+    const member: MemberProcess = new MemberProcess({
       ...{ id, environment, isRaw },
       args: (isFirstStart) => this.#argumentsOf(shard, isFirstStart),
       onOutput: (line) => onOutput(id, line),
       onChange: this.#onChange,
-      onExit: (message) => logger.error(message),
+      onExit: (message) => {
+        logger.error(message);
+        // In memory, the users are lost with shard 0. The other shards would then serve their keys without them.
+        if (config.memory && shard === homeShard && member.wasReady) this.killAll();
+      },
     });
     this.processes.set(shard, member);
   }
