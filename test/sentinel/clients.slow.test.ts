@@ -12,17 +12,26 @@ import { requirePythonModule } from "../support/programs.ts";
 /** Programs that were written for Redis with Sentinel, and of which only the addresses were changed. */
 const python = requirePythonModule("redis");
 
-function ioredis(cluster: Cluster, failoverDetector: boolean): WritingClient {
+/** The minimum time from the start of a failover to its +switch-master event. */
+const eventDelayMs = 1_000;
+
+/** Passing `onEnd` enables the failover detector. It is called when ioredis stops reconnecting. */
+function ioredis(cluster: Cluster, onEnd?: () => void): WritingClient {
+  const failoverDetector = onEnd !== undefined;
   const client = new Redis({
     ...{ sentinels: ids.map((id) => sentinelOf(cluster, id)), name: "mymaster" },
     ...{ failoverDetector, connectionName: `ioredis-${failoverDetector}` },
   });
   client.on("error", () => {});
+  // ioredis stops reconnecting if +switch-master arrives while it looks up the master, which happens when the
+  // member that it asks stalls for `eventDelayMs`. This is the workaround from docs/guides/sentinel.md.
+  if (failoverDetector) client.on("end", onEnd).on("end", () => client.connect().catch(() => {}));
   return {
     name: `ioredis, failoverDetector: ${failoverDetector}`,
     set: (key, value) => client.set(key, value),
     get: (key) => client.get(key),
-    close: () => client.disconnect(),
+    close: () => client.removeAllListeners("end").disconnect(),
+    ...(failoverDetector && { mayFail: /^Error Connection is closed\.$/ }),
   };
 }
 
@@ -51,9 +60,11 @@ async function clientsAt(cluster: Cluster, id: string): Promise<string[]> {
 
 test("Sentinel clients follow the leader through a crash and a transfer", python, async (t) => {
   await using cluster = await startSentinels();
+  let failoverStartMs = performance.now();
+  const endedAfterMs: number[] = [];
   const clients = [
-    ioredis(cluster, false),
-    ioredis(cluster, true),
+    ioredis(cluster),
+    ioredis(cluster, () => endedAfterMs.push(performance.now() - failoverStartMs)),
     await nodeRedis(cluster),
     redisPy(
       python.path,
@@ -69,20 +80,24 @@ test("Sentinel clients follow the leader through a crash and a transfer", python
     await allProgress();
     const leader = await cluster.leader("n1");
     assert.ok((await clientsAt(cluster, leader)).includes("ioredis-false"));
+    failoverStartMs = performance.now();
     await cluster.kill(leader);
     await allProgress();
     startMember(cluster, leader);
     await cluster.serving(leader);
     const survivor = ids.find((id) => id !== leader)!;
+    failoverStartMs = performance.now();
     const second = await transferLead(cluster, survivor);
     // Connections to a member that has lost leadership are closed, and the clients find the new leader.
     const third = await cluster.leader(survivor, second);
     while (!(await clientsAt(cluster, third)).includes("ioredis-false")) await allProgress();
     assert.ok(!(await clientsAt(cluster, second)).includes("ioredis-false"));
     await allProgress();
+    for (const ms of endedAfterMs)
+      assert.ok(ms >= eventDelayMs, `ioredis stopped reconnecting ${Math.round(ms)} ms into a failover`);
     for (const writing of writings) {
       const { client, errors, failures, acknowledged, longestMs } = writing;
-      assert.deepEqual(errors, [], client.name);
+      assert.deepEqual(errors, [], `${client.name}: ${errors.join("; ")}`);
       assert.deepEqual(await writing.stop(), [], `${client.name} lost acknowledged writes`);
       t.diagnostic(
         `${client.name}: ${acknowledged} writes, the longest took ${Math.round(longestMs)} ms, ${failures} were called again`,
