@@ -31,6 +31,7 @@ interface LevelProps extends ListProps {
 }
 
 const firstRows = 200;
+const blockRows = 100;
 const smallTreeKeys = 20;
 
 /** The keys that match a query, as a prefix tree or a flat list. `children` are shown next to their number. */
@@ -104,10 +105,11 @@ function Entries(props: LevelProps & { readonly scan: LevelScan }) {
             isExact={level.status === "complete"}
           />
         ))}
-        {keys.map((key) => (
-          <KeyRow
-            key={`key ${key}`}
-            {...{ db: query.db, name: key, prefix, details: details.get(key), isChosen: key === chosen }}
+        {Array.from({ length: Math.ceil(keys.length / blockRows) }, (_, i) => (
+          <KeyBlock
+            key={`block ${i}`}
+            names={keys.slice(i * blockRows, (i + 1) * blockRows)}
+            {...{ db: query.db, prefix, details, chosen }}
           />
         ))}
       </ul>
@@ -160,6 +162,36 @@ function FolderContents(props: LevelProps) {
     <div class="nested">
       <Entries {...props} scan={scan} />
     </div>
+  );
+}
+
+interface KeyBlockProps {
+  readonly db: number;
+  readonly names: readonly Bytes[];
+  readonly prefix: Bytes;
+  readonly details: ReadonlyMap<Bytes, Details>;
+  readonly chosen: Bytes | undefined;
+}
+
+/**
+ * Consecutive rows, which the browser skips while they are off screen. With `content-visibility` on each row
+ * instead, Chromium needs seconds to remove a full page.
+ */
+function KeyBlock({ db, names, prefix, details, chosen }: KeyBlockProps) {
+  return useMemo(
+    () => (
+      <li class="key-block" style={{ "--rows": names.length }}>
+        <ul>
+          {names.map((name) => (
+            <KeyRow
+              key={`key ${name}`}
+              {...{ db, name, prefix, details: details.get(name), isChosen: name === chosen }}
+            />
+          ))}
+        </ul>
+      </li>
+    ),
+    [chosen, ...names, ...names.map((name) => details.get(name))],
   );
 }
 
