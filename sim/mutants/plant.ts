@@ -1,5 +1,13 @@
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Patch } from "./mutant.ts";
@@ -17,8 +25,7 @@ export class Planted {
   constructor(patch: Patch | undefined, rooms: readonly string[] = ["src", "sim"]) {
     this.folder = mkdtempSync(join(tmpdir(), "kvorum-mutant-"));
     try {
-      for (const room of rooms)
-        cpSync(join(built, room), join(this.folder, room), { recursive: true, filter: isCode });
+      for (const room of rooms) copyCode(join(built, room), join(this.folder, room));
       writeFileSync(join(this.folder, "package.json"), '{"type":"module"}');
       symlinkSync(join(built, "../node_modules"), join(this.folder, "node_modules"));
       if (patch !== undefined) writeFileSync(this.pathOf(patch.file), this.patched(patch));
@@ -51,6 +58,19 @@ export class Planted {
 
   [Symbol.dispose](): void {
     rmSync(this.folder, { recursive: true });
+  }
+}
+
+/**
+ * Copies the code in a folder recursively. `cpSync` truncates each new file, which makes ext4 write it to disk
+ * immediately, and removing the copy then takes seconds.
+ */
+function copyCode(from: string, to: string): void {
+  mkdirSync(to, { recursive: true });
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const [source, target] = [join(from, entry.name), join(to, entry.name)];
+    if (entry.isDirectory()) copyCode(source, target);
+    else if (isCode(source)) writeFileSync(target, readFileSync(source));
   }
 }
 
