@@ -132,7 +132,7 @@ export class DurableMember implements Persistence, FailureHandler {
     const { member, snapshotter } = this.supervisor;
     this.#condition.reloads();
     this.replica.detach();
-    await Promise.all([member.consensus.settled, snapshotter.abort()]);
+    await Promise.all([member.consensus.settled, snapshotter.abort(snapshotter.refusal!)]);
     const supervisor = new Supervisor(this.#parts, await this.#loader.fork(fork, state));
     this.#supervisor = supervisor;
     this.replica.attach(supervisor.member);

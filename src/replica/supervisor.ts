@@ -16,7 +16,7 @@ import type { Persistence } from "./contract.ts";
 import { bufferLimit, type DurableOptions, settingsOf } from "./durable-options.ts";
 import type { Loader, Recovered } from "./loader.ts";
 import { Member } from "./member.ts";
-import { type Fork, takeFork } from "./members/fork.ts";
+import { type Fork, isAboutToFork, takeFork } from "./members/fork.ts";
 import { DiskMaintenance } from "./snapshots/disk-maintenance.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
@@ -154,10 +154,15 @@ export class Supervisor implements SnapshotInstaller {
   }
 
   tick(): void {
-    const { condition, persistence } = this.#parts;
+    const { condition, persistence, engine, directory } = this.#parts;
     this.#logVersion();
     if (!condition.hasFailed) this.guard.tick();
     if (condition.diskFailure !== undefined || this.snapshotter.refusal !== undefined) return;
+    if (isAboutToFork(engine, this.member.placed.configuration, directory.identity.nodeId)) {
+      // The fork would have to wait until the partial snapshot is deleted, while its slots are frozen.
+      void this.snapshotter.abort("this node is about to join a new shard");
+      return;
+    }
     this.maintenance.tick();
     if (this.#isSaveDueAfterSkip) persistence.save(true).catch(() => {});
   }
@@ -204,7 +209,7 @@ export class Supervisor implements SnapshotInstaller {
   async install({ index }: Snapshot): Promise<void> {
     this.guard.check.cancel();
     this.member.install();
-    await this.snapshotter.abort();
+    await this.snapshotter.abort("a newer state came from the leader");
     const state = await this.#parts.loader.loadReceived(index);
     if (this.isCorrupt) await this.guard.repair.finish(index);
     this.#parts.logger.info(`loaded the leader's snapshot up to entry ${index}`);
@@ -223,7 +228,7 @@ export class Supervisor implements SnapshotInstaller {
     if (!this.isCorrupt || this.#parts.loader.isAborted || snapshot.index < this.member.appliedIndex)
       return undefined;
     this.#repairing = this.snapshotter
-      .abort()
+      .abort("the data of this member is corrupt")
       .then(adopt)
       .then(() => this.install(snapshot));
     return this.#repairing;

@@ -9,7 +9,7 @@ import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import { decodeAbout } from "../../peers/about.ts";
 import type { Clock } from "../../platform/clock.ts";
-import { encodeConfiguration } from "../../raft/configuration.ts";
+import { type Configuration, encodeConfiguration } from "../../raft/configuration.ts";
 import type { EntryId, PlacedConfiguration } from "../../raft/types.ts";
 import { encodeCall } from "../caller.ts";
 import type { Consensus } from "../consensus/consensus.ts";
@@ -31,6 +31,13 @@ export function takeFork(engine: Engine, { nodeId, incarnation, group }: Identit
   const { ticket, shard, founders } = split;
   const own = founders.find(({ id }) => id === nodeId);
   return decodeAbout(own?.about ?? "")?.incarnation === incarnation ? { ticket, shard, founders } : undefined;
+}
+
+/** Whether this node is a learner of a split that has been prepared, and so is about to found the new shard. */
+export function isAboutToFork({ shard }: Engine, { members }: Configuration, nodeId: string): boolean {
+  const { split } = shard.ownership;
+  if (split === undefined) return false;
+  return decodeAbout(members.find(({ id }) => id === nodeId)?.about ?? "")?.split === split.ticket;
 }
 
 /**

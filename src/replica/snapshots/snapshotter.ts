@@ -49,7 +49,7 @@ export class Snapshotter {
   /** Whether the current snapshot is written without throttling. */
   #isUnthrottled = false;
   #current: Promise<void> = Promise.resolve();
-  #isAborted = false;
+  #abortReason: string | undefined;
   /**
    * Why snapshots are forbidden, if the engine's state cannot be trusted. Setting it also aborts the current
    * snapshot.
@@ -97,14 +97,11 @@ export class Snapshotter {
     return store.hold(store.newest()!);
   }
 
-  /**
-   * Aborts the current snapshot, because the engine's state is about to be replaced. Resolves when it has
-   * ended.
-   */
-  async abort(): Promise<void> {
-    this.#isAborted = true;
+  /** Aborts the current snapshot, if there is one. Resolves when it has ended. */
+  async abort(reason: string): Promise<void> {
+    this.#abortReason = reason;
     await this.#current.catch(() => {});
-    this.#isAborted = false;
+    this.#abortReason = undefined;
   }
 
   async #save(): Promise<void> {
@@ -118,7 +115,8 @@ export class Snapshotter {
       this.lastSaveOk = false;
       // No backoff if the disk became full meanwhile, because the next attempt can borrow space from the log.
       if (this.isShort === wasLowOnSpace) this.failedMs = this.#parts.clock.monotonicMs();
-      logger.error(`the snapshot failed: ${error instanceof Error ? error.message : String(error)}`);
+      if (this.#abortReason !== undefined) logger.info(`the snapshot was aborted: ${this.#abortReason}`);
+      else logger.error(`the snapshot failed: ${error instanceof Error ? error.message : String(error)}`);
       throw error;
     } finally {
       this.isSaving = false;
@@ -223,9 +221,9 @@ export class Snapshotter {
 
   #throwIfAborted(): void {
     if (this.refusal !== undefined) throw new KvorumError("ERR", this.refusal);
-    if (!this.#isAborted) return;
+    if (this.#abortReason === undefined) return;
     reached("own-snapshot-given-up");
-    throw new KvorumError("ERR", "a newer state came from the leader");
+    throw new KvorumError("ERR", this.#abortReason);
   }
 
   #meta(): SnapshotMeta {
