@@ -68,7 +68,7 @@ export function describePlan({ shards, members, clients, isCalm, faults, flags }
  */
 export function lowerLimits(): Disposable {
   const lowered = {
-    sweptKeysPerEntry: 16,
+    sweptKeysPerCommand: 16,
     logSegmentBytesMin: 16_384,
     logSegmentBytesMax: 16_384,
     logBallastBytes: limits.logBallastStepBytes,

@@ -6,6 +6,8 @@ import type { ShardParts } from "./parts.ts";
  * later than the leader, and would otherwise fall behind and delay their clients.
  */
 const restFactor = 3;
+/** The number of SWEEP commands in one entry. With fewer, the commit latency would determine the pace. */
+const commandsPerEntry = 8;
 /** The first entry waits until the new shard serves its slots, since both often share a machine. */
 const delayMs = 300;
 
@@ -34,7 +36,8 @@ export class Sweeper {
     await pause(server.clock, delayMs);
     while (own.leads) {
       const startMs = server.clock.monotonicMs();
-      if (!(await own.change("SWEEP"))) return;
+      const hasMore = await Promise.all(Array.from({ length: commandsPerEntry }, () => own.change("SWEEP")));
+      if (hasMore.includes(false)) return;
       await pause(server.clock, Math.ceil(restFactor * (server.clock.monotonicMs() - startMs)));
     }
   }

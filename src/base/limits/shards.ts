@@ -8,11 +8,11 @@ export const shardLimits = {
   /** Maximum number of splits, including canceled ones. Frames between members have 16 bits for it. */
   splitsMax: 65_535,
   /**
-   * The number of keys, and of their bytes, that one log entry examines while a shard deletes the keys that a
+   * The number of keys, and of their bytes, that one command examines while a shard deletes the keys that a
    * split has moved. That takes about 1 ms. A change needs a new engine version.
    */
-  sweptKeysPerEntry: 400,
-  sweptBytesPerEntry: 1_048_576,
+  sweptKeysPerCommand: 400,
+  sweptBytesPerCommand: 1_048_576,
   /**
    * How long the slots of a split may stay frozen before the parent shard cancels it and serves them again. It
    * allows for one failed election in the new shard, and is below the default write timeout.

@@ -56,7 +56,7 @@ function sweep(x: Execution): void {
   const foreign: Buffer[] = [];
   const key = new Span();
   let [keys, bytes] = [0, 0];
-  while (hash >= 0 && keys < limits.sweptKeysPerEntry && bytes < limits.sweptBytesPerEntry)
+  while (hash >= 0 && keys < limits.sweptKeysPerCommand && bytes < limits.sweptBytesPerCommand)
     hash = keyspace.walk(hash, keysPerStep, (handle) => {
       readKeyOf(keyspace.arena, handle, key);
       keys++;
