@@ -167,9 +167,10 @@ export class SplitParent {
    */
   async #getReady(): Promise<void> {
     const { own, server } = this.#parts;
+    await catchUp(server.replica);
+    own.state.sampleKeys();
     const learners = own.splitLearners;
     if (learners.some(({ id }) => id === own.id)) return this.#askAll(own.info.members, "ping");
-    await catchUp(server.replica);
     // A member's writes are applied in order, and SWEEP is harmless at any time.
     await Promise.all([own.change("SWEEP"), this.#askAll(learners, "ping")]);
   }

@@ -1,57 +1,75 @@
+import { keySlot } from "../../../protocol/key-slot.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
 import type { Ownership } from "./ownership.ts";
 
-/** The size of a sample. It takes about a millisecond, and has a standard error of about 2 % after an even split. */
+/** The size of a sample. It has a standard error of about 2 % after an even split. */
 const sampledKeys = 4_096;
 /** Key hashes are sampled in several ranges, since the deletion after an earlier split may have covered only some. */
 const ranges = 16;
 const hashCount = 2 ** 31;
 const hashesPerRange = hashCount / ranges;
 
-type IsForeign = (handle: number) => boolean;
+/** The slots of all keys in a number of consecutive hashes. */
+interface Sample {
+  readonly slots: readonly number[];
+  readonly hashes: number;
+}
 
 /**
  * Measures the keys that a split has moved to another shard and that await deletion. The count is exact in a small
- * database. Otherwise it is extrapolated from a sample, since the keys are deleted in hash order and hashes are
- * independent of slots. The result differs between members, so log entries must not depend on it.
+ * database. Otherwise it is extrapolated from one sample per split, since the keys are deleted in hash order and
+ * hashes are independent of slots. The result differs between members, so log entries must not depend on it.
  */
 export class ForeignSize {
-  #sampledSlots = "";
-  /** The number of foreign keys per hash in each range. */
-  #densities: number[] = [];
+  /** The split for which the samples were taken, and the sample of each range. */
+  #ticket = -1;
+  #samples: readonly Sample[] = [];
+  /** The foreign keys per hash in each range, and the split and slots for which they were computed. */
+  #densities = { key: "", values: [] as readonly number[] };
 
-  measure(
-    keyspace: Keyspace,
-    { first, last, sweepAt }: Ownership,
-    isForeign: IsForeign,
-  ): { readonly keys: number; readonly bytes: number } {
+  /** Takes the sample for a split, from the hash `from` on, unless there is one. */
+  sample(keyspace: Keyspace, ticket: number, from: number): void {
+    if (ticket === this.#ticket) return;
+    this.#ticket = ticket;
+    this.#samples = Array.from({ length: ranges }, (_, range) =>
+      sampleAt(keyspace, startOf(range, from), sampledKeys / ranges),
+    );
+  }
+
+  measure(keyspace: Keyspace, ownership: Ownership): { readonly keys: number; readonly bytes: number } {
     const { records } = keyspace;
-    if (sweepAt === undefined || records === 0) return { keys: 0, bytes: 0 };
-    const estimate =
-      records <= sampledKeys
-        ? densityAt(keyspace, 0, sampledKeys + 1, isForeign) * hashCount
-        : this.#extrapolate(keyspace, `${first}-${last}`, sweepAt, isForeign);
-    const keys = Math.min(records, Math.round(estimate));
+    if (ownership.sweepAt === undefined || records === 0) return { keys: 0, bytes: 0 };
+    const keys = Math.min(records, Math.round(this.#count(keyspace, ownership)));
     return { keys, bytes: Math.round((keyspace.usedBytes * keys) / records) };
   }
 
-  #extrapolate(keyspace: Keyspace, slots: string, sweepAt: number, isForeign: IsForeign): number {
-    const startOf = (range: number): number => Math.max(sweepAt, range * hashesPerRange);
-    if (this.#sampledSlots !== slots) {
-      this.#sampledSlots = slots;
-      this.#densities = Array.from({ length: ranges }, (_, range) =>
-        densityAt(keyspace, startOf(range), sampledKeys / ranges, isForeign),
-      );
-    }
-    return this.#densities.reduce((sum, density, i) => sum + density * (startOf(i + 1) - startOf(i)), 0);
+  #count(keyspace: Keyspace, { first, last, lastTicket, split, sweepAt = 0 }: Ownership): number {
+    const foreignIn = ({ slots }: Sample): number =>
+      slots.filter((slot) => slot < first || slot > last).length;
+    if (keyspace.records <= sampledKeys) return foreignIn(sampleAt(keyspace, 0, sampledKeys));
+    // The deletion begins again at the end of a split.
+    this.sample(keyspace, lastTicket, split === undefined ? sweepAt : 0);
+    const key = `${lastTicket} ${first} ${last}`;
+    if (key !== this.#densities.key)
+      this.#densities = { key, values: this.#samples.map((one) => foreignIn(one) / one.hashes) };
+    const hashesLeft = (range: number): number => startOf(range + 1, sweepAt) - startOf(range, sweepAt);
+    return this.#densities.values.reduce((sum, density, range) => sum + density * hashesLeft(range), 0);
   }
 }
 
-/** Returns the number of foreign keys per hash, among about `count` keys from `hash` on. */
-function densityAt(keyspace: Keyspace, hash: number, count: number, isForeign: IsForeign): number {
-  let found = 0;
-  const end = keyspace.scan(hash, count, (handle) => {
-    if (isForeign(handle)) found++;
-  });
-  return found / ((end || hashCount) - hash);
+export function slotOfRecord({ arena }: Keyspace, handle: number): number {
+  const start = keyStart(arena, handle);
+  return keySlot(bytesOf(arena, handle), start, start + keyLength(arena, handle));
+}
+
+/** Returns the first hash of a range, but not less than `from`. */
+function startOf(range: number, from: number): number {
+  return Math.max(from, range * hashesPerRange);
+}
+
+function sampleAt(keyspace: Keyspace, hash: number, count: number): Sample {
+  const slots: number[] = [];
+  const end = keyspace.scan(hash, count, (handle) => slots.push(slotOfRecord(keyspace, handle)));
+  return { slots, hashes: (end || hashCount) - hash };
 }

@@ -1,11 +1,9 @@
 import { limits } from "../../../base/limits.ts";
-import { keySlot } from "../../../protocol/key-slot.ts";
 import type { ShardLocation } from "../../../protocol/shard-map.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
-import { ForeignSize } from "./foreign-size.ts";
+import { ForeignSize, slotOfRecord } from "./foreign-size.ts";
 import { type Ownership, type Split, unsplit } from "./ownership.ts";
 
 /** What the layers above the engine may read of a shard's state. */
@@ -19,6 +17,7 @@ export type ShardView = Pick<
   | "listen"
   | "shardOfSession"
   | "foreignSize"
+  | "sampleKeys"
 >;
 
 /**
@@ -94,17 +93,21 @@ export class ShardState {
   }
 
   /** Whether a record is a copy of a key that now belongs to another shard. Readers must ignore it. */
-  isForeign({ db, arena }: Keyspace, handle: number): boolean {
-    if (!this.hasForeignKeys || db !== 0) return false;
-    const start = keyStart(arena, handle);
-    const slot = keySlot(bytesOf(arena, handle), start, start + keyLength(arena, handle));
+  isForeign(keyspace: Keyspace, handle: number): boolean {
+    if (!this.hasForeignKeys || keyspace.db !== 0) return false;
+    const slot = slotOfRecord(keyspace, handle);
     return slot < this.ownership.first || slot > this.ownership.last;
   }
 
   /** Local: estimates the number and memory of the keys that belong to another shard and await deletion. */
   foreignSize(): ReturnType<ForeignSize["measure"]> {
-    const keyspace = this.#database();
-    return this.#foreignSize.measure(keyspace, this.ownership, (handle) => this.isForeign(keyspace, handle));
+    return this.#foreignSize.measure(this.#database(), this.ownership);
+  }
+
+  /** Local: takes the sample for `foreignSize` before a split freezes its slots, since that takes several ms. */
+  sampleKeys(): void {
+    const { split } = this.ownership;
+    if (split !== undefined) this.#foreignSize.sample(this.#database(), split.ticket, 0);
   }
 
   /** Returns the ID for a new session: the lowest after `revision` that no other shard can issue. */
