@@ -25,6 +25,9 @@ export class IndexTable {
    * accesses are not tracked.
    */
   #uses: (Int32Array | undefined)[] | undefined = undefined;
+  /** The number of entries in each block of slots. Blocks far beyond `capacity` are not counted. */
+  readonly #counts: Uint16Array;
+  #denseBlocks = 0;
   readonly #scale: number;
   readonly #pool: SegmentPool;
   readonly #isBefore: HandleOrder;
@@ -38,6 +41,17 @@ export class IndexTable {
     // demand.
     const slots = capacity + overrunSlots;
     for (let at = 0; at < slots; at += segmentSlots) this.#segments.push(undefined);
+    this.#counts = new Uint16Array(this.slots >> blockBits);
+  }
+
+  /** Whether some range of hashes has so many entries that they would not fit a smaller table. */
+  get isDense(): boolean {
+    return this.#denseBlocks > 0;
+  }
+
+  /** Given an empty slot, returns the last slot of its block if the whole block is empty, and otherwise itself. */
+  skipEmpty(slot: number): number {
+    return this.#counts[slot >> blockBits] === 0 ? slot | blockMask : slot;
   }
 
   get residentBytes(): number {
@@ -109,9 +123,13 @@ export class IndexTable {
     this.#uses = undefined;
   }
 
-  /** Inserts an entry in order, and moves the entries after it by one slot, up to the next gap. */
-  insert(hash: number, handle: number): void {
-    let slot = this.home(hash);
+  /**
+   * Inserts an entry in order, and moves the entries after it by one slot, up to the next gap. Returns the
+   * distance from its home slot to that gap.
+   */
+  insert(hash: number, handle: number): number {
+    const home = this.home(hash);
+    let slot = home;
     let movingHash = hash;
     let moving = handle;
     for (;;) {
@@ -122,7 +140,8 @@ export class IndexTable {
         segment[at] = movingHash;
         segment[at | 1] = moving;
         if (this.#uses !== undefined) this.#pushUses(slot, handle);
-        return;
+        if (++this.#counts[slot >> blockBits]! === denseEntries) this.#denseBlocks++;
+        return slot - home;
       }
       const occupantHash = segment[at]!;
       if (
@@ -161,6 +180,7 @@ export class IndexTable {
       gap = next;
     }
     this.setHandle(gap, 0);
+    if (this.#counts[gap >> blockBits]!-- === denseEntries) this.#denseBlocks--;
     if (this.#uses !== undefined) for (let at = slot; at < gap; at++) this.setUse(at, this.useAt(at + 1));
   }
 
@@ -231,6 +251,10 @@ export class SegmentPool {
 const segmentBits = 13;
 const segmentSlots = 1 << segmentBits;
 const segmentMask = segmentSlots - 1;
+const blockBits = 10;
+const blockMask = (1 << blockBits) - 1;
+/** A block is dense at a load factor of 0.6, which a shrink would raise above the maximum. */
+const denseEntries = 614;
 const useBits = segmentBits + 1;
 const useMask = (1 << useBits) - 1;
 const segmentBytes = segmentSlots * 8;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { limits } from "../../../base/limits.ts";
 import { Index } from "./index.ts";
 import { SegmentPool } from "./index-table.ts";
 
@@ -158,4 +159,25 @@ test("memory for the table never doubles: pieces of the old one are used for the
     const bytes = index.residentBytes + pool.spareBytes;
     assert.ok(bytes / index.size < 8 * 1.75, `${bytes / index.size} bytes an entry at ${i}`);
   }
+});
+
+test("entries that are inserted or removed in hash order never form a long run", () => {
+  const twin = new Twin(limits.migratedPerWrite);
+  const hashes = Array.from({ length: 60_000 }, (_, i) => spread(i)).sort((a, b) => a - b);
+  const assertNearHome = (hash: number): void => {
+    const table = twin.index.tableOf(hash);
+    const distance = table.seek(table.home(hash), hash) - table.home(hash);
+    assert.ok(distance < 5_000, `${distance} slots from home with ${twin.index.size} entries`);
+  };
+  const handles = hashes.map((hash, i) => {
+    if (i % 100 === 1) assertNearHome(hashes[i - 1]!);
+    return twin.insert(hash);
+  });
+  twin.check();
+  for (const [i, handle] of handles.entries()) {
+    if (i % 100 === 0) assertNearHome(hashes.at(-1)!);
+    if (i === 50_000) twin.check();
+    twin.remove(handle);
+  }
+  assert.ok(twin.index.capacity < 1_000, `the empty index has ${twin.index.capacity} slots`);
 });

@@ -13,6 +13,9 @@ import { type HandleOrder, IndexTable, type SegmentPool } from "./index-table.ts
  *
  * Each insert or removal moves `movedPerChange` entries, so a resize ends long before the next one is due.
  * The load factor stays between 0.7 and 0.88 while keys are added.
+ *
+ * Hashes are not always spread evenly, because clients and splits delete or copy keys in the order of SCAN. The
+ * densest range of hashes therefore determines the capacity. Otherwise its entries would form one long run.
  */
 export class Index {
   /** Number of entries. */
@@ -65,7 +68,9 @@ export class Index {
     this.size++;
     if (this.#next !== undefined) this.#migrate();
     else if (this.size > this.#current.capacity * loadMax) this.#resize(growth);
-    this.tableOf(hash).insert(hash, handle);
+    const probes = this.tableOf(hash).insert(hash, handle);
+    if (probes > probesMax && this.#next === undefined && this.capacity * denseGrowth <= capacityReservedMax)
+      this.#resize(denseGrowth);
   }
 
   remove(hash: number, handle: number): void {
@@ -73,9 +78,8 @@ export class Index {
     table.removeAt(this.#slotOf(table, hash, handle));
     this.size--;
     if (this.#next !== undefined) this.#migrate();
-    else if (this.size < this.#current.capacity * loadMin && this.#current.capacity > capacityRetained) {
+    else if (this.size < table.capacity * loadMin && table.capacity > capacityRetained && !table.isDense)
       this.#resize(shrinkage);
-    }
   }
 
   /**
@@ -125,6 +129,7 @@ export class Index {
         const handle = table.handleAt(slot);
         if (handle === 0) {
           if (slot > last) break;
+          slot = table.skipEmpty(slot);
           continue;
         }
         const found = table.hashAt(slot);
@@ -176,7 +181,10 @@ export class Index {
     let last = -1;
     for (const stop = slot + slotsPerMove * this.#movedPerChange; slot < end; slot++) {
       const handle = from.handleAt(slot);
-      if (handle === 0) continue;
+      if (handle === 0) {
+        slot = from.skipEmpty(slot);
+        continue;
+      }
       const hash = from.hashAt(slot);
       if ((moved >= this.#movedPerChange || slot > stop) && hash !== last) {
         this.#cursor = slot;
@@ -204,6 +212,9 @@ const capacityRetained = 512;
 const loadMax = 0.85;
 /** Growth factor of a resize. The load factor afterwards is 0.85 / 1.2 = 0.71. */
 const growth = 1.2;
+/** An insert that passes more slots makes the table grow by `denseGrowth`. Evenly spread hashes never cause that. */
+const probesMax = 3_000;
+const denseGrowth = 1.5;
 /** Load factor of a table sized by `reserve`, which leaves headroom before the first resize. */
 const loadReserved = 0.78;
 /** Maximum number of slots that `reserve` allocates for the key count declared in a snapshot. */
