@@ -21,6 +21,7 @@ const pollMs = 1_000;
  * shard to all of their members. The leader stores their addresses in its log, for the next start.
  */
 export class Directory implements Shards {
+  readonly canWait = true;
   readonly #own: OwnShard;
   readonly #requests: ShardRequests;
   readonly #clock: Clock;

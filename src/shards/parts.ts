@@ -17,6 +17,8 @@ export interface ShardParts {
 
 /** A component with background work. */
 export interface ShardTask {
+  /** Set if `tick` can be skipped for a moment while clients wait for the slots of a split. */
+  readonly canWait?: boolean;
   /** Called every 100 ms, and soon after the replicated state of the shard has changed. */
   tick?(): void;
   close?(): void;

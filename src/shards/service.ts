@@ -12,6 +12,8 @@ import { SplitParent } from "./split-parent.ts";
 import { Sweeper } from "./sweeper.ts";
 
 const tickMs = 100;
+/** How long the tasks that can wait are suspended after the slots of a split were frozen. */
+const handoverMs = 250;
 
 export interface ShardServiceParts extends Pick<ShardParts, "server" | "network" | "random"> {
   /** Peer addresses of members of the first shard, for when its stored addresses fail. */
@@ -26,6 +28,9 @@ export class ShardService {
   readonly directory: Directory;
   readonly #tasks: readonly ShardTask[];
   readonly #timer: Timer;
+  /** The last split whose freeze this member has applied, and whether that was less than `handoverMs` ago. */
+  #frozenTicket = 0;
+  #isHandingOver = false;
   #ticksSoon = false;
   #isOpen = true;
 
@@ -50,6 +55,14 @@ export class ShardService {
     ];
     this.#timer = clock.every(tickMs, () => this.#tick());
     own.state.listen(() => {
+      const { split } = own.state.ownership;
+      if (split?.founders !== undefined && split.ticket !== this.#frozenTicket) {
+        this.#frozenTicket = split.ticket;
+        this.#isHandingOver = true;
+        clock.after(handoverMs, () => {
+          this.#isHandingOver = false;
+        });
+      }
       if (!this.#ticksSoon) clock.nextTurn(() => this.#tick());
       this.#ticksSoon = true;
     });
@@ -63,6 +76,7 @@ export class ShardService {
 
   #tick(): void {
     this.#ticksSoon = false;
-    if (this.#isOpen) for (const task of this.#tasks) task.tick?.();
+    if (!this.#isOpen) return;
+    for (const task of this.#tasks) if (!(task.canWait && this.#isHandingOver)) task.tick?.();
   }
 }

@@ -31,8 +31,10 @@ type Learner = OwnShard["splitLearners"][number];
 
 /** A learner is caught up if it applies everything that was committed within this time. */
 const caughtUpMs = 500;
-/** The minimum time between PREPARE and FREEZE, in which members open links for the clients of the moving slots. */
-const preparedMsMin = 200;
+/** The time before FREEZE in which members open links for the clients of the moving slots. */
+const linkingMs = 150;
+/** Nodes get ready one after another at this interval, so that a majority keeps serving without delay. */
+const staggerMs = 50;
 /** How long FREEZE waits for a member that is unreachable or lagging. */
 const readyMsMax = 2_000;
 /** How long a slow learner gets to apply the freeze after the new shard has formed without it. */
@@ -141,8 +143,9 @@ export class SplitParent {
     const { own, server } = this.#parts;
     if (!(await this.#areCaughtUp(ticket, learners))) return;
     if (!(await own.change("PREPARE", ticket, shard, first))) return;
-    await Promise.all([own.call("KVORUM", "SPLITTABLE"), pause(server.clock, preparedMsMin)]);
-    await this.#askAll([...own.info.members, ...learners], "get-ready");
+    await own.call("KVORUM", "SPLITTABLE");
+    await this.#untilReady([...own.info.members, ...learners]);
+    await pause(server.clock, linkingMs);
     if (!(await this.#areCaughtUp(ticket, learners))) return;
     const { info } = own;
     const members = learners.map(({ id, client, peer, http }) => ({
@@ -160,26 +163,29 @@ export class SplitParent {
     await own.change("FREEZE", ticket, JSON.stringify(freeze));
   }
 
-  /**
-   * Executed by all members and learners between PREPARE and FREEZE. A member finishes the commands that it
-   * submitted before PREPARE, because it could not retry them. Both sides connect to each other now, so that no
-   * handshake prolongs the freeze.
-   */
-  async #getReady(): Promise<void> {
-    const { own, server } = this.#parts;
-    await catchUp(server.replica);
-    own.state.sampleKeys();
-    const learners = own.splitLearners;
-    if (learners.some(({ id }) => id === own.id)) return this.#askAll(own.info.members, "ping");
-    // A member's writes are applied in order, and SWEEP is harmless at any time.
-    await Promise.all([own.change("SWEEP"), this.#askAll(learners, "ping")]);
+  /** Resolves when all nodes have executed `#getReady` or failed to, or after `readyMsMax`. */
+  async #untilReady(nodes: readonly { readonly peer: string }[]): Promise<void> {
+    const { requests, server } = this.#parts;
+    const replies = nodes.map(async ({ peer }, at) => {
+      await pause(server.clock, at * staggerMs);
+      await requests.ask([peer], undefined, "get-ready", {});
+    });
+    await Promise.race([Promise.allSettled(replies), pause(server.clock, readyMsMax)]);
   }
 
-  /** Resolves when all nodes have executed an action or failed to, or after `readyMsMax`. */
-  async #askAll(nodes: readonly { readonly peer: string }[], action: string): Promise<void> {
-    const { requests, server } = this.#parts;
-    const replies = nodes.map(({ peer }) => requests.ask([peer], undefined, action, {}));
-    await Promise.race([Promise.allSettled(replies), pause(server.clock, readyMsMax)]);
+  /**
+   * Executed by all members and learners between PREPARE and FREEZE. A member finishes the commands that it
+   * submitted before PREPARE, because it could not retry them. A learner opens the connection on which it will
+   * ask for the slots.
+   */
+  async #getReady(): Promise<void> {
+    const { own, server, requests } = this.#parts;
+    await catchUp(server.replica);
+    own.state.sampleKeys();
+    if (own.splitLearners.some(({ id }) => id === own.id))
+      await requests.ask([own.info.members[0]!.peer], undefined, "ping", {});
+    // A member's writes are applied in order, and SWEEP is harmless at any time.
+    else await own.change("SWEEP");
   }
 
   async #areCaughtUp(ticket: number, learners: readonly Learner[]): Promise<boolean> {

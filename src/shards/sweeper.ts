@@ -6,8 +6,11 @@ import type { ShardParts } from "./parts.ts";
  * later than the leader, and would otherwise fall behind and delay their clients.
  */
 const restFactor = 3;
-/** The number of SWEEP commands in one entry. With fewer, the commit latency would determine the pace. */
-const commandsPerEntry = 8;
+/**
+ * An entry gets more SWEEP commands, up to this number, while it takes less than twice as long as the fastest one.
+ * With a single command, the commit latency would determine the pace.
+ */
+const commandsMax = 8;
 /** The first entry waits until the new shard serves its slots, since both often share a machine. */
 const delayMs = 300;
 
@@ -34,11 +37,14 @@ export class Sweeper {
   async #sweep(): Promise<void> {
     const { own, server } = this.#parts;
     await pause(server.clock, delayMs);
-    while (own.leads) {
+    for (let commands = 1, fastestMs = Number.POSITIVE_INFINITY; own.leads; ) {
       const startMs = server.clock.monotonicMs();
-      const hasMore = await Promise.all(Array.from({ length: commandsPerEntry }, () => own.change("SWEEP")));
+      const hasMore = await Promise.all(Array.from({ length: commands }, () => own.change("SWEEP")));
       if (hasMore.includes(false)) return;
-      await pause(server.clock, Math.ceil(restFactor * (server.clock.monotonicMs() - startMs)));
+      const elapsedMs = server.clock.monotonicMs() - startMs;
+      fastestMs = Math.min(fastestMs, elapsedMs);
+      commands = elapsedMs < 2 * fastestMs ? Math.min(commands + 1, commandsMax) : Math.max(commands - 1, 1);
+      await pause(server.clock, Math.ceil(restFactor * elapsedMs));
     }
   }
 }

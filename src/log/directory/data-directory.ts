@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
@@ -198,6 +199,7 @@ export class DataDirectory {
 
   /** Saves term and vote; durable when this resolves. Calls must not overlap. */
   async saveHardState(state: StoredHardState): Promise<void> {
+    if (isDeepStrictEqual(state, this.#hardState)) return;
     this.#hardState = undefined;
     await saveHardState(this.#logDisk, this.#parts.directory, state);
     this.#hardState = state;

@@ -58,7 +58,9 @@ export async function writeFork(
 ): Promise<{ readonly hardState: StoredHardState; readonly placed: PlacedConfiguration }> {
   const saved = await directory.hardState();
   const hardState = { term: saved.term, vote: saved.vote, commit: index, commitTerm: term };
-  await directory.saveHardState(hardState);
+  // The vote that `electSoon` will ask for is saved now, so that the election needs no further write. A vote that
+  // is saved but never sent is harmless, and may be overwritten.
+  await directory.saveHardState({ ...hardState, term: saved.term + 1, vote: founders[0]!.id });
   const configuration = { members: founders.map(({ id, about }) => ({ id, isVoter: true, about })) };
   const command = encodeCall(["KVORUM", "SHARD", "FORK", ticket]);
   log.appendAll([

@@ -33,6 +33,7 @@ const growthRetryMsMax = 3_600_000;
  * until a supervisor reports or an operator asks.
  */
 export class Controller {
+  readonly canWait = true;
   readonly #parts: ShardParts;
   readonly #record: ControlRecord;
   readonly #machines: Machines;
