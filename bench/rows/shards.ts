@@ -8,12 +8,12 @@ import { median, ratios } from "../statistics.ts";
 import { type SplitSeen, splitCallers, splitKeys, splitUnderLoad } from "./shard-split.ts";
 
 type Load = Omit<ShardLoad, "seconds">;
-type Runs = Pairs<ShardMeasured>;
+type Runs = Pairs<Scaled>;
 
 /** Rates that eight shards sustain on two cores: 10,000 writes per second and shard, and 1,000 if durable. */
 const steady: Load = { batch: 20, everyMs: 2 };
 const steadyDurable: Load = { batch: 20, everyMs: 20 };
-const saturating: Load = { batch: 500, everyMs: 0 };
+const saturating: Load = { batch: 10_000, everyMs: 0 };
 
 export const shards: Row = {
   name: "shards",
@@ -24,23 +24,34 @@ export const shards: Row = {
   run: measure,
 };
 
-/** The results of the in-memory clusters. `steady` and `saturated` are by number of shards. */
+/** A run, and the run of the same load on one shard directly before or after it. */
+interface Scaled extends ShardMeasured {
+  readonly base: ShardMeasured;
+}
+
+/** A cluster, and the one with a single shard to which it is compared. */
+type Clusters = readonly [cluster: Sharded, base: Sharded];
+
+/** The results of the in-memory clusters. */
 interface InMemory {
+  /** By number of shards. */
   readonly steady: Map<number, Runs>;
-  readonly saturated: Map<number, Runs>;
-  /** Saturated runs on two shards in which every command is forwarded. */
+  /** Two shards at full load. */
+  saturated: Runs;
+  /** Two shards at full load, if every command is forwarded. */
   forwarded: readonly ShardMeasured[];
 }
 
 async function measure(bench: Bench): Promise<Findings> {
-  const counts = bench.isQuick ? [1, 2] : [1, 2, 4, 8];
+  const counts = bench.isQuick ? [2] : [2, 4, 8];
   const hasPeer = versionOf("Valkey") !== undefined;
-  const memory: InMemory = { steady: new Map(), saturated: new Map(), forwarded: [] };
+  const memory: InMemory = { steady: new Map(), saturated: { ours: [], peer: [] }, forwarded: [] };
   for (const count of counts) await measureInMemory(bench, count, hasPeer, memory);
   const durable = new Map<number, Runs>();
   for (const count of counts) {
+    await using base = await startShards(1, bench.dataFolder());
     await using ours = await startShards(count, bench.dataFolder());
-    durable.set(count, await compare(bench, `durable, ${shardsIn(count)}`, steadyDurable, ours));
+    durable.set(count, await compare(bench, `durable, ${shardsIn(count)}`, steadyDurable, [ours, base]));
   }
   const splits = await bench.inPairs(
     "split",
@@ -57,7 +68,8 @@ async function measure(bench: Bench): Promise<Findings> {
     ],
     charts: [costChart("in memory", memory.steady), costChart("durable", durable)],
     remarks: [
-      ...[...memory.saturated].map(([count, runs]) => coresRemark(`${shardsIn(count)} at full load`, runs)),
+      coresRemark("1 shard at full load", basesOf(memory.saturated)),
+      coresRemark("2 shards at full load", memory.saturated),
       coresRemark(
         `${shardsIn(counts.at(-1)!)} in memory at the fixed rate`,
         memory.steady.get(counts.at(-1)!)!,
@@ -70,57 +82,85 @@ async function measure(bench: Bench): Promise<Findings> {
 }
 
 async function measureInMemory(bench: Bench, count: number, hasPeer: boolean, into: InMemory): Promise<void> {
-  await using ours = await startShards(count);
-  await using peer = hasPeer ? await startValkeyCluster(count, bench.dataFolder()) : undefined;
+  await using base = await startShards(1);
+  await using cluster = await startShards(count);
+  await using peerBase = hasPeer ? await startValkeyCluster(1, bench.dataFolder()) : undefined;
+  await using peerCluster = hasPeer ? await startValkeyCluster(count, bench.dataFolder()) : undefined;
+  const ours: Clusters = [cluster, base];
+  const peer: Clusters | undefined = peerCluster && [peerCluster, peerBase!];
   into.steady.set(count, await compare(bench, `in memory, ${shardsIn(count)}`, steady, ours, peer));
-  if (count > 2) return;
-  into.saturated.set(count, await compare(bench, `full load, ${shardsIn(count)}`, saturating, ours, peer));
-  if (count === 2)
-    into.forwarded = (await compare(bench, "forwarded", { ...saturating, isMisdirected: true }, ours)).ours;
+  if (count !== 2) return;
+  into.saturated = await compare(bench, "full load", saturating, ours, peer);
+  into.forwarded = (await compare(bench, "forwarded", { ...saturating, isMisdirected: true }, ours)).ours;
 }
 
-async function compare(bench: Bench, what: string, load: Load, ours: Sharded, peer?: Sharded): Promise<Runs> {
-  const seconds = bench.isQuick ? 0.3 : 1;
-  bench.started(ours.command);
-  if (peer !== undefined) bench.started(peer.command);
-  // Every process must compile its hot paths, so the warm-up is not throttled and grows with the shards.
-  const { length } = await ours.ranges();
-  await shardLoad(ours, { ...load, everyMs: 0, seconds: seconds * (1 + length / 2) });
-  if (peer !== undefined) await shardLoad(peer, { ...load, seconds: seconds / 2 });
-  const runOn = (cluster: Sharded) => () => shardLoad(cluster, { ...load, seconds });
-  return bench.inPairs(what, runOn(ours), peer && runOn(peer));
+/** Alternates between a cluster and its base, because the speed of a virtual machine drifts within minutes. */
+async function compare(
+  bench: Bench,
+  what: string,
+  load: Load,
+  ours: Clusters,
+  peer?: Clusters,
+): Promise<Runs> {
+  const seconds = bench.isQuick ? 0.3 : 2;
+  for (const { command } of [...ours, ...(peer ?? [])]) bench.started(command);
+  for (const cluster of ours) {
+    // Every process must compile its hot paths, so the warm-up begins at full speed and grows with the shards.
+    const { length } = await cluster.ranges();
+    await shardLoad(cluster, { ...load, everyMs: 0, seconds: seconds * (1 + length / 2) });
+    await shardLoad(cluster, { ...load, seconds: 2 * seconds });
+  }
+  for (const cluster of peer ?? []) await shardLoad(cluster, { ...load, seconds: seconds / 2 });
+  const runOn = (cluster: Sharded): Promise<ShardMeasured> => shardLoad(cluster, { ...load, seconds });
+  const scaled =
+    ([cluster, base]: Clusters) =>
+    async (pair: number): Promise<Scaled> =>
+      pair % 2 === 0
+        ? { base: await runOn(base), ...(await runOn(cluster)) }
+        : { ...(await runOn(cluster)), base: await runOn(base) };
+  return bench.inPairs(what, scaled(ours), peer && scaled(peer));
 }
 
 const cpuOf = (run: ShardMeasured): number => run.cpuMicrosPerOp;
 const rateOf = (run: ShardMeasured): number => run.opsPerSecond;
 
-/** Divides the values of each side, run by run. */
-function relative(runs: Runs, base: Runs, of: (run: ShardMeasured) => number): Pairs<number> {
-  const [values, bases] = [pick(runs, of), pick(base, of)];
-  return { ours: ratios(values.ours, bases.ours), peer: ratios(values.peer, bases.peer) };
+function relative(runs: Runs, of: (run: ShardMeasured) => number): Pairs<number> {
+  return pick(runs, (run) => of(run) / of(run.base));
+}
+
+/** Returns the runs on one shard that belong to these runs. */
+function basesOf(...all: readonly Runs[]): Pairs<ShardMeasured> {
+  const of = (side: keyof Runs): ShardMeasured[] => all.flatMap((runs) => runs[side].map(({ base }) => base));
+  return { ours: of("ours"), peer: of("peer") };
 }
 
 function costFigures(kind: string, byCount: ReadonlyMap<number, Runs>): Figure[] {
-  return [...byCount].flatMap(([count, runs]): Figure[] => {
-    const name = `${kind}, ${shardsIn(count)}: CPU`;
-    const cost: Figure = { name, unit: "µs/op", better: "lower", ...pick(runs, cpuOf) };
-    if (count === 1) return [cost];
-    const growth = relative(runs, byCount.get(1)!, cpuOf);
-    const goal = { on: "value", limit: 1.2 } as const;
-    return [cost, { name: `${name} relative to 1 shard`, unit: "x", better: "lower", ...growth, goal }];
+  const costOf = (count: number, runs: Pairs<ShardMeasured>): Figure => ({
+    ...({ name: `${kind}, ${shardsIn(count)}: CPU`, unit: "µs/op", better: "lower" } as const),
+    ...pick(runs, cpuOf),
   });
+  const goal = { on: "value", limit: 1.2 } as const;
+  const scaled = [...byCount].flatMap(([count, runs]): Figure[] => {
+    const cost = costOf(count, runs);
+    return [
+      cost,
+      { ...cost, name: `${cost.name} relative to 1 shard`, unit: "x", ...relative(runs, cpuOf), goal },
+    ];
+  });
+  return [costOf(1, basesOf(...byCount.values())), ...scaled];
 }
 
-function scalingFigures({ saturated, forwarded }: InMemory): Figure[] {
-  const [one, two] = [saturated.get(1)!, saturated.get(2)!];
-  const forwarding = (of: (run: ShardMeasured) => number): Pairs<number> =>
-    relative({ ours: forwarded, peer: [] }, { ours: two.ours, peer: [] }, of);
+function scalingFigures({ saturated: two, forwarded }: InMemory): Figure[] {
+  const forwarding = (of: (run: ShardMeasured) => number): Pairs<number> => ({
+    ours: ratios(forwarded.map(of), two.ours.map(of)),
+    peer: [],
+  });
   return [
-    { name: "full load, 1 shard: throughput", unit: "op/s", better: "higher", ...pick(one, rateOf) },
+    { name: "full load, 1 shard: throughput", unit: "op/s", better: "higher", ...pick(basesOf(two), rateOf) },
     { name: "full load, 2 shards: throughput", unit: "op/s", better: "higher", ...pick(two, rateOf) },
     {
       ...({ name: "full load, 2 shards: relative to 1 shard", unit: "x", better: "higher" } as const),
-      ...relative(two, one, rateOf),
+      ...relative(two, rateOf),
       goal: { on: "value", limit: 1.6 },
     },
     { name: "forwarded: CPU relative to direct", unit: "x", better: "lower", ...forwarding(cpuOf) },
@@ -144,11 +184,12 @@ function splitFigures(splits: readonly SplitSeen[]): Figure[] {
 }
 
 function costChart(kind: string, byCount: ReadonlyMap<number, Runs>): Chart {
-  const groups = [...byCount].map(([count, runs]) => ({ label: shardsIn(count), ...pick(runs, cpuOf) }));
+  const all = [[1, basesOf(...byCount.values())] as const, ...byCount];
+  const groups = all.map(([count, runs]) => ({ label: shardsIn(count), ...pick(runs, cpuOf) }));
   return { kind: "bars", title: `CPU per operation, ${kind}`, unit: "µs/op", groups };
 }
 
-function coresRemark(what: string, { ours, peer }: Runs): string {
+function coresRemark(what: string, { ours, peer }: Pairs<ShardMeasured>): string {
   const usage = (name: string, runs: readonly ShardMeasured[]): string => {
     const cores = (field: "serverBusy" | "generatorBusy"): string =>
       median(runs.map((run) => run[field])).toFixed(2);

@@ -1,8 +1,9 @@
+import { once } from "node:events";
+import { connect } from "node:net";
 import { parseArgs } from "node:util";
 import { keySlot } from "../../../src/protocol/key-slot.ts";
 import { preciseCpuMicros } from "../../measure/cpu.ts";
 import type { ShardRange } from "../../peers/sharded.ts";
-import { connect } from "../connect.ts";
 import { keyOf, valueBytes } from "../set-batch.ts";
 import type { ShardLoad, ShardMeasured } from "../shard-load.ts";
 
@@ -16,11 +17,12 @@ const { ranges, pids, batch, everyMs, seconds } = JSON.parse(values.plan!) as Sh
   readonly pids: readonly number[];
 };
 
-/** The same for each shard, so that the number of shards does not change the size of its table. */
+/** Each shard gets this many keys, so that the number of shards does not change the size of its table. */
 const keysPerShard = 10_000;
 const replyBytes = "+OK\r\n".length;
 /** Without a schedule, this many batches are in flight, so that a server never waits for the generator. */
 const batchesInFlight = 4;
+const readEveryMs = 8;
 const value = "x".repeat(valueBytes);
 
 function batchesOf({ first, last }: ShardRange): Buffer[] {
@@ -39,36 +41,47 @@ function batchesOf({ first, last }: ShardRange): Buffer[] {
 /** Loads one shard until `endMs`, and resolves with the number of operations once all have been answered. */
 type Run = (endMs: number) => Promise<number>;
 
-/** The shards that send their next batch at each tick of the schedule. */
+/** The work of each shard at each tick of the schedule. */
 const scheduled: (() => void)[] = [];
 
 async function prepare(range: ShardRange): Promise<Run> {
   const batches = batchesOf(range);
-  const socket = await connect(range.port);
+  let onReplies = (_chunk: Buffer): void => {};
+  const buffer = Buffer.allocUnsafe(1 << 20);
+  const callback = (length: number): boolean => {
+    onReplies(buffer.subarray(0, length));
+    // At full load, replies are read once per tick. A wakeup for each would cost a fifth of a core.
+    return everyMs > 0;
+  };
+  const socket = connect({
+    host: "127.0.0.1",
+    port: range.port,
+    noDelay: true,
+    onread: { buffer, callback },
+  });
+  await once(socket, "connect");
   return (endMs) =>
     new Promise((resolve, reject) => {
       let [sent, bytes] = [0, 0];
       const inFlight = (): number => sent - bytes / replyBytes / batch;
+      const send = (): void => void socket.write(batches[sent++ % batches.length]!);
       const proceed = (isDue: boolean): void => {
         if (performance.now() >= endMs) {
           if (inFlight() === 0) resolve(sent * batch);
-        } else if (isDue) socket.write(batches[sent++ % batches.length]!);
-        else
-          while (everyMs === 0 && inFlight() <= batchesInFlight - 1)
-            socket.write(batches[sent++ % batches.length]!);
+        } else if (isDue) send();
+        else while (everyMs === 0 && inFlight() <= batchesInFlight - 1) send();
       };
       socket.on("close", () => reject(new Error("the server has closed the connection")));
-      socket.on("data", (chunk: Buffer) => {
-        if (chunk.includes("-"))
+      onReplies = (chunk) => {
+        const errorAt = chunk.indexOf("-");
+        if (errorAt >= 0)
           reject(
-            new Error(
-              `the server has refused a command: ${String(chunk.subarray(chunk.indexOf("-"))).split("\r")[0]}`,
-            ),
+            new Error(`the server has refused a command: ${String(chunk.subarray(errorAt)).split("\r")[0]}`),
           );
         bytes += chunk.length;
         proceed(false);
-      });
-      scheduled.push(() => proceed(true));
+      };
+      scheduled.push(everyMs > 0 ? () => proceed(true) : () => socket.resume());
       proceed(false);
     });
 }
@@ -77,11 +90,14 @@ const runs = await Promise.all(ranges.map(prepare));
 const [serverBefore, ownBefore, startMs] = [preciseCpuMicros(pids), process.cpuUsage(), performance.now()];
 const finished = Promise.all(runs.map((run) => run(startMs + seconds * 1_000)));
 let ticks = 0;
-if (everyMs > 0)
-  setInterval(() => {
+const tickMs = everyMs || readEveryMs;
+setInterval(
+  () => {
     // A late timer catches up, so that the rate stays the same.
-    for (; ticks * everyMs < performance.now() - startMs; ticks++) for (const send of scheduled) send();
-  }, 1);
+    for (; ticks * tickMs < performance.now() - startMs; ticks++) for (const work of scheduled) work();
+  },
+  everyMs > 0 ? 1 : tickMs,
+);
 const operations = (await finished).reduce((sum, count) => sum + count);
 const micros = (performance.now() - startMs) * 1_000;
 const serverMicros = preciseCpuMicros(pids) - serverBefore;
