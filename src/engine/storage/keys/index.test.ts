@@ -161,6 +161,18 @@ test("memory for the table never doubles: pieces of the old one are used for the
   }
 });
 
+test("a snapshot whose last hashes are denser, as during a split, is loaded without a long run", () => {
+  const index = new Index(new SegmentPool(), limits.migratedPerWrite, () => false);
+  const all = Int32Array.from({ length: 1_000_000 }, (_, i) => spread(i)).sort();
+  const hashes = all.filter((_, i) => i % 2 === 0 || i > 0.8 * all.length);
+  index.reserve(hashes.length);
+  for (const [i, hash] of hashes.entries()) {
+    index.insert(hash, i + 1);
+    const table = index.tableOf(hash);
+    if (i % 100 === 0) assert.ok(table.seek(table.home(hash), hash) - table.home(hash) < 4_000, `entry ${i}`);
+  }
+});
+
 test("entries that are inserted or removed in hash order never form a long run", () => {
   const twin = new Twin(limits.migratedPerWrite);
   const hashes = Array.from({ length: 60_000 }, (_, i) => spread(i)).sort((a, b) => a - b);

@@ -69,8 +69,14 @@ export class Index {
     if (this.#next !== undefined) this.#migrate();
     else if (this.size > this.#current.capacity * loadMax) this.#resize(growth);
     const probes = this.tableOf(hash).insert(hash, handle);
-    if (probes > probesMax && this.#next === undefined && this.capacity * denseGrowth <= capacityReservedMax)
-      this.#resize(denseGrowth);
+    if (probes > probesMax) this.#relieve(probes);
+  }
+
+  /** Grows the table because of a long run. A resize in progress is accelerated, since the run grows until it ends. */
+  #relieve(probes: number): void {
+    const capacityMax = Math.min(this.size * slotsPerEntryMax, capacityReservedMax);
+    if (this.#next === undefined && this.capacity * denseGrowth <= capacityMax) this.#resize(denseGrowth);
+    for (let rest = probes; rest > 0 && this.#next !== undefined; rest -= probesPerMigration) this.#migrate();
   }
 
   remove(hash: number, handle: number): void {
@@ -215,6 +221,9 @@ const growth = 1.2;
 /** An insert that passes more slots makes the table grow by `denseGrowth`. Evenly spread hashes never cause that. */
 const probesMax = 3_000;
 const denseGrowth = 1.5;
+const probesPerMigration = 256;
+/** Limits the memory that later keys can occupy after a few keys with adjacent hashes have enlarged the table. */
+const slotsPerEntryMax = 500;
 /** Load factor of a table sized by `reserve`, which leaves headroom before the first resize. */
 const loadReserved = 0.78;
 /** Maximum number of slots that `reserve` allocates for the key count declared in a snapshot. */
