@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { readIdentity } from "../../log/directory/identity.ts";
+import { KvorumError } from "../../base/errors.ts";
+import { filesOfNode, readIdentity } from "../../log/directory/identity.ts";
 import { readSmallFile, replaceSmallFile } from "../../log/directory/small-file.ts";
 import { listIfExists, removeIfExists } from "../../log/file-helpers.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
@@ -51,10 +52,13 @@ export class MachineFiles {
     );
   }
 
+  /** Rejects if the directory is damaged. */
   async read(shard: number): Promise<StoredMember> {
     const directory = shardDirectory(this.#data, shard);
     const names = await listIfExists(systemDisk, directory);
     const identity = names.length === 0 ? undefined : await readIdentity(systemDisk, directory);
+    if (identity === undefined && names.length > 0 && (await filesOfNode(systemDisk, directory)).length > 0)
+      throw new KvorumError("ERR", `${directory} has the files of a node, but no identity.json`);
     const marker = names.includes(splitFile)
       ? await readSmallFile(systemDisk, directory, splitFile, format)
       : undefined;

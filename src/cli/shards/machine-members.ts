@@ -52,15 +52,15 @@ export class MachineMembers {
     const id = memberIdOf(config.id, shard);
     if (join === undefined) this.joins.delete(shard);
     else this.joins.set(shard, join);
-    const member: MemberProcess = new MemberProcess({
+    const member = new MemberProcess({
       ...{ id, environment, isRaw },
       args: (isFirstStart) => this.#argumentsOf(shard, isFirstStart),
       onOutput: (line) => onOutput(id, line),
       onChange: this.#onChange,
-      onExit: (message) => {
+      onExit: (message, wasServing) => {
         logger.error(message);
         // In memory, the users are lost with shard 0. The other shards would then serve their keys without them.
-        if (config.memory && shard === homeShard && member.wasReady) this.killAll();
+        if (config.memory && shard === homeShard && wasServing) this.killAll();
       },
     });
     this.processes.set(shard, member);

@@ -9,7 +9,7 @@ export interface MemberProcessOptions
   /** Called when the process has become ready or has exited. */
   readonly onChange: () => void;
   /** Called with a message when the process has exited unexpectedly. */
-  readonly onExit: (message: string) => void;
+  readonly onExit: (message: string, wasServing: boolean) => void;
 }
 
 /** A process that takes longer than this to stop is killed. No acknowledged write is lost as a result. */
@@ -86,21 +86,22 @@ export class MemberProcess {
       },
     });
     void child.ended.then(({ problem = "exit code 0", code }) => {
+      const wasServing = this.isReady;
       this.isReady = false;
       this.#lastError = error ?? problem;
-      if (!this.#isStopping) this.#exited(problem, code);
+      if (!this.#isStopping) this.#exited(problem, code, wasServing);
     });
     return child;
   }
 
-  #exited(how: string, code: number | undefined): void {
+  #exited(how: string, code: number | undefined, wasServing: boolean): void {
     const { id, onChange, onExit } = this.#options;
     if (code === removedExitCodes.erase) this.removal = "erase";
     else if (code === removedExitCodes.keep) this.removal = "keep";
     else {
       this.#failures = this.#hasRecovered ? 1 : this.#failures + 1;
       const delayMs = Math.min(restartMsMax, restartMsMin * 2 ** (this.#failures - 1));
-      onExit(`${id} exited (${how}): restarting it in ${delayMs} ms`);
+      onExit(`${id} exited (${how}): restarting it in ${delayMs} ms`, wasServing);
       this.#restart = setTimeout(() => {
         this.#child = this.#start(false);
       }, delayMs);

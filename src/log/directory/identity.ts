@@ -170,7 +170,7 @@ async function firstIdentity(
  * Lists the node's data files in the directory. Empty subdirectories are ignored, because they may be mount
  * points.
  */
-async function filesOfNode(disk: Disk, directory: string): Promise<string[]> {
+export async function filesOfNode(disk: Disk, directory: string): Promise<string[]> {
   const names = await disk.list(directory);
   const files: string[] = names.filter((name) => name === "hard-state");
   for (const folder of ["wal", "snapshots"]) {
