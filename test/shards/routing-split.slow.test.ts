@@ -3,6 +3,8 @@ import { test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest, type RequestArgument } from "../../src/protocol/request-encoder.ts";
 import { call } from "../../src/replica/caller.ts";
+import { diskFull } from "../../src/replica/errors.ts";
+import type { Member } from "../../src/replica/member.ts";
 import { machineOf } from "../../src/shards/control/reports.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -113,6 +115,21 @@ test("a blocked XREAD with $ gets an entry that is added before it blocks again"
     ]);
     assert.deepEqual(await read, [[high, [[`${ticket}-0`, ["f", "new"]]]]]);
   }
+});
+
+test("commands are forwarded to the leader while the member on the same machine cannot write", async () => {
+  await using cluster = await ShardedCluster.start(3);
+  await cluster.split(0);
+  const leader = await cluster.leaderOf(1);
+  const follower = cluster.idsOf(1).find((id) => id !== leader)!;
+  const member = cluster.nodes.get(follower)!.replica.administration as Member;
+  using client = await cluster.client(machineOf(follower, 1));
+  await underLoad(cluster, [machineOf(follower, 1)], async () => {
+    assert.equal(await client.call("INCR", high), 1);
+    member.shortage = diskFull;
+    const commands = [["MULTI"], ["INCR", high], ["EXEC"], ["GET", high], ["INCR", high]];
+    assert.deepEqual(await run(client, commands), ["OK", "QUEUED", [2], "2", 3]);
+  });
 });
 
 test("the loss of a machine causes no error for the clients of the others, whichever shards it leads", async () => {

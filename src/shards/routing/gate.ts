@@ -4,6 +4,9 @@ import type { ShardParts, ShardTask } from "../parts.ts";
 const notServed =
   "CLUSTERDOWN this shard has not been able to serve these slots for the whole write timeout: this was not applied, try again";
 
+/** A member that knows no leader for longer than this is probably cut off, since an election is quicker. */
+const leaderlessMsMax = 1_500;
+
 /** Holds connections while this member may not serve their next command, and wakes them when that may have changed. */
 export class Gate implements ShardTask {
   /** The number of freezes that this member has applied since it started. */
@@ -12,6 +15,8 @@ export class Gate implements ShardTask {
   /** When each connection was first held. */
   readonly #held = new Map<Connection, number>();
   #frozenTicket = 0;
+  /** Since when this member has known no leader; undefined if it knows one. */
+  #leaderlessSinceMs: number | undefined;
 
   constructor(parts: ShardParts) {
     const { own, server } = parts;
@@ -26,6 +31,13 @@ export class Gate implements ShardTask {
     });
   }
 
+  /** Whether other shards should forward to another member, because this follower is cut off, loading or cannot write. */
+  get isUnfit(): boolean {
+    const { own, server } = this.#parts;
+    const isCutOff = server.coarseMs - (this.#leaderlessSinceMs ?? server.coarseMs) > leaderlessMsMax;
+    return (isCutOff || server.replica.trouble !== undefined) && !own.leads && own.info.members.length > 1;
+  }
+
   /** Holds a connection's command, and returns false. After the write timeout it returns an error instead. */
   hold(connection: Connection): false | string {
     const { clock, settings } = this.#parts.server;
@@ -37,8 +49,10 @@ export class Gate implements ShardTask {
   }
 
   tick(): void {
+    const { own, server } = this.#parts;
+    const isLeaderless = own.state.isSharded && !own.leads && own.leaderPeer === undefined;
+    this.#leaderlessSinceMs = isLeaderless ? (this.#leaderlessSinceMs ?? server.coarseMs) : undefined;
     if (this.#held.size === 0) return;
-    const { own } = this.#parts;
     const isOpen = own.isCurrent && own.state.ownership.split?.founders === undefined;
     for (const connection of this.#held.keys()) {
       if (isOpen || connection.isGone) this.#held.delete(connection);

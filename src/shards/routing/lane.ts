@@ -1,7 +1,7 @@
 import { Fifo } from "../../base/fifo.ts";
 import type { Job, Part } from "./jobs/job.ts";
 import type { LinkUser, ShardLink } from "./link.ts";
-import { slotsRequest } from "./link-protocol.ts";
+import { memberUnfit, slotsRequest } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
 import { errorOf, isRefusal, numberOf } from "./reply-frames.ts";
 
@@ -62,6 +62,7 @@ export class Lane implements LinkUser {
     this.#replies = 0;
     this.#result = undefined;
     this.#sent.shift();
+    if (isRefused && errorOf(result) === memberUnfit) this.link!.target.avoid();
     if (isRefused) this.#wasRefused = true;
     else job.take(part, result, part.asksSlots ? numberOf(reply) : 0);
     if (this.#sent.size === 0) this.#release(this.link!);

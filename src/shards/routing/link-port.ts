@@ -1,5 +1,6 @@
 import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
+import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
@@ -10,7 +11,7 @@ import { dispatch, refreshFastPath } from "../../server/connection/dispatch.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Gate } from "./gate.ts";
 import type { Guests } from "./guests.ts";
-import { linkCommand, linkService } from "./link-protocol.ts";
+import { linkCommand, linkService, memberUnfit } from "./link-protocol.ts";
 import type { Acceptor } from "./pipe.ts";
 import { Placement } from "./placement.ts";
 import { movedError } from "./redirection.ts";
@@ -18,22 +19,22 @@ import { movedError } from "./redirection.ts";
 /** Accepts links on the peer port. Returns the acceptor, for links within the process. */
 export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Acceptor {
   const { server, network, requests } = parts;
-  const accept: Acceptor = (stream) => {
-    const port = new LinkPort(parts, gate, guests);
+  const accept = (stream: Stream, isRemote: boolean): Connection => {
+    const port = new LinkPort(parts, gate, guests, isRemote);
     const connection = server.acceptLink(port, stream);
     connection.router = port;
     connection.state.name = "kvorum-link";
     server.access.logIn(connection.state, defaultUser);
     return connection;
   };
-  network.onTunnel(linkService, accept);
+  network.onTunnel(linkService, (stream) => accept(stream, true));
   requests.onAction("unblock", async ({ id, isError }) => {
     const link = server.clients.get(Number(id));
     if (!link?.state.isLink) return { outcome: false };
     if (unblockLocal(link, isError === true)) return { outcome: true };
     return { outcome: link.mayWait && (await unblockWaiting(link, isError === true)) };
   });
-  return accept;
+  return (stream) => accept(stream, false);
 }
 
 /**
@@ -42,13 +43,17 @@ export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Accep
  * a freeze may be canceled. Two rules therefore apply:
  *
  * - During a split, each moving slot has at most one outstanding command.
- * - After a freeze, all commands are refused until the sender has seen that and sends LINK RESUME.
+ * - After a freeze or `memberUnfit`, all commands are refused until the sender has seen that and sends LINK RESUME.
  */
 class LinkPort implements Port, Router {
   readonly inlineProtocol = "redis";
   readonly #parts: ShardParts;
   readonly #gate: Gate;
   readonly #guests: Guests;
+  /** Whether the sender is another member, which can choose a different receiver. */
+  readonly #isRemote: boolean;
+  /** Whether a command was refused with `memberUnfit`, and the sender has not acknowledged that yet. */
+  #wasUnfit = false;
   #user: string = defaultUser;
   /** The value of `Gate.freezes` that the sender has acknowledged. */
   #freezes = 0;
@@ -57,8 +62,9 @@ class LinkPort implements Port, Router {
   /** The split to which `#busySlots` refers. */
   #ticket = 0;
 
-  constructor(parts: ShardParts, gate: Gate, guests: Guests) {
+  constructor(parts: ShardParts, gate: Gate, guests: Guests, isRemote: boolean) {
     this.#parts = parts;
+    this.#isRemote = isRemote;
     this.#gate = gate;
     this.#guests = guests;
   }
@@ -74,14 +80,22 @@ class LinkPort implements Port, Router {
   isDirect({ state }: Connection, { bytes, start, end }: Arguments): boolean {
     const { first, last, split } = this.#parts.own.state.ownership;
     const slot = state.db === 0 ? keySlot(bytes, start[1]!, end[1]!) : 0;
-    return this.#freezes === this.#gate.freezes && slot >= first && slot < (split?.first ?? last + 1);
+    return (
+      !this.#isUnfit() &&
+      this.#freezes === this.#gate.freezes &&
+      slot >= first &&
+      slot < (split?.first ?? last + 1)
+    );
   }
 
   route(connection: Connection, command: Command, args: Arguments): false | string | undefined {
     const { state } = connection;
     const place = placement.locate(state, command, args);
     const isQueued = state.transaction !== undefined && place.transaction === undefined;
-    const verdict = isQueued || place.isAnywhere ? undefined : this.#check(connection, place);
+    // An unfit member also refuses queued commands and their EXEC, so that the whole transaction is sent again.
+    this.#wasUnfit = this.#isUnfit();
+    const isAnywhere = isQueued || place.isAnywhere;
+    const verdict = this.#wasUnfit ? memberUnfit : isAnywhere ? undefined : this.#check(connection, place);
     place.clear();
     return (
       verdict ??
@@ -104,6 +118,10 @@ class LinkPort implements Port, Router {
     return this.#claim(connection, split.ticket, min === max && !isShardWide ? min : undefined);
   }
 
+  #isUnfit(): boolean {
+    return this.#wasUnfit || (this.#isRemote && this.#gate.isUnfit);
+  }
+
   /** Lets a command use a moving slot, by default all of them, unless an outstanding command does. */
   #claim(connection: Connection, ticket: number, slot: number | undefined): false | undefined {
     if (!connection.isWaiting) {
@@ -119,8 +137,10 @@ class LinkPort implements Port, Router {
   #control(connection: Connection, args: Arguments): boolean {
     if (args.is(1, "open")) return this.#open(connection, Number(args.text(2)));
     if (args.is(1, "as")) this.#actAs(connection, args);
-    else if (args.is(1, "resume")) this.#freezes = this.#gate.freezes;
-    else if (args.is(1, "multi")) {
+    else if (args.is(1, "resume")) {
+      this.#freezes = this.#gate.freezes;
+      this.#wasUnfit = false;
+    } else if (args.is(1, "multi")) {
       connection.state.transaction = new Transaction(connection.state.db);
       refreshFastPath(connection);
     } else if (args.is(1, "watched")) {
@@ -136,8 +156,7 @@ class LinkPort implements Port, Router {
     const { own } = this.#parts;
     const isOwn = own.number === shard;
     const { parent, split } = own.state.ownership;
-    const isFounder = split?.shard === shard && split.founders?.some(({ id }) => id === own.id);
-    const isAboutToServe = isOwn ? parent !== undefined : isFounder;
+    const isAboutToServe = isOwn ? parent !== undefined : split?.shard === shard;
     if (isAboutToServe && this.#gate.hold(connection) === false) return false;
     this.#freezes = this.#gate.freezes;
     if (isOwn && own.isCurrent) connection.out.integer(connection.state.id);

@@ -1,3 +1,4 @@
+import { slotsMoving } from "../../engine/executor/slot-check.ts";
 import type { Watched } from "../../engine/executor/transaction.ts";
 import { type CallArgument, encodeCall } from "../../replica/caller.ts";
 import type { ClientContext } from "../../server/context.ts";
@@ -18,6 +19,9 @@ export const linkCommand = "link";
 
 /** The name of the tunnel service, which changes with any incompatible change of this protocol. */
 export const linkService = "commands";
+
+/** The refusal by a member that cannot serve its shard at the moment. Like a freeze, it lasts until LINK RESUME. */
+export const memberUnfit: string = `${slotsMoving} at another member`;
 
 /** Encodes a command. A string has one character per byte. */
 export function encode(...words: readonly CallArgument[]): Buffer {

@@ -19,6 +19,8 @@ export interface LinkTarget {
   readonly peer: string;
   /** Called whenever bytes arrive from it. */
   heard(): void;
+  /** Makes further commands prefer another member for a while. */
+  avoid(): void;
   closed(link: ShardLink): void;
 }
 

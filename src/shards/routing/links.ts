@@ -94,9 +94,9 @@ export class Links implements ShardTask {
 
   /** Opens a connection to the future shard for each client of the moving slots, before they are frozen. */
   #connectToLearners(): void {
-    const { own, server } = this.#parts;
+    const { own } = this.#parts;
     const { split } = own.state.ownership;
-    if (split === undefined || split.founders !== undefined || server.settings.redirect === "moved") return;
+    if (split === undefined || split.founders !== undefined) return;
     const learners = own.splitLearners.filter((learner) => learner.split === split.ticket);
     const learner = learners.find(({ id }) => id === this.#neighborIn(split.shard)) ?? learners[0];
     const clients = Math.min(this.#memberAt(this.#linksTo(own.number), "").size, spareLinksMax);

@@ -16,7 +16,7 @@ const dialFraction = 1 / 3;
 export class MemberLinks implements LinkTarget {
   readonly shard: number;
   readonly peer: string;
-  /** When a link last failed to open, or the member was found unresponsive. */
+  /** When a link last failed to open, or the member was found unresponsive or unfit. */
   failedMs: number = Number.NEGATIVE_INFINITY;
   readonly #parts: ShardParts;
   readonly #acceptLocal: Acceptor;
@@ -108,6 +108,10 @@ export class MemberLinks implements LinkTarget {
 
   heard(): void {
     this.#silentTicks = 0;
+  }
+
+  avoid(): void {
+    this.failedMs = this.#parts.server.clock.monotonicMs();
   }
 
   closed(link: ShardLink): void {
