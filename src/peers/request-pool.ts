@@ -11,7 +11,7 @@ import {
 } from "./requests.ts";
 
 /**
- * The sender closes a connection this long after its last request, which has timed out by then. The receiver
+ * The sender closes a connection this long after its last request, so no reply is pending. The receiver
  * waits twice as long, so it closes only the connections of senders that have disappeared.
  */
 export const idleMsMax = 20_000;

@@ -137,6 +137,7 @@ export class DurableMember implements Persistence, FailureHandler {
     this.#supervisor = supervisor;
     this.replica.attach(supervisor.member);
     if (this.#isShortOfSpace) supervisor.maintenance.beginShort();
+    else supervisor.postponeSnapshots();
     void supervisor.start();
     electSoon(supervisor.member.consensus, clock);
     options.cluster?.memberReplaced?.();

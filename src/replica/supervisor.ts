@@ -39,6 +39,7 @@ export interface SupervisorParts {
 
 /** Interval at which disk maintenance and the state check (comparison of members' data) are polled. */
 const maintenanceMs = 200;
+const postponedMs = 1_000;
 
 /** A no-op transport for a standalone node. */
 const noPeers: Peers = { send() {}, listen() {}, setMembers() {} };
@@ -51,6 +52,7 @@ export class Supervisor implements SnapshotInstaller {
   readonly maintenance: DiskMaintenance;
   readonly #parts: SupervisorParts;
   readonly #timer: Timer;
+  #postponedUntilMs = Number.NEGATIVE_INFINITY;
   /**
    * The engine version (the version of the rules for applying entries) that was last logged, or with which
    * the node started.
@@ -153,16 +155,20 @@ export class Supervisor implements SnapshotInstaller {
     return served;
   }
 
+  /** Aborts and postpones automatic snapshots around a fork, where they would prolong the freeze of the slots. */
+  postponeSnapshots(): void {
+    this.#postponedUntilMs = this.#parts.clock.monotonicMs() + postponedMs;
+    if (!this.snapshotter.isShort) void this.snapshotter.abort("this node is about to join a new shard");
+  }
+
   tick(): void {
-    const { condition, persistence, engine, directory } = this.#parts;
+    const { condition, persistence, engine, directory, clock } = this.#parts;
     this.#logVersion();
     if (!condition.hasFailed) this.guard.tick();
     if (condition.diskFailure !== undefined || this.snapshotter.refusal !== undefined) return;
-    if (isAboutToFork(engine, this.member.placed.configuration, directory.identity.nodeId)) {
-      // The fork would have to wait until the partial snapshot is deleted, while its slots are frozen.
-      void this.snapshotter.abort("this node is about to join a new shard");
-      return;
-    }
+    if (isAboutToFork(engine, this.member.placed.configuration, directory.identity.nodeId))
+      this.postponeSnapshots();
+    if (clock.monotonicMs() < this.#postponedUntilMs && !this.snapshotter.isShort) return;
     this.maintenance.tick();
     if (this.#isSaveDueAfterSkip) persistence.save(true).catch(() => {});
   }

@@ -20,7 +20,7 @@ export class SplitChild {
     const { own, server } = this.#parts;
     const { parent, ticket } = own.state.ownership;
     if (parent === undefined) return;
-    // A member's first write opens its session. SWEEP does nothing yet, and spares ADOPT and clients that delay.
+    // SWEEP does nothing yet, but opens this member's session before ADOPT and the clients' writes need it.
     if (!this.#hasWritten) own.change("SWEEP").catch(() => {});
     this.#hasWritten = true;
     if (!own.leads || this.#isAsking) return;

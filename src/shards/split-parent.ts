@@ -33,7 +33,7 @@ type Learner = OwnShard["splitLearners"][number];
 const caughtUpMs = 500;
 /** The time before FREEZE in which members open links for the clients of the moving slots. */
 const linkingMs = 150;
-/** Nodes get ready one after another at this interval, so that a majority keeps serving without delay. */
+/** Nodes get ready one after another at this interval, because sampling the keys blocks each for several ms. */
 const staggerMs = 50;
 /** How long FREEZE waits for a member that is unreachable or lagging. */
 const readyMsMax = 2_000;
@@ -168,7 +168,9 @@ export class SplitParent {
     const { requests, server } = this.#parts;
     const replies = nodes.map(async ({ peer }, at) => {
       await pause(server.clock, at * staggerMs);
-      await requests.ask([peer], undefined, "get-ready", {});
+      const ask = (): Promise<unknown> => requests.ask([peer], undefined, "get-ready", {});
+      // The first attempt may have used a connection from before the node's restart.
+      await ask().catch(ask);
     });
     await Promise.race([Promise.allSettled(replies), pause(server.clock, readyMsMax)]);
   }
@@ -180,7 +182,8 @@ export class SplitParent {
    */
   async #getReady(): Promise<void> {
     const { own, server, requests } = this.#parts;
-    await catchUp(server.replica);
+    const error = await catchUp(server.replica);
+    if (error !== "") throw new KvorumError("CLUSTERDOWN", error);
     own.state.sampleKeys();
     if (own.splitLearners.some(({ id }) => id === own.id))
       await requests.ask([own.info.members[0]!.peer], undefined, "ping", {});

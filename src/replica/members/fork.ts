@@ -60,7 +60,10 @@ export async function writeFork(
   const hardState = { term: saved.term, vote: saved.vote, commit: index, commitTerm: term };
   // The vote that `electSoon` will ask for is saved now, so that the election needs no further write. A vote that
   // is saved but never sent is harmless, and may be overwritten.
-  await directory.saveHardState({ ...hardState, term: saved.term + 1, vote: founders[0]!.id });
+  const vote = founders[0]!.id;
+  await directory.saveHardState(
+    saved.vote === vote ? hardState : { ...hardState, term: saved.term + 1, vote },
+  );
   const configuration = { members: founders.map(({ id, about }) => ({ id, isVoter: true, about })) };
   const command = encodeCall(["KVORUM", "SHARD", "FORK", ticket]);
   log.appendAll([

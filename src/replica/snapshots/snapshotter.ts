@@ -112,11 +112,14 @@ export class Snapshotter {
       this.lastSaveOk = true;
       await this.dropLog();
     } catch (error) {
+      if (this.#abortReason !== undefined) {
+        logger.info(`the snapshot was aborted: ${this.#abortReason}`);
+        throw error;
+      }
       this.lastSaveOk = false;
       // No backoff if the disk became full meanwhile, because the next attempt can borrow space from the log.
       if (this.isShort === wasLowOnSpace) this.failedMs = this.#parts.clock.monotonicMs();
-      if (this.#abortReason !== undefined) logger.info(`the snapshot was aborted: ${this.#abortReason}`);
-      else logger.error(`the snapshot failed: ${error instanceof Error ? error.message : String(error)}`);
+      logger.error(`the snapshot failed: ${error instanceof Error ? error.message : String(error)}`);
       throw error;
     } finally {
       this.isSaving = false;

@@ -73,6 +73,7 @@ export class Controller {
   }
 
   tick(): void {
+    this.#machines.tick();
     if (this.#activeMs === undefined || this.#isStepping) return;
     const { own, server } = this.#parts;
     if (!own.leads || own.number !== homeShard) {

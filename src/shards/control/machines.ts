@@ -17,13 +17,22 @@ export class Machines {
   /** Callbacks that make the held reports check their assignments again. */
   readonly #held = new Set<() => void>();
   #refusal: string | undefined;
+  #hasChanged = false;
   #isOpen = true;
 
   constructor(parts: ShardParts, record: ControlRecord) {
     this.#parts = parts;
     this.#record = record;
-    parts.own.state.listen(() => this.#wake());
+    parts.own.state.listen(() => {
+      this.#hasChanged = true;
+    });
     parts.directory.onChange(() => this.#wake());
+  }
+
+  /** Makes the held reports check their assignments, if the shard's state has changed. */
+  tick(): void {
+    if (this.#hasChanged) this.#wake();
+    this.#hasChanged = false;
   }
 
   get isEmpty(): boolean {
