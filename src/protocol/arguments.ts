@@ -12,6 +12,8 @@ import { readText } from "./text-bytes.ts";
  *                    ^end[0]   ^end[1] ^to
  */
 export class Arguments {
+  /** The slot of argument 1 while a routed command is being submitted, so that it is hashed once; otherwise -1. */
+  routedSlot = -1;
   /** The buffer that `start` and `end` index into. The connection reuses it after the command completes. */
   bytes: Buffer = noBytes;
   /** Number of arguments, including the command name. */

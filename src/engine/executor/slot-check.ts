@@ -24,7 +24,7 @@ export const streamsMoving: string = `${slotsMoving} with the IDs `;
 export function slotRefusal(state: State, command: Command, args: Arguments, db: number): string {
   const { shard } = state;
   if (db === 0 && isSimpleById[command.id]) {
-    const slot = keySlot(args.bytes, args.start[1]!, args.end[1]!);
+    const slot = args.routedSlot >= 0 ? args.routedSlot : keySlot(args.bytes, args.start[1]!, args.end[1]!);
     return refusalOfSlots(shard, slot, slot);
   }
   span.clear();

@@ -46,7 +46,7 @@ export interface Port {
 /** Decides which shard executes a command. src/shards/routing implements this. */
 export interface Router {
   /** Whether a single-key command (`Command.isPlain`) may take the fast path to this member's replica. */
-  isDirect(connection: Connection, args: Arguments): boolean;
+  isDirect(connection: Connection, slot: number): boolean;
   /**
    * Routes a well-formed command. Returns true if the router has taken it, false if it has to wait, an error
    * to refuse it, and undefined if the connection executes it as usual.

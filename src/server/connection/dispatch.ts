@@ -2,8 +2,9 @@ import { denialOf } from "../../engine/state/users/user.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { arityFits, asRead, commandOf, execCommand, findCommand } from "../../protocol/commands/table.ts";
+import { keySlot } from "../../protocol/key-slot.ts";
 import { ADMIT, HOLD, isQueued, isScript } from "../admission.ts";
-import type { Connection } from "./connection.ts";
+import type { Connection, Router } from "./connection.ts";
 import { withSessionOwner } from "./own-sessions.ts";
 import { isHttpRequest, malformedRequest, subcommandOf } from "./request-errors.ts";
 import { isShort } from "./request-limits.ts";
@@ -23,17 +24,29 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
     (!top.denyOom || connection.server.admission.hasMemoryFor(top, args)) &&
     (connection.restrictedUser === undefined ||
       denialOf(connection.restrictedUser, top, args) === undefined) &&
-    (connection.router === undefined || connection.router.isDirect(connection, args))
+    (connection.router === undefined || isDirect(connection, connection.router, args))
   ) {
     const { request } = connection;
     request.command = top;
     request.args = args;
     request.db = connection.state.db;
-    return connection.submit();
+    const isSubmitted = connection.submit();
+    args.routedSlot = -1;
+    return isSubmitted;
   }
   const isAccepted = admitAndRoute(connection, top, args);
   refreshFastPath(connection);
   return isAccepted;
+}
+
+/** Whether this member's replica serves a single-key command. If so, sets `args.routedSlot`. */
+function isDirect(connection: Connection, router: Router, args: Arguments): boolean {
+  // The other databases belong to the shard that has slot 0.
+  if (connection.state.db !== 0) return router.isDirect(connection, 0);
+  const slot = keySlot(args.bytes, args.start[1]!, args.end[1]!);
+  if (!router.isDirect(connection, slot)) return false;
+  args.routedSlot = slot;
+  return true;
 }
 
 /**

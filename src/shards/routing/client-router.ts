@@ -2,7 +2,6 @@ import { crossSlot } from "../../engine/executor/slot-check.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
-import { keySlot } from "../../protocol/key-slot.ts";
 import { ownerOf } from "../../protocol/shard-map.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
 import type { ClientRouter, Connection } from "../../server/connection/connection.ts";
@@ -18,7 +17,7 @@ import type { Slots } from "./jobs/single.ts";
 import { maySpread } from "./jobs/spread.ts";
 import { boundCommandOf } from "./jobs/transaction.ts";
 import type { Links } from "./links.ts";
-import { homeSlot, Placement } from "./placement.ts";
+import { Placement } from "./placement.ts";
 import { clusterRefusal, movedError } from "./redirection.ts";
 
 /** See `Router.route`. */
@@ -43,9 +42,8 @@ export class ShardRouter implements ClientRouter {
     this.#links = links;
   }
 
-  isDirect({ state }: Connection, { bytes, start, end }: Arguments): boolean {
+  isDirect({ state }: Connection, slot: number): boolean {
     const { first, last, split, parent } = this.#parts.own.state.ownership;
-    const slot = state.db === 0 ? keySlot(bytes, start[1]!, end[1]!) : homeSlot;
     const isServed = slot >= first && slot < (split?.first ?? last + 1) && parent === undefined;
     return isServed && state.forwarding?.isBusy !== true;
   }

@@ -3,7 +3,6 @@ import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { keySlot } from "../../protocol/key-slot.ts";
 import { unblockLocal, unblockWaiting } from "../../server/commands/client/client.ts";
 import { Transaction } from "../../server/connection/client-state.ts";
 import type { Connection, Port, Router } from "../../server/connection/connection.ts";
@@ -77,9 +76,8 @@ class LinkPort implements Port, Router {
     return dispatch(connection, args);
   }
 
-  isDirect({ state }: Connection, { bytes, start, end }: Arguments): boolean {
+  isDirect(_connection: Connection, slot: number): boolean {
     const { first, last, split } = this.#parts.own.state.ownership;
-    const slot = state.db === 0 ? keySlot(bytes, start[1]!, end[1]!) : 0;
     return (
       !this.#isUnfit() &&
       this.#freezes === this.#gate.freezes &&

@@ -20,7 +20,7 @@ import { malformedRequest, subcommandOf } from "../../server/connection/request-
 type Need = "member" | "keys" | "database" | "shards" | "home";
 
 /** The slot that stands for the home shard, whose first slot it always is. */
-export const homeSlot = 0;
+const homeSlot = 0;
 
 /** Determines which slots a command needs. The object is reused, and is valid until the next call of `locate`. */
 export class Placement {
