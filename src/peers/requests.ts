@@ -107,16 +107,20 @@ export class RequestConnection {
   }
 
   #received(answer: PeerReply | undefined, from: Hello): void {
-    const pending = this.#pending.get(answer?.serial);
+    // A reply without a serial is the only one on its connection. Releases without shards never send one.
+    const serial = answer?.serial ?? this.#pending.keys().next().value;
+    const pending = this.#pending.get(serial);
     if (answer === undefined || pending === undefined) {
       this.close("its answer is not valid");
       return;
     }
-    this.#pending.delete(answer.serial);
+    this.#pending.delete(serial);
     pending.timer.cancel();
-    if (answer.serial === undefined) this.#lines!.end();
     if (typeof answer.error === "string") pending.reject(this.#errorOf(answer.error));
     else pending.resolve({ from, answer });
+    if (answer.serial !== undefined) return;
+    this.#lines!.end();
+    this.#fail(typeof answer.error === "string" ? answer.error : "it closed the connection");
   }
 
   #fail(reason: string): void {
