@@ -44,6 +44,16 @@ test("messages up to the maximum size go both ways, and urgent ones do not queue
   assert.deepEqual(one.received, [progress("n2", "n1", 4)]);
 });
 
+test("a node that has just joined accepts a member that was replaced after its snapshot", async () => {
+  await using leader = await Peer.start("n1");
+  await using joiner = await Peer.start("n2");
+  const about = encodeAbout({ ...leader.network.self, incarnation: "f".repeat(16) });
+  joiner.network.setMembers({ members: [{ id: "n1", isVoter: true, about }] });
+  leader.knows(joiner);
+  await until(() => leader.network.isUp("n2") || leader.says(/another data directory/));
+  assert.ok(leader.network.isUp("n2"));
+});
+
 test("pooled requests share a connection until it stalls, is idle or is closed", async () => {
   let nowMs = 0;
   await using one = await Peer.start("n1", { clock: { ...systemClock, monotonicMs: () => nowMs } });
@@ -415,7 +425,7 @@ class Peer {
     differently: { id?: string; peer?: string; incarnation?: string } = {},
     ...more: Peer[]
   ): void {
-    const selves = [{ ...other.#self, ...differently }, ...more.map((peer) => peer.#self)];
+    const selves = [{ ...other.#self, ...differently }, ...[this, ...more].map((peer) => peer.#self)];
     const members = selves.map(({ id, ...about }) => ({ id, isVoter: true, about: encodeAbout(about) }));
     this.network.setMembers({ members });
   }

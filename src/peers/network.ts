@@ -84,7 +84,7 @@ const formerMembersMs = 1_000;
 
 /** Connects this node with the other members of its cluster. */
 export class PeerNetwork implements Peers, Relay {
-  /** For frequent requests. Unlike `ask`, it works only with nodes that support shards. */
+  /** For frequent requests. Releases without shards answer only one for each connection. */
   readonly requests: RequestPool;
   readonly #parts: NetworkParts;
   readonly #run: string;
@@ -102,6 +102,8 @@ export class PeerNetwork implements Peers, Relay {
    * cluster.
    */
   #knowsMembers = false;
+  /** Whether the configuration is from before this node joined, so that its members may have been replaced since. */
+  #predatesJoin = false;
   readonly #held = new HeldMessages();
   /** The traffic with each node in `#links`. */
   readonly #traffic = new Map<NodeId, PeerTraffic>();
@@ -150,6 +152,10 @@ export class PeerNetwork implements Peers, Relay {
   /** Updates the membership, opening and closing links to the other members as needed. */
   setMembers({ members }: Configuration): void {
     this.#knowsMembers = members.length > 0;
+    const own = members.find(({ id }) => id === this.self.id);
+    // A node that is listed as a voter may count votes, and must never accept those of a replaced member.
+    this.#predatesJoin =
+      !own?.isVoter && decodeAbout(own?.about ?? "")?.incarnation !== this.self.incarnation;
     this.#members.clear();
     for (const { id, about } of members) if (id !== this.self.id) this.#members.set(id, decodeAbout(about));
     for (const id of this.#links.keys()) this.#unlinkNonMember(id);
@@ -397,7 +403,7 @@ export class PeerNetwork implements Peers, Relay {
     this.#group = this.self.group ?? 0;
     if ((theirs.group ?? 0) !== this.#group) return `${theirs.id} and ${id} ${otherShard}`;
     if (theirs.id === id) return `two nodes have the id ${id}: give one of them another --id`;
-    const known = this.#members.get(theirs.id);
+    const known = this.#predatesJoin ? undefined : this.#members.get(theirs.id);
     if (known !== undefined && known.incarnation !== "" && known.incarnation !== theirs.incarnation)
       return `${theirs.id} has another data directory than the ${theirs.id} that the members know`;
     return this.#parts.boots.checkAndRecord(theirs);
