@@ -29,11 +29,11 @@ for line in sys.stdin:
 
 /**
  * The expected errors by mode. redis-py raises a lost connection to its caller, and fails immediately while
- * there is no master.
+ * there is no master. RedisCluster also retries at a killed node, which replies LOADING after its restart, as Redis does.
  */
 const failures = {
   cluster:
-    /^Error (ConnectionError |ClusterDownError |RedisClusterException .*(cannot pickle|no leader is known))/,
+    /^Error (ConnectionError |BusyLoadingError |ClusterDownError |RedisClusterException .*(cannot pickle|no leader is known))/,
   sentinel: /^Error (ConnectionError|TimeoutError|MasterNotFoundError) /,
 };
 
