@@ -273,7 +273,9 @@ export class MembershipManager {
   }
 
   #stop(fate: Fate, removal: Removal): void {
-    const { directory, removed } = this.#parts;
+    const { directory, member, removed } = this.#parts;
+    if (member.departure === "forked") return;
+    member.departure = "removed";
     const why =
       fate === "removed" ? "was removed from its cluster" : "has rejoined with another data directory";
     removed(

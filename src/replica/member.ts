@@ -46,6 +46,11 @@ export interface MemberParts {
  * It is constructed after recovery, and delegates command execution to `Pipeline`.
  */
 export class Member implements Replica, Administration {
+  /**
+   * How this node has left its Raft group, if it has. A slow learner of a split can learn of its fork and of its
+   * removal by the parent at the same time. Only the first may take effect, because a removed node's data is erased.
+   */
+  departure: "forked" | "removed" | undefined;
   readonly store: EngineStore;
   readonly persistence: Persistence;
   readonly consensus: Consensus;
@@ -164,6 +169,7 @@ export class Member implements Replica, Administration {
 
   /** Stops immediately, because this node becomes a member of a new shard. */
   leave(): void {
+    this.departure = "forked";
     this.#pipeline.leave();
     this.#ticker.stop();
   }

@@ -200,6 +200,7 @@ export class Supervisor implements SnapshotInstaller {
     const { engine, directory, onFork } = this.#parts;
     const { member } = this;
     const fork = takeFork(engine, directory.identity);
+    if (member.departure === "removed") return false;
     // A snapshot from the leader is about to replace the log. The new shard then forms without this node.
     if (fork === undefined || member.consensus.isLoadingSnapshot) return false;
     this.#timer.cancel();
