@@ -33,6 +33,8 @@ const cancelSteps: readonly SplitStep[] = [
   "release",
 ];
 const pollMs = 50;
+/** A partition of this length closes the connections. After a shorter one, the delayed FREEZE still arrives. */
+const missedMs = 7_000;
 /** The time after which the operator no longer waits for a reply, since the process may have died. */
 const askMsMax = 500;
 
@@ -137,7 +139,8 @@ export class SplitOperator {
     if (course.type === "cancel" && course.step === step)
       void this.#ask(parents[0]!.shard, "cancel-split", { ticket });
     if (course.type !== "miss" || step !== "freeze") return;
-    faults.isolate([this.#random.pick(founders)], this.#random.pick([250, 800, 800, 2_000]));
+    const durationsMs = faults.pendingAt("rejoin") === undefined ? [250, 800, 2_000, missedMs] : [missedMs];
+    faults.isolate([this.#random.pick(founders)], this.#random.pick(durationsMs));
     // The log keeps the entries after the older of two snapshots.
     for (const delayMs of [100, 200]) world.scheduler.after(delayMs, () => faults.snapshot(parents));
   }
