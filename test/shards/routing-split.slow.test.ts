@@ -241,3 +241,59 @@ test("forwarding survives the loss of the member that it uses, and reports the l
   assert.equal(own, "OK");
   assert.match(String(await client.call("FLUSHALL")), /^-UNKNOWN_OUTCOME only some shards/);
 });
+
+test("a learner's clients see all keys before and after it founds the new shard", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await call(cluster.nodes.get("n1")!.replica, ["MSET", low, 1, high, 1]);
+  const plan = await cluster.planSplit(0);
+  await cluster.nodes.get("n1.1")!.ready;
+  let isOver = false;
+  const counters = Array.from({ length: 32 }, async () => {
+    using client = await cluster.client("n1.1");
+    // A command that is outstanding during the fork gets an error.
+    for (let size: Reply = ""; !isOver || typeof size !== "number"; ) {
+      size = await client.call("DBSIZE");
+      if (typeof size === "number") assert.equal(size, 2);
+    }
+  });
+  // These pipelines return their links to shard 0 late, while the other clients wait for one.
+  const readers = Array.from({ length: 4 }, async () => {
+    using client = await cluster.client("n1.1");
+    const reads = Array(200).fill(["GET", `{${high}}`.padEnd(1_000)]);
+    while (!isOver) await run(client, reads);
+  });
+  const split = cluster.runSplit(0, plan).finally(() => {
+    isOver = true;
+  });
+  assert.deepEqual((await Promise.all([split, ...counters, ...readers]))[0], { phase: "released" });
+});
+
+test("a command on all keys gets no partial result if the first split precedes it in the log", async () => {
+  for (const commands of [
+    [["FLUSHALL"]],
+    [["SET", low, 2], ["DBSIZE"]],
+    [["MULTI"], ["SET", low, 2], ["DBSIZE"], ["EXEC"]],
+  ]) {
+    await using cluster = await ShardedCluster.start(1);
+    const { replica } = cluster.nodes.get("n1")!;
+    using client = await cluster.client("n1");
+    await client.call("MSET", low, 1, high, 1);
+    const [parent] = await cluster.map();
+    const child = { shard: 1, first: 8192, ticket: 1, members: [] };
+    const plan = JSON.stringify({ founders: [{ id: "absent", about: "" }], parent, child });
+    // As at a member that lags, the command is routed before any step of the split has been applied.
+    const { submit } = replica;
+    replica.submit = (request) => {
+      replica.submit = submit;
+      for (const step of [
+        ["PREPARE", 1, 1, child.first],
+        ["FREEZE", 1, plan],
+        ["RELEASE", 1],
+      ])
+        void call(replica, ["KVORUM", "SHARD", ...step]);
+      return replica.submit(request);
+    };
+    await assert.rejects(run(client, commands), /closed/);
+    assert.ok(replica.store.shard.isSharded);
+  }
+});

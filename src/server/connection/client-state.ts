@@ -6,6 +6,7 @@ import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
 import type { Subscriptions } from "../../pubsub/subscriptions.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
 import type { Forwarding } from "../shards.ts";
@@ -128,6 +129,8 @@ export class Transaction {
   mayWrite = false;
   /** Whether any queued command has the denyoom flag. If so, EXEC is rejected above maxmemory. */
   denyOom = false;
+  /** Whether any queued command concerns every shard, as DBSIZE does. */
+  isShardWide = false;
   /** The branch of a conditional transaction (IF … ELSE) for the next queued command; "" before IF. */
   branch: "" | "if" | "else" = "";
   /** Whether a command was rejected while being queued. If so, EXEC replies EXECABORT. */
@@ -144,6 +147,7 @@ export class Transaction {
   queue(command: Command, args: Arguments, mayWrite: boolean): void {
     addQueued(this.queued, this.db, args.bytes, args.from, args.to);
     this.count++;
+    this.isShardWide ||= shardScopeOf(command, this.db) === "shards";
     this.bytes += args.to - args.from;
     if (this.slot < 0) this.slot = slotOf(command, args);
     if (command.denyOom) this.denyOom = true;

@@ -134,6 +134,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #blocked: { readonly args: Arguments; readonly sinceMs: number } | undefined;
   /** The error with which a split has ended that command. The next call of `answered` then brings no reply. */
   #dismissal: string | undefined;
+  /** The number of outstanding replies up to the last one that `expectOneShard` was called for. */
+  #repliesOfOneShard = 0;
   /** Whether a call of `flush` is scheduled for the end of this event loop iteration. */
   #isFlushing = false;
   /** Whether commands are being decoded and executed right now. */
@@ -243,6 +245,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   answered(): void {
+    if (this.#repliesOfOneShard > 0) {
+      this.#repliesOfOneShard--;
+      if (this.server.replica.store.shard.isSharded && !this.isGone) this.cutOff(splitDuringCommand);
+    }
     if (this.#dismissal !== undefined) {
       this.#blockAgain(this.#dismissal);
       return;
@@ -257,6 +263,17 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       this.#endCommand();
     }
     this.#flushSoon();
+  }
+
+  /**
+   * Called after a command that concerns all keys, such as KEYS or FLUSHALL, was submitted to this shard alone.
+   * If the cluster's first split ends before it does, it covers only some keys. Part of its reply may have been
+   * sent by then, so the connection is closed.
+   */
+  expectOneShard(): void {
+    const { replica, settings } = this.server;
+    if (!replica.store.shard.isSharded && settings.redirect !== "moved")
+      this.#repliesOfOneShard = this.#replies.owed;
   }
 
   /**
@@ -674,6 +691,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 }
 
+const splitDuringCommand = "the cluster was split during its command on all keys, which it must send again";
 const noArguments: Arguments = new Arguments();
 /** The memory of a blocked command relative to its size. It is stored with an index row for each key. */
 const blockedBytesFactor = 4;

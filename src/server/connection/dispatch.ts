@@ -1,6 +1,7 @@
 import { denialOf } from "../../engine/state/users/user.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
 import { arityFits, asRead, commandOf, execCommand, findCommand } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { ADMIT, HOLD, isQueued, isScript } from "../admission.ts";
@@ -121,7 +122,10 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   request.command = named === args ? asRead(command, args) : commandOf(named);
   request.args = named;
   request.db = state.db;
-  return connection.submit();
+  if (!connection.submit()) return false;
+  // The sender on a link checks which slots the reply covers.
+  if (shardScopeOf(wrapped, state.db) === "shards" && !state.isLink) connection.expectOneShard();
+  return true;
 }
 
 /** The commands by which a Redis Cluster client is recognized. */

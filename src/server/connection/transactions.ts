@@ -142,6 +142,7 @@ function propose(
     state.transaction = transaction;
     return false;
   }
+  if (transaction.isShardWide) connection.expectOneShard();
   // Later commands wait for the reply, because a SELECT in the transaction affects them only if the
   // transaction is executed.
   if (transaction.hasLocalCommands) connection.waitForReplies();

@@ -53,6 +53,8 @@ class LinkPort implements Port, Router {
   readonly #isRemote: boolean;
   /** Whether a command was refused with `memberUnfit`, and the sender has not acknowledged that yet. */
   #wasUnfit = false;
+  /** The shard for which the link was opened. A learner leaves it when it founds a new one. */
+  #shard = 0;
   #user: string = defaultUser;
   /** The value of `Gate.freezes` that the sender has acknowledged. */
   #freezes = 0;
@@ -117,7 +119,7 @@ class LinkPort implements Port, Router {
   }
 
   #isUnfit(): boolean {
-    return this.#wasUnfit || (this.#isRemote && this.#gate.isUnfit);
+    return this.#wasUnfit || this.#shard !== this.#parts.own.number || (this.#isRemote && this.#gate.isUnfit);
   }
 
   /** Lets a command use a moving slot, by default all of them, unless an outstanding command does. */
@@ -157,6 +159,7 @@ class LinkPort implements Port, Router {
     const isAboutToServe = isOwn ? parent !== undefined : split?.shard === shard;
     if (isAboutToServe && this.#gate.hold(connection) === false) return false;
     this.#freezes = this.#gate.freezes;
+    this.#shard = shard;
     if (isOwn && own.isCurrent) connection.out.integer(connection.state.id);
     else connection.out.error(`LOADING ${own.id} does not serve shard ${shard} at the moment`);
     return true;

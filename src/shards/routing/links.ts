@@ -63,7 +63,8 @@ export class Links implements ShardTask {
     link.user = undefined;
     link.resume();
     const links = this.#linksTo(link.target.shard);
-    if (!link.isReusable || !this.#isOpen) link.destroy();
+    const hasLeftShard = link.target.peer === "" && links.shard !== this.#parts.own.number;
+    if (!link.isReusable || hasLeftShard || !this.#isOpen) link.destroy();
     else if (links.waiting.size > 0) links.waiting.shift()!.take(link);
     else this.#memberAt(links, link.target.peer).keepIdle(link);
   }

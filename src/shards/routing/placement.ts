@@ -1,23 +1,13 @@
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
+import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
 import { SlotSpan } from "../../protocol/commands/slot-span.ts";
-import { commandOf, commands, execCommand, findCommand } from "../../protocol/commands/table.ts";
+import { commandOf, execCommand, findCommand } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { ClientState, Transaction } from "../../server/connection/client-state.ts";
 import { malformedRequest, subcommandOf } from "../../server/connection/request-errors.ts";
-
-/**
- * What a command needs:
- *
- *     member     nothing but the member that the client is connected to
- *     keys       the shard of its keys; outside database 0, the home shard
- *     database   in database 0 every shard, and otherwise the home shard
- *     shards     every shard
- *     home       the home shard
- */
-type Need = "member" | "keys" | "database" | "shards" | "home";
 
 /** The slot that stands for the home shard, whose first slot it always is. */
 const homeSlot = 0;
@@ -87,11 +77,10 @@ export class Placement {
   }
 
   #add(command: Command, args: Arguments, db: number): void {
-    const need = needsById[command.id];
-    if (need === "member") return;
-    if (need === "shards" || (need === "database" && db === 0)) this.isShardWide = true;
-    else if (need === "home" || db !== 0) this.span.add(homeSlot);
-    else this.span.addCommand(command, args);
+    const scope = shardScopeOf(command, db);
+    if (scope === "shards") this.isShardWide = true;
+    else if (scope === "home") this.span.add(homeSlot);
+    else if (scope === "keys") this.span.addCommand(command, args);
   }
 
   #addTransaction(state: ClientState, transaction: Transaction): void {
@@ -121,15 +110,3 @@ export function forEachCommand(
     return true;
   });
 }
-
-function needOf({ fullName, route, isWrite }: Command): Need {
-  if (/^(dbsize|keys|scan|randomkey|flushdb)$/.test(fullName)) return "database";
-  if (/^(watch|changes|watchkeys|lock\|acquire|consistency\|await)$/.test(fullName)) return "keys";
-  if (route === "local" || route === "transaction") return "member";
-  if (/^(flushall$|script\|)/.test(fullName)) return "shards";
-  if (fullName.startsWith("function|")) return isWrite ? "shards" : "member";
-  if (/^(swapdb$|etcd\|)/.test(fullName)) return "home";
-  return /^(session|cluster)\|/.test(fullName) ? "member" : "keys";
-}
-
-const needsById: readonly Need[] = commands.map(needOf);
