@@ -245,6 +245,7 @@ test("a stream is created and renamed, and its groups are managed", program, asy
   await field("New name").fill("orders");
   await ui.confirm("Rename");
   await page.getByRole("button", { name: "orders stream" }).waitFor();
+  await page.getByRole("heading", { name: "orders", exact: true }).waitFor();
   await ui.button("Set TTL").click();
   await page.getByLabel("TTL in seconds").fill("7200");
   await ui.confirm("Save");

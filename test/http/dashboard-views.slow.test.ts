@@ -3,14 +3,24 @@ import { test } from "node:test";
 import { program } from "../support/browser.ts";
 import { Dashboard } from "../support/dashboard.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const ui = new Dashboard();
 
-/** Enters lines in the console, and waits for an output that contains `expected`. */
-async function enter(lines: string, expected: string): Promise<void> {
+/**
+ * Enters lines in the console, and waits for `expected` below the echo of the last one that is executed. Echoes
+ * and the output of earlier commands do not match.
+ */
+async function enter(lines: string, expected: string, executed = lines.split("\n").length): Promise<void> {
+  const echoes = ui.page.getByRole("log").locator(".command");
+  const last = echoes.nth((await echoes.count()) + executed - 1);
   await ui.page.getByLabel("Command").fill(lines);
   await ui.page.keyboard.press("Enter");
-  await ui.page.getByRole("log").getByText(expected).waitFor();
+  await last.locator(":scope ~ :not(.command)", { hasText: expected }).waitFor();
+}
+
+async function isAnyClientBlocked(): Promise<boolean> {
+  return String(await ui.client.call("CLIENT", "LIST")).includes("flags=b");
 }
 
 async function connectAs(name: string): Promise<RawClient> {
@@ -40,16 +50,18 @@ test("the console is one connection, with transactions, blocking commands and Pu
   await client.call("SET", "key", "changed");
   await enter("EXEC", "(nil)");
   await page.getByText("db 0 (TX)> EXEC").waitFor();
-  await enter('GET "open\nDEL key', "Skipped the remaining commands (1).");
+  await enter('GET "open\nDEL key', "Skipped the remaining commands (1).", 1);
   assert.equal(await client.call("GET", "key"), "changed");
 
   await enter("BLPOP jobs 0", "Waiting for the reply");
+  await until(isAnyClientBlocked);
   await client.call("RPUSH", "jobs", "first job");
   await page.getByText('2) "first job"').waitFor();
-  await enter("SELECT 2\nBLPOP jobs 0", "db 2> BLPOP");
-  while (!String(await client.call("CLIENT", "LIST")).includes("flags=b"));
+  await enter("SELECT 2\nBLPOP jobs 0", "Waiting for the reply");
+  await page.getByText("db 2> BLPOP").waitFor();
+  await until(isAnyClientBlocked);
   await ui.button("Stop").click();
-  while (String(await client.call("CLIENT", "LIST")).includes("flags=b"));
+  await until(async () => !(await isAnyClientBlocked()));
   await enter("SUBSCRIBE news", "Listening for messages");
   await client.call("PUBLISH", "news", "extra");
   await page.getByText('3) "extra"').waitFor();
@@ -125,12 +137,13 @@ test("columns do not break words, next to a long value or on a phone", program, 
   await page.getByText("Watching database 0.").waitFor();
   await client.call("SET", "description", JSON.stringify(Array(20).fill({ compact: "many short words" })));
   await client.call("HSET", "profile", "description", "many short words ".repeat(100));
-  for (const hash of ["#changes", "#keys/0/profile"]) {
+  const lastRows = {
+    "#changes": ui.row("profile"),
+    "#keys/0/profile": ui.button("Edit", ui.row("description")),
+  };
+  for (const [hash, lastRow] of Object.entries(lastRows)) {
     await page.evaluate(`location.hash = "${hash}"`);
-    await ui
-      .row("many short words")
-      .filter({ hasText: hash === "#changes" ? "created" : "Edit" })
-      .waitFor();
+    await lastRow.waitFor();
     for (const width of [1400, 800, 380]) {
       await page.setViewportSize({ width, height: 900 });
       assert.deepEqual(await brokenWords(), []);

@@ -51,7 +51,8 @@ test("the dashboard keeps working when the leader that served it dies", program,
 
     await cluster.kill(next);
     await page.getByRole("heading", { name: `${next} does not answer` }).waitFor(patience);
-    await page.getByText(`is the leader: the cluster lost contact with ${next}`).waitFor(patience);
+    // There is one event for each election.
+    await page.getByText(`is the leader: the cluster lost contact with ${next}`).first().waitFor(patience);
     assert.equal(await dot(), transparent);
     await cluster.call(other, "SET", "greeting", "still here");
     await terminal.getByText("The next command opens a new connection.").waitFor(patience);
@@ -239,9 +240,20 @@ test(
       await page.emulateMedia({ colorScheme: "dark" });
       assert.notEqual(await ground(), light);
       await page.setViewportSize({ width: 380, height: 800 });
-      for (const name of ["Keys", "Console", "Clients", "Locks", "Changes", "Cluster", "Slow commands"]) {
-        await page.getByRole("link", { name }).click();
+      // A view that is still loading always fits, so wait for its content.
+      const contents = {
+        Keys: page.getByRole("button", { name: "a:10 string" }),
+        Console: page.getByText("Connected to"),
+        Clients: button("Disconnect").first(),
+        Locks: page.getByText("There are no leases."),
+        Changes: page.getByText("Watching database 0."),
+        Cluster: page.getByRole("heading", { name: "All is well" }),
+        "Slow commands": page.getByRole("cell", { name: "SET long" }),
+      };
+      for (const [name, content] of Object.entries(contents)) {
+        await page.getByRole("navigation").getByRole("link", { name }).click();
         await page.locator("[aria-current=page]", { hasText: name }).waitFor(patience);
+        await content.waitFor(patience);
         await page.waitForFunction("document.documentElement.scrollWidth <= 380", undefined, patience);
       }
       const command = await page.getByRole("cell", { name: "SET long" }).boundingBox(patience);
