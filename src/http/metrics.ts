@@ -3,6 +3,7 @@ import { MetricsText, type Sample } from "../base/metrics-text.ts";
 import { version } from "../base/version.ts";
 import { commands } from "../protocol/commands/table.ts";
 import { diskAlmostFull, diskFull } from "../replica/errors.ts";
+import { ownKeyspace } from "../replica/own-keys.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
 import { type Topology, topologyOf } from "../server/cluster/topology.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
@@ -122,7 +123,10 @@ function aboutData(text: MetricsText, server: ServerContext): void {
   const { replica, settings, stats } = server;
   const { store } = replica;
   const { hits, misses } = server.keyReads();
-  const databases = Array.from({ length: limits.databases }, (_, db) => ({ db, ...store.keyspace(db) }));
+  const databases = Array.from({ length: limits.databases }, (_, db) => ({
+    db,
+    ...ownKeyspace(replica, db),
+  }));
   const filled = databases.filter(({ db, keys }) => db === 0 || keys > 0);
   text
     .gauge(

@@ -1,8 +1,8 @@
 import { formatAddress } from "../base/address.ts";
-import { limits } from "../base/limits.ts";
 import { version } from "../base/version.ts";
 import { decodeAbout } from "../peers/about.ts";
 import type { Timer } from "../platform/clock.ts";
+import { ownKeyCount } from "../replica/own-keys.ts";
 import { roleOf } from "../server/cluster/node-status.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
 import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/topology.ts";
@@ -102,13 +102,11 @@ function memberOf(server: ServerContext, topology: Topology, member: MemberInfo)
 function nodeMetricsOf(server: ServerContext): NodeMetrics {
   const { replica, settings, clients } = server;
   const { status, store, persistence } = replica;
-  let keys = 0;
-  for (let db = 0; db < limits.databases; db++) keys += store.keyspace(db).keys;
   return {
     commitIndex: status?.commitIndex ?? store.revision,
     appliedIndex: status?.applyIndex ?? store.revision,
     lastIndex: status?.lastIndex ?? store.revision,
-    keys,
+    keys: ownKeyCount(replica),
     dataBytes: store.residentBytes,
     usedBytes: server.usedBytes(),
     usedBytesMax: settings.maxmemoryBytes === 0 ? 0 : settings.maxmemoryBytes + server.budget.etcdBytes,

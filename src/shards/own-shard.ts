@@ -1,10 +1,10 @@
-import { limits } from "../base/limits.ts";
 import type { ShardView } from "../engine/state/shard/shard-state.ts";
 import { decodeAbout, type MemberMetadata } from "../peers/about.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { ShardInfo, ShardMember } from "../protocol/shard-map.ts";
 import { type CallArgument, call, catchUp } from "../replica/caller.ts";
+import { foreignSizeOf, ownKeyCount } from "../replica/own-keys.ts";
 import type { ServerContext } from "../server/context.ts";
 import { replyValue } from "./reply-value.ts";
 
@@ -70,17 +70,12 @@ export class OwnShard {
     const { store, status } = replica;
     const { shard, first, last, ticket } = this.state.ownership;
     const leader = status === undefined ? this.id : (status.leaderId ?? "");
-    let keys = 0;
-    for (let db = 0; db < limits.databases; db++) keys += store.keyspace(db).keys;
-    // A partly loaded database would give a wrong sample.
-    const foreign =
-      replica.trouble?.everything === undefined ? this.state.foreignSize() : { keys: 0, bytes: 0 };
     return {
       ...{ shard, first, last, ticket, leader },
-      keys: Math.max(0, keys - foreign.keys),
+      keys: ownKeyCount(replica),
       members: this.#members().sort((a, b) => Number(b.id === leader) - Number(a.id === leader)),
       term: status?.term ?? 0,
-      bytes: store.residentBytes - foreign.bytes,
+      bytes: store.residentBytes - foreignSizeOf(replica).bytes,
       commandsPerSecond: Math.round(stats.commandRate.perSecond),
       isReachable: true,
     };

@@ -3,6 +3,8 @@ import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { systemPlatform } from "../../src/platform/platform.ts";
+import { call } from "../../src/replica/caller.ts";
+import type { Member } from "../../src/replica/member.ts";
 import { Survivor } from "../../src/replica/snapshots/survivor.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
@@ -105,6 +107,30 @@ test("the parent takes its slots back if the new shard cannot elect a leader", a
   const ending = await Promise.race(plan.members.slice(0, 2).map((id) => cluster.nodes.get(id)!.stopped));
   assert.match(ending!.reason, /has canceled split 1|was removed/);
   await assertDivided(cluster, [0]);
+});
+
+test("a split needs neither a follower that is down nor a learner that is stopping as removed", async () => {
+  await using cluster = await ShardedCluster.start(3, flags);
+  await fill(cluster);
+  const plan = await cluster.planSplit(0);
+  await Promise.all(plan.members.map((id) => cluster.nodes.get(id)!.ready));
+  await cluster.kill((await cluster.leaderOf(0)) === "n1" ? "n2" : "n1");
+  const removed = cluster.nodes.get("n1.1")!;
+  (removed.replica.administration as Member).departure = "removed";
+  assert.deepEqual(await cluster.runSplit(0, plan), { phase: "released" });
+  await assertDivided(cluster, [0, 1]);
+  assert.equal(removed.replica.store.shard.ownership.shard, 0);
+});
+
+test("INFO leaves out the moved keys before they are deleted", async () => {
+  await using cluster = await ShardedCluster.start(1, flags);
+  const { replica } = cluster.nodes.get("n1")!;
+  using client = await cluster.client("n1");
+  for (const key of [...keysInSlots(0, 8191, 3), ...keysInSlots(8192, 16_383, 5)])
+    await client.call("SET", key, 1, "EX", 600);
+  const child = { shard: 1, first: 8192, ticket: 1, members: [] };
+  assert.equal(await call(replica, ["KVORUM", "SHARD", "LOCATE", JSON.stringify(child)]), 1);
+  assert.match(String(await client.call("INFO", "keyspace")), /db0:keys=3,expires=3,/);
 });
 
 test("a split names the learners that the parent cannot reach", async () => {

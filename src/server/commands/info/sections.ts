@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { version } from "../../../base/version.ts";
 import { redisVersionAt } from "../../../engine/version.ts";
 import { commands } from "../../../protocol/commands/table.ts";
+import { ownKeyspace } from "../../../replica/own-keys.ts";
 import { isLedBySelf, redisTopologyOf, replicationId, type Topology } from "../../cluster/topology.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
 import { followersOf } from "../cluster/replication.ts";
@@ -298,10 +299,9 @@ function errorFields({ stats }: ServerContext): Field[] {
 }
 
 function keyspaceFields({ replica }: ServerContext): Field[] {
-  const { store } = replica;
   const found: Field[] = [];
   for (let db = 0; db < limits.databases; db++) {
-    const { keys, expires, expiringHashes } = store.keyspace(db);
+    const { keys, expires, expiringHashes } = ownKeyspace(replica, db);
     // `subexpiry` is omitted when it is 0, because parsers written for Redis 7.2 do not know it.
     const more = expiringHashes === 0 ? "" : `,subexpiry=${expiringHashes}`;
     if (keys > 0) found.push([`db${db}`, `keys=${keys},expires=${expires},avg_ttl=0${more}`]);
