@@ -103,7 +103,9 @@ export class SplitOperator {
     while (this.#membersOf(parent).length === 0) await this.#pause(pollMs);
     const members = this.#membersOf(parent);
     for (const node of founders) node.enter({ join: random.pick(members).peer, split: ticket });
-    const phase = await this.#drive(parent, { ticket, shard, first, members: founders.map(({ id }) => id) });
+    // The preferred leader varies between splits.
+    const ids = founders.map((_, at) => founders[(at + ticket) % founders.length]!.id);
+    const phase = await this.#drive(parent, { ticket, shard, first, members: ids });
     world.trace.note(`split ${ticket} is ${phase}`);
     world.faults.count(`split ${phase}`);
     if (phase === "released") {

@@ -139,7 +139,7 @@ export class DurableMember implements Persistence, FailureHandler {
     if (this.#isShortOfSpace) supervisor.maintenance.beginShort();
     else supervisor.postponeSnapshots();
     void supervisor.start();
-    electSoon(supervisor.member.consensus, clock);
+    electSoon(supervisor.member.consensus, fork, clock);
     options.cluster?.memberReplaced?.();
   }
 

@@ -14,7 +14,10 @@ export type SplitPlan = {
   /** The number and the first slot of the new shard. */
   readonly shard: number;
   readonly first: number;
-  /** The IDs of the new shard's members. They must join the parent with this ticket (`ClusterLinkConfig.split`). */
+  /**
+   * The IDs of the new shard's members, its preferred leader first. They must join the parent with this ticket
+   * (`ClusterLinkConfig.split`).
+   */
   readonly members: readonly string[];
 };
 
@@ -120,7 +123,9 @@ export class SplitParent {
     if (outcome !== undefined) return outcome;
     const { split } = own.state.ownership;
     if (split?.ticket === ticket && split.founders !== undefined) return { phase: "switching" };
-    const learners = own.splitLearners.filter(({ id, split }) => split === ticket && members.includes(id));
+    const learners = members.flatMap((id) =>
+      own.splitLearners.filter((one) => one.id === id && one.split === ticket),
+    );
     const missing = members.filter((id) => !learners.some((learner) => learner.id === id));
     if (missing.length > 0 || learners.length === 0) return { phase: "joining", missing };
     if (!this.#isAdvancing) {

@@ -64,7 +64,8 @@ export async function writeFork(
   await directory.saveHardState(
     saved.vote === vote ? hardState : { ...hardState, term: saved.term + 1, vote },
   );
-  const configuration = { members: founders.map(({ id, about }) => ({ id, isVoter: true, about })) };
+  const members = founders.map(({ id, about }) => ({ id, isVoter: true, about }));
+  const configuration = { members: members.sort((a, b) => (a.id < b.id ? -1 : 1)) };
   const command = encodeCall(["KVORUM", "SHARD", "FORK", ticket]);
   log.appendAll([
     { term, index: index + 1, kind: entryKinds.configuration, payload: encodeConfiguration(configuration) },
@@ -83,11 +84,11 @@ const staggerMs = 60;
 const attemptsMsMax = 1_000;
 
 /** Starts the first election of a new shard without waiting for the election timeout, since its slots are frozen. */
-export function electSoon(consensus: Consensus, clock: Clock): void {
-  const { id, term, configuration } = consensus.status();
+export function electSoon(consensus: Consensus, { founders }: Fork, clock: Clock): void {
+  const { id, term } = consensus.status();
   // A sole voter has campaigned already.
-  if (configuration.members.length === 1) return;
-  const rank = configuration.members.findIndex((member) => member.id === id);
+  if (founders.length === 1) return;
+  const rank = founders.findIndex((founder) => founder.id === id);
   const startMs = clock.monotonicMs();
   const timer = clock.every(attemptMs, () => {
     const elapsedMs = clock.monotonicMs() - startMs;

@@ -66,8 +66,20 @@ test("a split takes the largest shard that has several slots, or the owner of th
 
 test("a new shard goes to the emptiest machines, and never has fewer voters than its parent", () => {
   const map = mapOf("abc abc");
-  assert.deepEqual(machinesForSplit(map, map[1]!, [..."abcd"]), ["d", "a", "b"]);
+  assert.deepEqual(machinesForSplit(map, map[1]!, [..."abcd"]), ["d", "b", "a"]);
   assert.throws(() => machinesForSplit(map, map[1]!, ["a"]), /needs 3 machines, but b, c are down/);
+});
+
+test("the first leader of a new shard needs no transfer", () => {
+  for (let layout = "bac"; layout.length < 30; ) {
+    const map = mapOf(layout);
+    assert.equal(
+      nextTransfer(map, () => true),
+      undefined,
+      layout,
+    );
+    layout += ` ${machinesForSplit(map, map[0]!, [..."abc"]).join("")}`;
+  }
 });
 
 test("a rebalance evens the members out, and leaves those of shard 0 in place", () => {

@@ -57,8 +57,8 @@ export function growthCut(map: ShardMap, count: number): Cut {
 }
 
 /**
- * Chooses the machines for a new shard: as many as its parent has voters, and those with the fewest members. Throws
- * KvorumError if `available` has too few.
+ * Chooses the machines for a new shard: as many as its parent has voters, and those with the fewest members. They are
+ * sorted by their number of leaders, since the first one will lead. Throws KvorumError if `available` has too few.
  */
 export function machinesForSplit(map: ShardMap, parent: ShardInfo, available: readonly string[]): string[] {
   const voters = votersOf(parent);
@@ -70,7 +70,10 @@ export function machinesForSplit(map: ShardMap, parent: ShardInfo, available: re
     );
   }
   const cost = (machine: string): number => 2 * membersOn(map, machine) + Number(!voters.includes(machine));
-  return available.toSorted((a, b) => cost(a) - cost(b)).slice(0, voters.length);
+  return available
+    .toSorted((a, b) => cost(a) - cost(b))
+    .slice(0, voters.length)
+    .sort((a, b) => leadersOn(map, a) - leadersOn(map, b));
 }
 
 /** Returns the number for a new shard. Throws KvorumError if there is none left. */
@@ -167,6 +170,10 @@ function middleOf({ first, last }: ShardInfo): number {
 
 export function hasMember({ shard, members }: ShardInfo, machine: string): boolean {
   return members.some(({ id }) => machineOf(id, shard) === machine);
+}
+
+function leadersOn(map: ShardMap, machine: string): number {
+  return map.filter(({ shard, leader }) => machineOf(leader, shard) === machine).length;
 }
 
 function membersOn(map: ShardMap, machine: string): number {

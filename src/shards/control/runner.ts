@@ -52,7 +52,7 @@ export class OperationRunner {
       return { ...common, ...move, from: move?.from ?? "", to: move?.to ?? "", moves, drained };
     }
     const { parent, shard, first, last, machines } = operation;
-    return { ...common, shard: parent, newShard: shard, first, last, to: machines.join(",") };
+    return { ...common, shard: parent, newShard: shard, first, last, to: machines.toSorted().join(",") };
   }
 
   /** Restarts the timeouts. Call it when this node has lost the leadership. */

@@ -28,7 +28,7 @@ export interface Split {
   readonly ticket: number;
   readonly shard: number;
   readonly first: number;
-  /** The learners that form the new shard. Present once the slots are frozen. */
+  /** The learners that form the new shard, in the order in which they campaign. Present once the slots are frozen. */
   readonly founders?: readonly Founder[] | undefined;
   /** The addresses of the new shard. Present once the slots are frozen. */
   readonly location?: ShardLocation | undefined;
