@@ -12,7 +12,7 @@ import type { Logger } from "../platform/logger.ts";
 import type { HostProcess } from "../platform/process.ts";
 import type { Random } from "../platform/random.ts";
 import { SummedLogger } from "../platform/summed-logger.ts";
-import type { ShardMember } from "../protocol/shard-map.ts";
+import { isShardLocation, type ShardMember } from "../protocol/shard-map.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import { bufferLimit } from "../replica/durable-options.ts";
@@ -20,7 +20,7 @@ import type { Member } from "../replica/member.ts";
 import { containerBytesOf } from "../server/memory/container.ts";
 import { bootstrap, ClusterExistsError, listText, type Who } from "./bootstrap.ts";
 import type { HealthMonitor } from "./health-monitor.ts";
-import { join } from "./joining.ts";
+import { candidateAddresses, join } from "./joining.ts";
 import { MembershipManager, type MembershipParts } from "./membership.ts";
 
 /** The settings for bootstrapping or joining a cluster. */
@@ -220,6 +220,7 @@ export class ClusterLink {
       network: this.network,
       syncsLate: this.#config.syncsLate,
       addedBy: this.#joinAddress,
+      findContacts: () => this.#findContacts(),
     });
   }
 
@@ -246,6 +247,24 @@ export class ClusterLink {
       },
       isWanted: () => this.#isRunning,
     });
+  }
+
+  /** Returns the addresses in the settings. Outside shard 0, adds the members of all shards that a seed knows. */
+  async #findContacts(): Promise<Address[]> {
+    const { join: address, listed, shardSeeds = [] } = this.#config;
+    const { nodeId, group } = this.#parts.directory.identity;
+    const others = [...listed].flatMap(([id, peer]) => (id === nodeId ? [] : [peer]));
+    const configured = [...(address ? candidateAddresses(address) : []), ...others, ...shardSeeds];
+    for (const seed of group === undefined ? [] : shardSeeds) {
+      const reply = await this.network
+        .ask(seed, { type: "shard", action: "exchange" })
+        .catch(() => undefined);
+      const { shards } = Object(reply?.answer.result);
+      if (!Array.isArray(shards)) continue;
+      const members = shards.filter(isShardLocation).flatMap((shard) => shard.members);
+      return [...members.flatMap(({ peer }) => parseAddress(peer) ?? []), ...configured];
+    }
+    return configured;
   }
 
   #about(): MemberMetadata {

@@ -21,6 +21,8 @@ export interface MembershipParts {
   readonly syncsLate: boolean;
   /** The peer address of the leader that has added this node, if it has joined since it started. */
   readonly addedBy?: Address | undefined;
+  /** Returns addresses that may belong to members, for a node that knows none. */
+  readonly findContacts: () => Promise<readonly Address[]>;
   readonly member: Member;
   readonly network: PeerNetwork;
   readonly directory: DataDirectory;
@@ -232,7 +234,7 @@ export class MembershipManager {
    */
   async #follow(): Promise<void> {
     if (this.#leader !== undefined) return;
-    const { network, directory, member, addedBy } = this.#parts;
+    const { network, directory, member, addedBy, findContacts } = this.#parts;
     const { nodeId, joinedAt = 0 } = directory.identity;
     const { index, configuration } = member.placed;
     // A newly joined node also replays entries from before its join, whose memberships do not include it.
@@ -243,6 +245,7 @@ export class MembershipManager {
       .flatMap(({ id }) => parseAddress(network.addressOf(id) ?? "") ?? []);
     // A node that is removed before it receives the log knows no members.
     if (index < joinedAt && addedBy !== undefined) addresses.push(addedBy);
+    if (index < joinedAt && addresses.length === 0) addresses.push(...(await findContacts()));
     for (const address of addresses) {
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
       // During a split, a former member of this shard reports the members of its new one.

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Address } from "../../src/base/address.ts";
+import type { ClusterLinkConfig } from "../../src/node/cluster-link.ts";
 import { readConfig } from "../../src/node/config.ts";
 import { type RunningNode, startNode } from "../../src/node/node.ts";
 import { type Logger, silentLogger } from "../../src/platform/logger.ts";
@@ -64,12 +65,16 @@ export class ShardedCluster {
     return join(this.#folder.path, id);
   }
 
-  /** Starts or restarts a node. With `split`, it joins as a learner for the split with that number. */
-  async startNode(id: string, flags: Flags = {}, split?: number): Promise<RunningNode> {
+  /** Starts or restarts a node. `role` has the settings that only a supervisor can pass. */
+  async startNode(
+    id: string,
+    flags: Flags = {},
+    role: Pick<ClusterLinkConfig, "split" | "shardSeeds"> = {},
+  ): Promise<RunningNode> {
     const { host, port } = this.addressOf(id);
     const own = { id, listen: `${host}:${port}`, data: this.directoryOf(id) };
     const { config } = readConfig({ flags: { ...own, ...this.#flags, ...flags }, environment: {} });
-    const place = { ...config.place, ...(split !== undefined && { split }) };
+    const place = { ...config.place, ...role };
     const node = await startNode({ ...config, place }, loggerOf(id));
     this.nodes.set(id, node);
     return node;
@@ -103,7 +108,7 @@ export class ShardedCluster {
     const [ticket, shard] = [++this.#lastTicket, ++this.#lastShard];
     const members = this.idsOf(shard);
     const join = this.peerOf(await this.leaderOf(parent));
-    for (const id of members) await this.startNode(id, { join }, ticket);
+    for (const id of members) await this.startNode(id, { join }, { split: ticket });
     return { ticket, shard, first: first ?? Math.ceil((info.first + info.last) / 2), members };
   }
 

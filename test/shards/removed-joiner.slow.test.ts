@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatAddress, parseAddress } from "../../src/base/address.ts";
+import { callAt } from "../support/sharded-tools.ts";
+import { ShardedCluster } from "../support/shards.ts";
+import { until } from "../support/until.ts";
+
+/** A node without a leader waits for its pending commands to time out before it stops. */
+const quickStop = { "write-timeout": "200" };
+
+/** Adds `id` at an address where nothing listens, so that it receives no log. Then stops and removes it. */
+async function joinAndRemove(cluster: ShardedCluster, id: string, leader: string): Promise<void> {
+  const flags = { join: cluster.peerOf(leader), "peer-announce": cluster.peerOf("n9") };
+  await (await cluster.startNode(id, flags)).ready;
+  await cluster.kill(id);
+  await until(async () => (await callAt(cluster, leader, "KVORUM", "REMOVE", id)) === "OK", 20);
+}
+
+test("a node that restarts before it has received any log notices its removal", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await joinAndRemove(cluster, "n2", "n1");
+  const node = await cluster.startNode("n2", { ...quickStop, join: formatAddress(cluster.addressOf("n1")) });
+  assert.equal((await node.stopped)?.removal, "confirmed");
+  await cluster.kill("n2");
+
+  // A supervisor that has restarted knows only the addresses of shard 0.
+  await cluster.split();
+  await joinAndRemove(cluster, "n2.1", "n1.1");
+  const member = await cluster.startNode("n2.1", quickStop, {
+    shardSeeds: [parseAddress(cluster.peerOf("n1"))!],
+  });
+  assert.equal((await member.stopped)?.removal, "confirmed");
+});
