@@ -23,8 +23,8 @@ export function Shards({ sharding: { own, shards, split } }: { readonly sharding
             total(({ keys }) => keys),
             "key",
           )}{" "}
-          and {bytes(total((shard) => shard.bytes))} in {count(shards.length, "shard")}. Load is measured at
-          one member of each shard, usually its leader.
+          and {bytes(total((shard) => shard.bytes))} in {count(shards.length, "shard")}. After a split, sizes
+          are estimates until the moved keys are deleted.
         </p>
       </div>
       <SlotMap shards={shards} split={split} />

@@ -70,7 +70,7 @@ export interface ShardDetails {
   readonly keys: number;
   /** Memory used by keys and values. */
   readonly bytes: number;
-  /** The load of the member that has reported. */
+  /** The sum over the members of the shard. */
   readonly commandsPerSecond: number;
   /** False if no member has answered the last request. The other fields then have their last known values. */
   readonly isReachable: boolean;

@@ -19,6 +19,8 @@ export function isSplitting({ replica }: ServerContext): boolean {
 /** Collects the state of all shards for the dashboard. */
 export class ShardObserver {
   readonly #server: ServerContext;
+  /** The commands per second of each shard. The map of shards has those of only one member. */
+  readonly #loads = new Map<number, number>();
   #split: SplitInfo | undefined;
   #refreshedMs = Number.NEGATIVE_INFINITY;
   #isRefreshing = false;
@@ -42,7 +44,10 @@ export class ShardObserver {
     return {
       own: ownership.shard,
       isForwarding: settings.redirect !== "moved",
-      shards: shards.map,
+      shards: shards.map.map((info) => ({
+        ...info,
+        commandsPerSecond: this.#loads.get(info.shard) ?? info.commandsPerSecond,
+      })),
       ...(this.#split && { split: this.#split }),
     };
   }
@@ -53,7 +58,13 @@ export class ShardObserver {
     this.#isRefreshing = true;
     this.#refreshedMs = clock.monotonicMs();
     const operation = shards!.ask(homeShard, "operation").then(splitOf, () => undefined);
-    [this.#split] = await Promise.all([operation, shards!.refresh()]);
+    const loads = shards!.map.map(({ shard }) =>
+      shards!.ask(shard, "load").then(
+        ({ commandsPerSecond }) => this.#loads.set(shard, Number(commandsPerSecond)),
+        () => this.#loads.delete(shard),
+      ),
+    );
+    [this.#split] = await Promise.all([operation, shards!.refresh(), ...loads]);
     this.#isRefreshing = false;
   }
 }

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Overview } from "../../src/http/api.ts";
+import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { browse, open, patience, program } from "../support/browser.ts";
 import { callOwner, outputOf, runAt, untilSettled } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -50,6 +52,20 @@ test("status and the metrics cover all shards, and ignore the learners of a spli
     ["Shard 0: n1: shard 1 is unreachable", "Shard 1: No member answers"],
   );
   assert.match(shards[1].problem, /nothing listens/);
+});
+
+test("the load of a shard includes the commands at its followers", async () => {
+  await using cluster = await ShardedCluster.start(2, { "http-listen": "127.0.0.1:0" });
+  await cluster.split();
+  const leader = await cluster.leaderOf(1);
+  using client = await cluster.client(cluster.idsOf(1).find((id) => id !== leader)!);
+  const [key] = keysInSlots(8_192, 16_383);
+  await until(async () => {
+    client.send(Buffer.concat(Array(100).fill(encodeRequest(["GET", key!]))));
+    await client.replies(100);
+    const response = await fetch(`http://${httpOf(cluster, leader)}/api/overview`);
+    return ((await response.json()) as Overview).sharding!.shards[1]!.commandsPerSecond >= 50;
+  }, 20);
 });
 
 test("the dashboard shows all shards and their keys", { skip: program.skip }, async () => {
