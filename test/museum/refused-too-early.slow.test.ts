@@ -5,7 +5,8 @@ import { commandOf } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { DONE, FULL, type Origin, type Verdict } from "../../src/replica/contract.ts";
 import type { DurableMember } from "../../src/replica/durable-member.ts";
-import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { ClusterRun, quickRaft } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
 
 /**
  * A write that needed more voters than were reachable was refused immediately, even if earlier replies on the
@@ -20,8 +21,15 @@ test("a write that is refused for lack of voters is answered after earlier comma
   await connection.answers(["SET", "a", "1"], 0);
   for (const id of [...cluster.nodes.keys()].filter((other) => other !== leader).slice(0, 1))
     cluster.kill(id);
+  // A write that the leader accepts before it notices the dead voter would wait for the write timeout.
+  await until(() => {
+    const { role, peers } = durable.member.status;
+    return (
+      role !== "leader" ||
+      peers.some(({ ticksSinceHeard }) => ticksSinceHeard > 2 * quickRaft.electionTicksMax)
+    );
+  });
   for (;;) {
-    // Waits until the leader notices the dead voter. Then three voters are unreachable.
     const replies = await Promise.all([
       connection.answers(["SET", "a", "2"], 0),
       connection.answers(["SET", "a", "3"], 3),

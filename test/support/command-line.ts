@@ -79,6 +79,7 @@ export class Running {
     }, waitMsMax);
     while (!pattern.test(this[stream])) {
       if (isLate || this.process.exitCode !== null || this.process.signalCode !== null) {
+        clearTimeout(timer);
         this.process.kill("SIGKILL");
         throw new Error(`waited in vain for ${pattern}:\n${this.stdout}\n${this.stderr}`);
       }

@@ -9,7 +9,12 @@ import { until } from "../until.ts";
 import { DurableRun, MortalClock, type RunOptions } from "./durable-run.ts";
 
 /** Raft timing in ticks of 10 ms. Elections can be fast, since all members run in one process. */
-const quickRaft = { heartbeatTicks: 3, checkQuorumTicks: 25, electionTicksMin: 30, electionTicksMax: 60 };
+export const quickRaft = {
+  heartbeatTicks: 3,
+  checkQuorumTicks: 25,
+  electionTicksMin: 30,
+  electionTicksMax: 60,
+};
 
 /** Raft timing for tests that need a stable leader. The long timeouts prevent elections on a busy machine. */
 export const patientRaft: typeof quickRaft = {
