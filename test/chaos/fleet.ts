@@ -4,12 +4,13 @@ import { closeSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
 import type { Change } from "../../src/raft/configuration.ts";
 import type { NodeId } from "../../src/raft/types.ts";
+import { bundled } from "../support/bundled.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import type { Namespaces } from "./namespaces.ts";
 import type { Answer, DiskState, NodeState, Order } from "./orders.ts";
 import { Links, PeerProxy } from "./peer-proxy.ts";
 
-const program = join(import.meta.dirname, "node-process.js");
+const program = bundled([join(import.meta.dirname, "node-process.js")]);
 const clientPort = 6379;
 const peerPort = 16379;
 /** The timeout after which an expected event is assumed never to happen. */

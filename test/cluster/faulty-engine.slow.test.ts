@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { bundled } from "../support/bundled.ts";
 import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
 
-const program = join(import.meta.dirname, "faulty-kvorum.js");
+const program = bundled([join(import.meta.dirname, "faulty-kvorum.js")]);
 
 /** Asserts that the process exited with one line about the command, and returns the arguments that the line gives for `kvorum skip`. */
 function skipArguments({ code, stderr }: Ending, command: string): string[] {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/index.ts";
+import { bundled } from "../support/bundled.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum, startKvorum } from "../support/command-line.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -11,7 +12,7 @@ const ids = ["n1", "n2", "n3"];
 const blockMs = 7_000;
 /** An election timeout that a loaded test machine does not reach by accident. */
 const patient = ["--election-timeout", "1200"];
-const program = join(import.meta.dirname, "blocking-kvorum.js");
+const program = bundled([join(import.meta.dirname, "blocking-kvorum.js")]);
 
 async function start(...options: readonly string[]): Promise<Cluster> {
   const cluster = new Cluster(ids);

@@ -4,11 +4,12 @@ import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import { limitsOf } from "../../src/engine/replicated-limits.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
+import { bundled } from "../support/bundled.ts";
 import { Cluster } from "../support/cluster.ts";
 import { firstRelease, oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
 
 /** This release with one more command: SHOUT. */
-const laterProgram = join(import.meta.dirname, "new-command-program.js");
+const laterProgram = bundled([join(import.meta.dirname, "new-command-program.js")]);
 
 const needsRelease = requireRelease(
   firstRelease,

@@ -5,19 +5,21 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { pathToFileURL } from "node:url";
 import { mutantsFoundBy } from "../../sim/mutants/index.ts";
+import { bundled } from "../support/bundled.ts";
 import { withMutant } from "../support/raft/core.ts";
 
 /** Each of these planted bugs breaks a claim of the papers, so a test of this folder fails with it, and names the rule. */
 const names = readdirSync(import.meta.dirname).filter((name) => /^(?!mutants).*\.test\.js$/.test(name));
-const papers = names.map((name) => pathToFileURL(join(import.meta.dirname, name)).href);
+const papers = bundled(
+  names.map((name) => join(import.meta.dirname, name)),
+  import.meta.dirname,
+);
 
 /** Runs all paper tests in one process, on the core at `path` or on the real one. Returns the name of the first that fails. */
 async function firstFailure(path: string | undefined): Promise<string | undefined> {
-  const imports = papers.map((paper) => `import ${JSON.stringify(paper)};`).join("");
   const { NODE_TEST_CONTEXT: _, ...environment } = process.env;
-  const child = spawn(process.execPath, ["--test-reporter=tap", "--input-type=module", "--eval", imports], {
+  const child = spawn(process.execPath, ["--test-reporter=tap", papers], {
     env: path === undefined ? environment : { ...environment, KVORUM_CORE: path },
     stdio: ["ignore", "pipe", "inherit"],
   });
