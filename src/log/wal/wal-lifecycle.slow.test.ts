@@ -3,11 +3,14 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { type CrashKind, crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
+import { disableAsyncTracking } from "../../../test/support/async-tracking.ts";
 import { LogLifecycle, type Promised } from "../../../test/support/log/lifecycle.ts";
 import { hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import type { DiskCall } from "../../platform/disk/disk.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
+
+disableAsyncTracking();
 
 /**
  * A short workload that covers group commit, rollover, large records, truncation, snapshots, compaction and
