@@ -95,8 +95,8 @@ export function lower(arg: Buffer | undefined): string {
 /** Encodes a command for the wire. */
 export function encodeStep({ args, isInline }: Step): Buffer {
   if (isInline) return Buffer.from(`${args.map(quoted).join(" ")}\r\n`, "latin1");
-  const parts = args.flatMap((arg) => [Buffer.from(`$${arg.length}\r\n`), arg, Buffer.from("\r\n")]);
-  return Buffer.concat([Buffer.from(`*${args.length}\r\n`), ...parts]);
+  const parts = args.map((arg) => `$${arg.length}\r\n${arg.toString("latin1")}\r\n`);
+  return Buffer.from(`*${args.length}\r\n${parts.join("")}`, "latin1");
 }
 
 /** Quotes an argument for redis-cli and inline commands, unless it is safe without quotes. */

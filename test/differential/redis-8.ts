@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import { Chance } from "../support/chance.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { nameOf, quoted, type Step, step, type Word } from "./conversation.ts";
@@ -97,10 +96,9 @@ async function open(port: number, protocol: number): Promise<Side> {
 function isSame({ args }: Step, a: ReplyTree, b: ReplyTree): boolean {
   if (["xpending", "xreadgroup"].includes(nameOf(args))) return isSameButIdle(a, b);
   const same = sameTimes[nameOf(args)];
-  if (same === undefined || a.kind !== "*" || b.kind !== "*" || a.head !== b.head)
-    return isDeepStrictEqual(a, b);
+  if (same === undefined || a.kind !== "*" || b.kind !== "*" || a.head !== b.head) return isIdentical(a, b);
   return a.elements.every(
-    (time, i) => isDeepStrictEqual(time, b.elements[i]!) || same(time, b.elements[i]!, args, new Set()),
+    (time, i) => isIdentical(time, b.elements[i]!) || same(time, b.elements[i]!, args, new Set()),
   );
 }
 
@@ -109,13 +107,20 @@ function isSame({ args }: Step, a: ReplyTree, b: ReplyTree): boolean {
  * count as equal if they are less than ten minutes apart and have the same sign.
  */
 function isSameButIdle(a: ReplyTree, b: ReplyTree): boolean {
-  if (a.elements.length === 0 || a.kind !== b.kind || a.head !== b.head) return isDeepStrictEqual(a, b);
+  if (a.elements.length === 0 || a.kind !== b.kind || a.head !== b.head) return isIdentical(a, b);
   return a.elements.every((element, i) => {
     const other = b.elements[i]!;
     if (a.elements.length !== 4 || i !== 2 || element.kind !== ":") return isSameButIdle(element, other);
     const [one, two] = [Number(element.head), Number(other.head)];
     return one < 0 === two < 0 && Math.abs(one - two) < 600_000;
   });
+}
+
+/** Like `isDeepStrictEqual`, which would take longer than the servers need to reply. */
+function isIdentical(a: ReplyTree, b: ReplyTree): boolean {
+  if (a.kind !== b.kind || a.head !== b.head || a.elements.length !== b.elements.length) return false;
+  const hasSameBytes = a.bytes === null || b.bytes === null ? a.bytes === b.bytes : a.bytes.equals(b.bytes);
+  return hasSameBytes && a.elements.every((element, i) => isIdentical(element, b.elements[i]!));
 }
 
 function showStep({ args }: Step): string {

@@ -18,6 +18,8 @@ interface Found {
   readonly end: number;
 }
 
+const CR = 13;
+const LF = 10;
 const strings = "$=!";
 const aggregates = "*%~>";
 
@@ -25,7 +27,7 @@ const aggregates = "*%~>";
  * Parses the reply that begins at `at`. Returns undefined if it is incomplete, and throws if it is invalid.
  */
 function readReply(bytes: Buffer, at: number): Found | undefined {
-  const lineEnd = bytes.indexOf("\r\n", at);
+  const lineEnd = findLineEnd(bytes, at);
   if (lineEnd < 0) return undefined;
   const kind = String.fromCharCode(bytes[at]!);
   const head = bytes.toString("latin1", at + 1, lineEnd);
@@ -33,6 +35,12 @@ function readReply(bytes: Buffer, at: number): Found | undefined {
   if (aggregates.includes(kind) && head !== "-1") return readElements(bytes, kind, head, lineEnd + 2);
   if (!"+-:,#_($*".includes(kind)) throw new Error(`no reply begins with ${JSON.stringify(kind + head)}`);
   return { tree: { kind, head, bytes: null, elements: [] }, end: lineEnd + 2 };
+}
+
+/** Returns the offset of the next CRLF, or -1. Lines are short, so this is faster than `indexOf`. */
+function findLineEnd(bytes: Buffer, from: number): number {
+  for (let at = from; at + 1 < bytes.length; at++) if (bytes[at] === CR && bytes[at + 1] === LF) return at;
+  return -1;
 }
 
 function readString(bytes: Buffer, kind: string, head: string, start: number): Found | undefined {

@@ -44,7 +44,7 @@ export function oldRelease(commit: string): string {
   execFileSync("tar", ["-xf", archive, "-C", sources]);
   symlinkSync(join(root, "node_modules"), join(sources, "node_modules"), "junction");
   const compiler = join(root, "node_modules/typescript/bin/tsc");
-  execFileSync(process.execPath, [compiler, "-p", join(sources, "tsconfig.json")]);
+  execFileSync(process.execPath, [compiler, "--noCheck", "-p", join(sources, "tsconfig.json")]);
   // Releases after the first one run from a bundle, which must be built too.
   const bundler = join(sources, "dist/scripts/bundle.js");
   if (existsSync(bundler)) execFileSync(process.execPath, [bundler]);

@@ -5,6 +5,7 @@ import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
 import type { Command } from "../../../src/protocol/commands/definition.ts";
 import { arityFits, commandNamed } from "../../../src/protocol/commands/table.ts";
+import { OutputPool } from "../../../src/protocol/output-pool.ts";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
@@ -23,6 +24,9 @@ export class EngineClient {
   protocol = 2;
   /** The number of time slices that the last command took. */
   turns = 0;
+  // Allocating new buffers would take longer than most commands.
+  readonly #pool = new OutputPool(64 * 1024);
+  readonly #decoder = new ReplyDecoder("bytes");
 
   constructor(engine: Engine = new Engine([1, 2])) {
     this.engine = engine;
@@ -52,7 +56,7 @@ export class EngineClient {
     if (slice !== undefined)
       do this.turns++;
       while (!slice());
-    return decode(out);
+    return decode(out, this.#decoder);
   }
 
   /** Executes commands as one transaction and returns their replies as text. */
@@ -64,7 +68,7 @@ export class EngineClient {
         step(commandOf(words), argumentsOf(words), this.db);
       }
     });
-    return decode(out).map(show);
+    return decode(out, this.#decoder).map(show);
   }
 
   /**
@@ -77,7 +81,7 @@ export class EngineClient {
   }
 
   #writer(): ReplyWriter {
-    const out = new ReplyWriter();
+    const out = new ReplyWriter(this.#pool);
     out.protocol = this.protocol;
     return out;
   }
@@ -102,7 +106,7 @@ export function argumentsOf(words: readonly Word[]): Arguments {
 }
 
 export function commandOf(words: readonly Word[]): Command {
-  const [name, sub] = words.map((word) => String(word).toLowerCase());
+  const [name, sub] = words.slice(0, 2).map((word) => String(word).toLowerCase());
   const parent = commandNamed(name!);
   const command = parent?.children.find((child) => child.name === sub) ?? parent;
   assert.ok(command !== undefined, `no row for ${name}`);
@@ -110,8 +114,7 @@ export function commandOf(words: readonly Word[]): Command {
   return command;
 }
 
-export function decode(out: ReplyWriter): Reply[] {
-  const decoder = new ReplyDecoder("bytes");
+export function decode(out: ReplyWriter, decoder: ReplyDecoder = new ReplyDecoder("bytes")): Reply[] {
   out.flush((bytes) => {
     decoder.push(bytes);
     return true;
