@@ -52,10 +52,20 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "session-id-reused": oneSplit,
 };
 
+/** Seeds that are known to find a bug in its small run. If a change has moved the bug, all seeds are tried. */
+const knownSeeds: Readonly<Record<string, number>> = {
+  "vote-forgotten-by-loser": 20,
+  "log-not-synced": 3,
+  "keys-survive-lease": 2,
+};
+
 for (const [name, small] of Object.entries(smallRuns)) {
   test(`the simulator finds ${name}`, async () => {
     const mutant = mutants.find((one) => one.name === name)!;
-    const found = await hunt(mutant, { first: 1, most: 60, threads: 1, run: testSize(small, {}) });
+    const search = (first: number, most: number) =>
+      hunt(mutant, { first, most, threads: 1, run: testSize(small, {}) });
+    const known = knownSeeds[name];
+    const found = (known === undefined ? undefined : await search(known, 1)) ?? (await search(1, 60));
     assert.ok(found !== undefined, "60 seeds have found nothing");
   });
 }
