@@ -100,8 +100,12 @@ export class MembershipManager {
     this.#rejectOlderRelease(from);
     await this.#recordOwnAddresses();
     await this.#admit(from, about);
-    const joinedAt = this.#parts.member.status.configurationIndex ?? 0;
-    return { hashKey: directory.identity.hashKey, joinedAt };
+    // A repeated request may find the entry of an earlier one, which the next leader can still discard.
+    const { index, configuration } = this.#parts.member.placed;
+    const committed = configuration.members.find(({ id }) => id === from.id);
+    if (decodeAbout(committed?.about ?? "")?.incarnation !== about.incarnation)
+      throw new KvorumError("BUSY", `a majority of the voters has not confirmed the join of ${from.id} yet`);
+    return { hashKey: directory.identity.hashKey, joinedAt: index };
   }
 
   /**

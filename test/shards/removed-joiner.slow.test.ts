@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { formatAddress, parseAddress } from "../../src/base/address.ts";
+import type { Member } from "../../src/replica/member.ts";
 import { callAt } from "../support/sharded-tools.ts";
 import { ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
@@ -30,4 +32,18 @@ test("a node that restarts before it has received any log notices its removal", 
     shardSeeds: [parseAddress(cluster.peerOf("n1"))!],
   });
   assert.equal((await member.stopped)?.removal, "confirmed");
+});
+
+test("a repeated request to join succeeds only once the new membership is committed", async () => {
+  await using cluster = await ShardedCluster.start(2, { ...quickStop, "election-timeout": "5000" });
+  const leader = await cluster.leaderOf(0);
+  const follower = leader === "n1" ? "n2" : "n1";
+  // After this join, the leader has no other membership change to make.
+  await (await cluster.startNode("n3", { "replica-of": cluster.peerOf(leader) })).ready;
+  (cluster.nodes.get(follower)!.replica.administration as Member).consensus.stop();
+  const { ready } = await cluster.startNode("n4", { "replica-of": cluster.peerOf(leader) });
+  assert.equal(await Promise.race([ready, sleep(2_000, "waiting")]), "waiting");
+  await cluster.kill(follower);
+  await cluster.startNode(follower);
+  assert.equal(await ready, true);
 });
