@@ -69,7 +69,7 @@ const cases: readonly (readonly [what: string, replies: readonly string[], error
     /cannot create a backup: ERR read: EIO/,
   ],
   ["the snapshot fails", ["-ERR no room\r\n"], /cannot create a backup: ERR no room/],
-  ["a piece is too short", [begun, bulk(piece - 1), bulk(piece)], /sent an unexpected reply to BACKUP/],
+  ["a piece is too short", [begun, bulk(piece - 1)], /sent an unexpected reply to BACKUP/],
   ["it is no kvorum", ["-ERR unknown command 'BACKUP'\r\n"], /it is not kvorum, or an older release/],
 ];
 

@@ -148,7 +148,8 @@ export class BackupRun {
     };
     const check = (path: string): Promise<Backup["meta"]> =>
       verifyWithProgress(disk, path, () => this.#throwIfAborted());
-    const meta = await writePartial({ disk, file, isForced, fill, check }).finally(() => line.close());
+    // After a failure, reads may be outstanding, and `close` would wait for them.
+    const meta = await writePartial({ disk, file, isForced, fill, check }).finally(() => line.destroy("closed"));
     return { file: partialOf(file), meta };
   }
 
