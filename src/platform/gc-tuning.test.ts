@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { collectorFlags } from "./gc-tuning.ts";
+import { collectorFlags, withSharedCores } from "./gc-tuning.ts";
 
 test("helper threads are turned off only on a single core", () => {
   assert.ok(collectorFlags(20, 1, []).includes("--no-concurrent-marking"));
@@ -15,4 +15,12 @@ test("an operator's flag for the collector turns the tuning off, in any spelling
 
 test("an untested release of Node.js keeps its defaults", () => {
   assert.deepEqual(collectorFlags(25, 1, []), []);
+});
+
+test("nodes that share few cores get fewer helper threads, and the operator's options come last", () => {
+  assert.deepEqual(withSharedCores({ HOME: "/h" }, 2), { HOME: "/h", NODE_OPTIONS: "--v8-pool-size=1" });
+  assert.equal(
+    withSharedCores({ NODE_OPTIONS: "--v8-pool-size=8" }, 64).NODE_OPTIONS,
+    "--v8-pool-size=4 --v8-pool-size=8",
+  );
 });

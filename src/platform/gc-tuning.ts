@@ -37,3 +37,21 @@ export function collectorFlags(nodeMajor: number, cores: number, execArgv: reado
   if (isConfigured || nodeMajor > nodeMajorMax) return [];
   return [rareCollections, ...(cores === 1 ? noHelperThreads : [])];
 }
+
+/** The number of V8's compiler and collector threads that Node.js starts, whatever the number of cores. */
+const helperThreadsMax = 4;
+
+/**
+ * Returns the environment for one of several nodes on a machine. With few cores it limits V8's helper threads,
+ * which would preempt the main threads when all nodes compile at once, as in a split. The operator's value wins.
+ */
+export function withSharedCores(
+  environment: NodeJS.ProcessEnv,
+  cores: number = availableParallelism(),
+): NodeJS.ProcessEnv {
+  const threads = Math.min(helperThreadsMax, Math.ceil(cores / 2));
+  return {
+    ...environment,
+    NODE_OPTIONS: `--v8-pool-size=${threads} ${environment.NODE_OPTIONS ?? ""}`.trimEnd(),
+  };
+}

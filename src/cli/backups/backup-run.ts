@@ -149,7 +149,9 @@ export class BackupRun {
     const check = (path: string): Promise<Backup["meta"]> =>
       verifyWithProgress(disk, path, () => this.#throwIfAborted());
     // After a failure, reads may be outstanding, and `close` would wait for them.
-    const meta = await writePartial({ disk, file, isForced, fill, check }).finally(() => line.destroy("closed"));
+    const meta = await writePartial({ disk, file, isForced, fill, check }).finally(() =>
+      line.destroy("closed"),
+    );
     return { file: partialOf(file), meta };
   }
 

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { withSharedCores } from "../../platform/gc-tuning.ts";
 import { textOfLine } from "../logger.ts";
 
 /** How a node's process exited. */
@@ -35,7 +36,7 @@ export class ChildNode {
     this.id = id;
     const child = spawn(process.execPath, [process.argv[1]!, ...args], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
-      env: environment,
+      env: withSharedCores(environment),
       detached: true,
     });
     this.#process = child;
