@@ -47,3 +47,13 @@ test("a repeated request to join succeeds only once the new membership is commit
   await cluster.startNode(follower);
   assert.equal(await ready, true);
 });
+
+test("a move is not reported as undone while the removal of its learner is uncommitted", async () => {
+  await using cluster = await ShardedCluster.start(2, { ...quickStop, "election-timeout": "5000" });
+  const leader = await cluster.leaderOf(0);
+  await (await cluster.startNode("n3", { "replica-of": cluster.peerOf(leader) })).ready;
+  (cluster.nodes.get(leader === "n1" ? "n2" : "n1")!.replica.administration as Member).consensus.stop();
+  const undo = () => cluster.nodes.get(leader)!.shards!.ask(0, "move-member", { add: "n3", undo: true });
+  await assert.rejects(undo, { name: "KvorumError" });
+  await assert.rejects(undo, { name: "KvorumError" });
+});

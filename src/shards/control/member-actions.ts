@@ -45,16 +45,25 @@ export function addMemberActions(parts: ShardParts): void {
 async function moveMember(parts: ShardParts, { add, remove, undo }: MoveRequest): Promise<MoveProgress> {
   const { members } = parts.own.info;
   const added = members.find(({ id }) => id === add);
-  if (add !== undefined && added === undefined) return { phase: undo ? "undone" : "joining" };
+  if (add !== undefined && added === undefined)
+    return undo ? onceCommitted(parts, "undone") : { phase: "joining" };
   if (added?.isVoter === false && undo) {
     await administrationOf(parts).changeMembers({ type: "remove", id: added.id });
     return { phase: "undone" };
   }
   if (added?.isVoter === false) return promote(parts, added);
-  if (members.some(({ id }) => id === remove)) return undo ? { phase: "undone" } : dismiss(parts, remove!);
-  // The members above may come from an entry that is not committed yet. A write commits everything before it.
-  await parts.own.change("SWEEP");
-  return { phase: "moved" };
+  if (members.some(({ id }) => id === remove))
+    return undo ? onceCommitted(parts, "undone") : dismiss(parts, remove!);
+  return onceCommitted(parts, "moved");
+}
+
+/** Reports the end of a move once the current members are committed, because the next leader could discard them. */
+async function onceCommitted({ own }: ShardParts, phase: "moved" | "undone"): Promise<MoveProgress> {
+  const { epoch } = own;
+  // A write commits everything before it, unless it was sent again to another leader.
+  await own.change("SWEEP");
+  if (own.epoch === epoch) return { phase };
+  throw new KvorumError("CLUSTERDOWN", `the leader or the members of shard ${own.number} have just changed`);
 }
 
 async function promote(parts: ShardParts, { id, peer }: ShardMember): Promise<MoveProgress> {
