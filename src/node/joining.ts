@@ -20,7 +20,7 @@ export interface JoiningParts {
 /** The leader's response to a join request. Other members respond only with the leader's address. */
 export interface Joined {
   readonly hashKey?: readonly [number, number];
-  /** The log index of the entry that added the node. */
+  /** The log index of a committed membership that includes the node. */
   readonly joinedAt?: number;
   /** HOST:PORT of the leader's peer port. */
   readonly leader?: string;

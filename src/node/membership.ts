@@ -248,8 +248,8 @@ export class MembershipManager {
       .filter(({ id }) => id !== nodeId)
       .flatMap(({ id }) => parseAddress(network.addressOf(id) ?? "") ?? []);
     // A node that is removed before it receives the log knows no members.
-    if (index < joinedAt && addedBy !== undefined) addresses.push(addedBy);
     if (index < joinedAt && addresses.length === 0) addresses.push(...(await findContacts()));
+    if (index < joinedAt && addedBy !== undefined) addresses.unshift(addedBy);
     for (const address of addresses) {
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
       // During a split, a former member of this shard reports the members of its new one.

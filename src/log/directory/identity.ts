@@ -39,7 +39,7 @@ export interface Identity {
    * created the shard, and absent for the first shard.
    */
   readonly group?: number;
-  /** Index of the log entry that added this node, if it joined an existing cluster. */
+  /** Log index of the membership with which a leader confirmed the join of this node; absent for a founder. */
   readonly joinedAt?: number;
   /**
    * Set if the entries in this directory's log are not part of the cluster's current history. The next
