@@ -49,7 +49,7 @@ export class InnerClient implements Stream {
     pushed: (message: readonly Reply[]) => void,
     { spansShards = false }: { readonly spansShards?: boolean } = {},
   ) {
-    this.ignoresRedirects = spansShards && server.replica.store.shard.isSharded;
+    this.ignoresRedirects = spansShards;
     this.#server = server;
     this.#pushed = pushed;
     this.remoteAddress = from.remoteAddress;

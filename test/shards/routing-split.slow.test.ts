@@ -297,3 +297,21 @@ test("a command on all keys gets no partial result if the first split precedes i
     assert.ok(replica.store.shard.isSharded);
   }
 });
+
+test("a transaction with FLUSHALL that waits for the first split is refused afterwards", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  const { replica } = cluster.nodes.get("n1")!;
+  using client = await cluster.client("n1");
+  using observer = await cluster.client("n1");
+  await client.call("SET", low, 1);
+  const [parent] = await cluster.map();
+  const child = { shard: 1, first: 8192, ticket: 1, members: [] };
+  const plan = JSON.stringify({ founders: [{ id: "absent", about: "" }], parent, child });
+  await call(replica, ["KVORUM", "SHARD", "PREPARE", 1, 1, child.first]);
+  await call(replica, ["KVORUM", "SHARD", "FREEZE", 1, plan]);
+  const replies = run(client, [["MULTI"], ["FLUSHALL"], ["EXEC"]]);
+  await until(async () => /name=kvorum-link.* multi=1 /.test(String(await observer.call("CLIENT", "LIST"))));
+  await call(replica, ["KVORUM", "SHARD", "RELEASE", 1]);
+  assert.match(String((await replies)[2]), /^-CROSSSLOT/);
+  assert.equal(await client.call("GET", low), "1");
+});

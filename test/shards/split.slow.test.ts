@@ -115,7 +115,7 @@ test("a split needs neither a follower that is down nor a learner that is stoppi
   const plan = await cluster.planSplit(0);
   await Promise.all(plan.members.map((id) => cluster.nodes.get(id)!.ready));
   await cluster.kill((await cluster.leaderOf(0)) === "n1" ? "n2" : "n1");
-  const removed = cluster.nodes.get("n1.1")!;
+  const removed = cluster.nodes.get("n3.1")!;
   (removed.replica.administration as Member).departure = "removed";
   assert.deepEqual(await cluster.runSplit(0, plan), { phase: "released" });
   await assertDivided(cluster, [0, 1]);

@@ -271,9 +271,13 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * sent by then, so the connection is closed.
    */
   expectOneShard(): void {
-    const { replica, settings } = this.server;
-    if (!replica.store.shard.isSharded && settings.redirect !== "moved")
+    if (!this.server.replica.store.shard.isSharded && !this.isRedirected)
       this.#repliesOfOneShard = this.#replies.owed;
+  }
+
+  /** Whether the client gets MOVED for the keys of other shards, instead of having its commands forwarded. */
+  get isRedirected(): boolean {
+    return this.server.settings.redirect === "moved" && this.stream.ignoresRedirects !== true;
   }
 
   /**
@@ -691,7 +695,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 }
 
-const splitDuringCommand = "the cluster was split during its command on all keys, which it must send again";
+const splitDuringCommand =
+  "the cluster was split during its command on all keys, which covered only one shard";
 const noArguments: Arguments = new Arguments();
 /** The memory of a blocked command relative to its size. It is stored with an index row for each key. */
 const blockedBytesFactor = 4;

@@ -73,7 +73,7 @@ export class ShardRouter implements ClientRouter {
     // Admission control refuses the command, and must not reveal the layout first.
     if (server.mustAuthenticate(state) || server.replica.trouble?.everything !== undefined)
       return state.forwarding?.isBusy ? false : undefined;
-    const redirects = this.#redirects(connection);
+    const redirects = connection.isRedirected;
     if (redirects && isShardChannelCommand(command)) {
       const refusal = clusterRefusal(this.#parts, place.span.addCommand(command, args));
       place.span.clear();
@@ -106,7 +106,7 @@ export class ShardRouter implements ClientRouter {
     const isEarly = connection.state.forwarding?.isBusy === true && command.route !== "local";
     if (isOwn && (bound !== undefined || !(isMoving || isEarly)))
       return this.#direct(connection, command, args);
-    const spreads = maySpread(place.command) && !this.#redirects(connection);
+    const spreads = maySpread(place.command) && !connection.isRedirected;
     const isDivided = !isOwn && !spreads && max > ownerOf(directory.map, min)!.last;
     if (isDivided && !place.isNumbered) return this.#refuse(connection, command, args, crossSlot);
     if (bound !== undefined)
@@ -174,14 +174,10 @@ export class ShardRouter implements ClientRouter {
     return this.#parts.server.admission.denialOf(connection, command, args) || error;
   }
 
-  #redirects({ stream }: Connection): boolean {
-    return this.#parts.server.settings.redirect === "moved" && stream.ignoresRedirects !== true;
-  }
-
   /** Whether a command such as DBSIZE concerns all shards. Redis Cluster clients add up the replies of all shards. */
   #spansShards(connection: Connection, { command }: Placement): boolean {
     const isSummed = connection.state.isClusterAware && summedCommands.has(command.fullName);
-    return !this.#redirects(connection) && !isSummed;
+    return !connection.isRedirected && !isSummed;
   }
 
   #forwarderOf(connection: Connection): Forwarder {

@@ -55,6 +55,8 @@ class LinkPort implements Port, Router {
   #wasUnfit = false;
   /** The shard for which the link was opened. A learner leaves it when it founds a new one. */
   #shard = 0;
+  /** The highest slot that the open transaction needs. With a command such as FLUSHALL, its keys do not show it. */
+  #transactionSlot = 0;
   #user: string = defaultUser;
   /** The value of `Gate.freezes` that the sender has acknowledged. */
   #freezes = 0;
@@ -105,7 +107,7 @@ class LinkPort implements Port, Router {
 
   #check(
     connection: Connection,
-    { min, max, isShardWide, isNumbered }: Placement,
+    { min, max, isShardWide, isNumbered, transaction }: Placement,
   ): false | string | undefined {
     const { own, directory } = this.#parts;
     const { first, last, split } = own.state.ownership;
@@ -113,6 +115,7 @@ class LinkPort implements Port, Router {
     if (max >= 0 && (min < first || min > last)) return movedError(directory.map, min);
     // The engine may have the reply to a numbered write from before a split separated its keys.
     if (max > last && !isNumbered) return crossSlot;
+    if (transaction !== undefined && this.#transactionSlot > last) return crossSlot;
     if (split === undefined || (max < split.first && !isShardWide)) return undefined;
     if (split.founders !== undefined) return this.#gate.hold(connection);
     return this.#claim(connection, split.ticket, min === max && !isShardWide ? min : undefined);
@@ -141,6 +144,7 @@ class LinkPort implements Port, Router {
       this.#freezes = this.#gate.freezes;
       this.#wasUnfit = false;
     } else if (args.is(1, "multi")) {
+      this.#transactionSlot = Number(args.text(2));
       connection.state.transaction = new Transaction(connection.state.db);
       refreshFastPath(connection);
     } else if (args.is(1, "watched")) {

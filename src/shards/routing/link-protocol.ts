@@ -9,7 +9,8 @@ import type { ClientContext } from "../../server/context.ts";
  *     LINK OPEN shard           replies with the link's client ID, once the member serves that shard
  *     LINK AS user protocol …   no reply; sets the client state for the commands that follow
  *     LINK WATCHED db key rev   no reply; adds a watched key for the next EXEC
- *     LINK MULTI                no reply; begins a transaction, and unlike MULTI cannot be refused
+ *     LINK MULTI slot           no reply; begins a transaction that needs the slots up to this one, and
+ *                               unlike MULTI cannot be refused
  *     LINK RESUME               no reply; accepts commands again after a freeze
  *     LINK SLOTS                replies with the shard's last slot, after all earlier replies
  *
@@ -46,6 +47,9 @@ export function watchedRequest({ db, key, revision }: Watched): Buffer {
   return encode(linkCommand, "watched", db, key, revision);
 }
 
-export const multiRequest: Buffer = encode(linkCommand, "multi");
+export function multiRequest(lastSlot: number): Buffer {
+  return encode(linkCommand, "multi", lastSlot);
+}
+
 export const resumeRequest: Buffer = encode(linkCommand, "resume");
 export const slotsRequest: Buffer = encode(linkCommand, "slots");

@@ -142,6 +142,11 @@ export class RedisSource implements KeySource {
     }
     const link = this.#linkOf(db);
     for (const node of this.#owners.nodes) yield* pagesOf((words) => link.askNode(node, words));
+    if (this.isKvorum && isShardedIn(String(await this.#valid(db, ["INFO"]))))
+      throw new KvorumError(
+        "ERR",
+        `${this.address} was split into shards while its keys were listed: run the command again`,
+      );
   }
 
   /**

@@ -37,7 +37,7 @@ export class TransactionJob extends SingleJob {
   readonly #db: number | undefined;
 
   constructor(slots: Slots, exec: Arguments, state: ClientState, transaction: Transaction) {
-    const requests = [...state.watched.all.map(watchedRequest), multiRequest];
+    const requests = [...state.watched.all.map(watchedRequest), multiRequest(slots.max)];
     forEachCommand(transaction, (_, { bytes, from, to }) => requests.push(bytes.subarray(from, to)));
     requests.push(exec.bytes.subarray(exec.from, exec.to));
     super(slots, Buffer.concat(requests));
