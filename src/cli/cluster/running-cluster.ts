@@ -15,6 +15,7 @@ import { colorsFor } from "../print/output.ts";
 import { shellQuote } from "../print/shell-quote.ts";
 import { LocalShards } from "../shards/local-shards.ts";
 import { stopMsMax } from "../shards/member-process.ts";
+import { oncePerInterrupt } from "../single-interrupt.ts";
 import type { Target } from "../target.ts";
 import { ChildNode } from "./child-node.ts";
 import { clusterBanner, type ServicePorts } from "./cluster-banner.ts";
@@ -70,7 +71,10 @@ export class RunningCluster {
       return child;
     });
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
-      process.on(signal, () => void this.#stop(signal));
+      process.on(
+        signal,
+        oncePerInterrupt(() => void this.#stop(signal)),
+      );
     for (const id of plan.others)
       this.#print(`${id} in ${directory} joined the cluster later: start it with kvorum start`);
   }

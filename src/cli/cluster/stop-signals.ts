@@ -1,6 +1,7 @@
 import { isatty } from "node:tty";
 import type { Logger } from "../../platform/logger.ts";
 import { exitCodes } from "../failure.ts";
+import { oncePerInterrupt } from "../single-interrupt.ts";
 
 /** Installs signal handlers: the first signal calls `stop`, and a second one exits immediately. */
 export function onStopSignals(
@@ -14,7 +15,7 @@ export function onStopSignals(
   if (!hasTerminal)
     process.on("SIGHUP", () => logger.info("SIGHUP ignored: settings are only read at startup"));
   for (const signal of ["SIGINT", "SIGTERM", ...(hasTerminal ? ["SIGHUP" as const] : [])] as const) {
-    process.on(signal, () => {
+    const onSignal = (): void => {
       // A service manager may signal all processes of a machine, and the supervisor then signals its members too.
       if (isStopping && isSupervised) return;
       if (isStopping) process.exit(exitCodes.failed);
@@ -24,6 +25,7 @@ export function onStopSignals(
         logger.error(`the stop failed: ${String(error)}`);
         process.exit(exitCodes.failed);
       });
-    });
+    };
+    process.on(signal, oncePerInterrupt(onSignal));
   }
 }

@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { exitCodes } from "../failure.ts";
+import { oncePerInterrupt } from "../single-interrupt.ts";
 
 const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -9,11 +10,11 @@ const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
  */
 export class Interruption {
   #isInterrupted = false;
-  readonly #onSignal = (): void => {
+  readonly #onSignal = oncePerInterrupt(() => {
     if (this.#isInterrupted) process.exit(exitCodes.failed);
     this.#isInterrupted = true;
     this.#onFirstSignal();
-  };
+  });
   readonly #onFirstSignal: () => void;
 
   /** `onSignal` is called on the first signal. It must stop any work that does not poll `check`. */
