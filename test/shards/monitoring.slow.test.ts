@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import type { Overview } from "../../src/http/api.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { call } from "../../src/replica/caller.ts";
 import { browse, open, patience, program } from "../support/browser.ts";
 import { callOwner, outputOf, runAt, untilSettled } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -68,7 +71,7 @@ test("the load of a shard includes the commands at its followers", async () => {
   }, 20);
 });
 
-test("the dashboard shows all shards and their keys", { skip: program.skip }, async () => {
+test("the dashboard shows all shards, a split and the keys", { skip: program.skip }, async () => {
   await using cluster = await startShards();
   const keys = [...keysInSlots(0, 8_191, 2), ...keysInSlots(8_192, 16_383, 3)];
   for (const key of keys) await callOwner(cluster, "SET", key, `value of ${key}`);
@@ -80,6 +83,17 @@ test("the dashboard shows all shards and their keys", { skip: program.skip }, as
   await page.getByText(/^5 keys and .* in 2 shards/).waitFor();
   const home = page.getByRole("row").filter({ hasText: "0–8191" });
   assert.equal(await home.getByRole("link").first().getAttribute("href"), `http://${hosts[0]}/`);
+
+  // No supervisor starts the member of this split, so it stays in its first phase.
+  const { clusterId } = JSON.parse(readFileSync(join(cluster.directoryOf("n1"), "identity.json"), "utf8"));
+  const plan = { parent: 1, shard: 2, first: 12_288, last: 16_383, machines: ["n1"], ticket: 2, attempts: 1 };
+  const operation = { id: 1, token: "", cluster: clusterId, state: "running", kind: "split", ...plan };
+  const record = JSON.stringify({ lastTicket: 2, lastShard: 1, canceled: [], operation });
+  assert.equal(
+    await call(cluster.nodes.get("n1")!.replica, ["KVORUM", "SHARD", "RECORD", "control", "", record]),
+    1,
+  );
+  await page.getByText("Splitting shard 1. Its slots from 12288 move to the new shard 2.").waitFor();
 
   await page.getByRole("link", { name: "Keys", exact: true }).click();
   for (const key of keys) await page.getByText(key, { exact: true }).waitFor();

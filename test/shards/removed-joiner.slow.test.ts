@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { formatAddress, parseAddress } from "../../src/base/address.ts";
+import { MembershipManager } from "../../src/node/membership.ts";
 import type { Member } from "../../src/replica/member.ts";
 import { callAt } from "../support/sharded-tools.ts";
 import { ShardedCluster } from "../support/shards.ts";
@@ -34,15 +34,19 @@ test("a node that restarts before it has received any log notices its removal", 
   assert.equal((await member.stopped)?.removal, "confirmed");
 });
 
-test("a repeated request to join succeeds only once the new membership is committed", async () => {
+test("a repeated request to join succeeds only once the new membership is committed", async (t) => {
   await using cluster = await ShardedCluster.start(2, { ...quickStop, "election-timeout": "5000" });
   const leader = await cluster.leaderOf(0);
   const follower = leader === "n1" ? "n2" : "n1";
   // After this join, the leader has no other membership change to make.
   await (await cluster.startNode("n3", { "replica-of": cluster.peerOf(leader) })).ready;
   (cluster.nodes.get(follower)!.replica.administration as Member).consensus.stop();
+  const { mock } = t.mock.method(MembershipManager.prototype, "answer");
   const { ready } = await cluster.startNode("n4", { "replica-of": cluster.peerOf(leader) });
-  assert.equal(await Promise.race([ready, sleep(2_000, "waiting")]), "waiting");
+  await until(() => mock.callCount() >= 2);
+  // A leader that has stepped down meanwhile replies without an error, but confirms nothing either.
+  const repeated = await mock.calls[1]!.result!.catch(() => undefined);
+  assert.equal(repeated?.joinedAt, undefined);
   await cluster.kill(follower);
   await cluster.startNode(follower);
   assert.equal(await ready, true);

@@ -281,7 +281,7 @@ test("a command on all keys gets no partial result if the first split precedes i
     const [parent] = await cluster.map();
     const child = { shard: 1, first: 8192, ticket: 1, members: [] };
     const plan = JSON.stringify({ founders: [{ id: "absent", about: "" }], parent, child });
-    // As at a member that lags, the command is routed before any step of the split has been applied.
+    // The node routes the command before it has applied any step of the split, like a lagging member.
     const { submit } = replica;
     replica.submit = (request) => {
       replica.submit = submit;
@@ -314,4 +314,13 @@ test("a transaction with FLUSHALL that waits for the first split is refused afte
   await call(replica, ["KVORUM", "SHARD", "RELEASE", 1]);
   assert.match(String((await replies)[2]), /^-CROSSSLOT/);
   assert.equal(await client.call("GET", low), "1");
+});
+
+test("with redis-mode standalone, any member serves all keys during and after a split", async () => {
+  await using cluster = await ShardedCluster.start(1, { "redis-mode": "standalone" });
+  await underLoad(cluster, ["n1"], () => cluster.split(0));
+  using client = await cluster.client("n1.1");
+  assert.match(String(await client.call("INFO")), /redis_mode:standalone.*cluster_enabled:0/s);
+  const commands = [["FLUSHALL"], ["SET", low, 1], ["SET", high, 2], ["MGET", low, high], ["DBSIZE"]];
+  assert.deepEqual(await run(client, commands), ["OK", "OK", "OK", ["1", "2"], 2]);
 });

@@ -6,6 +6,7 @@ import { systemPlatform } from "../../src/platform/platform.ts";
 import { call } from "../../src/replica/caller.ts";
 import type { Member } from "../../src/replica/member.ts";
 import { Survivor } from "../../src/replica/snapshots/survivor.ts";
+import { Sweeper } from "../../src/shards/sweeper.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
 
@@ -122,7 +123,8 @@ test("a split needs neither a follower that is down nor a learner that is stoppi
   assert.equal(removed.replica.store.shard.ownership.shard, 0);
 });
 
-test("INFO leaves out the moved keys before they are deleted", async () => {
+test("INFO leaves out the moved keys before they are deleted", async (t) => {
+  t.mock.method(Sweeper.prototype, "tick", () => {});
   await using cluster = await ShardedCluster.start(1, flags);
   const { replica } = cluster.nodes.get("n1")!;
   using client = await cluster.client("n1");
@@ -131,6 +133,7 @@ test("INFO leaves out the moved keys before they are deleted", async () => {
   const child = { shard: 1, first: 8192, ticket: 1, members: [] };
   assert.equal(await call(replica, ["KVORUM", "SHARD", "LOCATE", JSON.stringify(child)]), 1);
   assert.match(String(await client.call("INFO", "keyspace")), /db0:keys=3,expires=3,/);
+  assert.equal(replica.store.keyspace(0).keys, 8);
 });
 
 test("a split names the learners that the parent cannot reach", async () => {
