@@ -52,6 +52,8 @@ export const introducedIn = {
   implicitForwardReplies: 8,
   /** Database 0 can be split into shards. Release 0.2.0. */
   shards: 8,
+  /** An element is popped for a blocked client only after its member has confirmed the client. Release 0.3.0. */
+  confirmedDelivery: 9,
 } as const;
 
 /** The highest engine version that this release supports. */
