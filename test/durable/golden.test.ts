@@ -22,6 +22,7 @@ import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
  *     KVORUM_WRITE_GOLDEN=node-6 npm test -- durable/golden
  *
  * Regenerate the newest one only while no release has its engine version. Never change the others.
+ * A folder whose name ends in `-released` was written by the release itself, and also has `writeFragileEntries`.
  */
 const root = join(import.meta.dirname, "../../../test/durable/golden");
 const stateFile = "state.json";
@@ -157,6 +158,45 @@ function linesOf(tables: Tables): string[] {
   return lines;
 }
 
+/** Scripts that store the iteration order of tables, and the steps that they have taken (`os.clock`). */
+const revealingScripts: readonly string[] = [
+  "for i = 1, 200 do t['key' .. i] = i end",
+  "for i = 1, 200 do t[string.rep('x', 40) .. i .. string.rep('y', 40)] = i end",
+  "for i = 1, 200 do t[i * 1.5] = i t[-i] = i t[i * 2 ^ 33] = i t[1 - i] = nil end",
+  "for i = 1, 200 do t[redis.call('hincrbyfloat', 'floats', i % 7, 0.1) .. i] = i end",
+  "for i = 1, 50 do t['k' .. i] = i end t = cmsgpack.unpack(cmsgpack.pack(cjson.decode(cjson.encode(t))))",
+].map(
+  (fill, i) => `local t, order = {}, {} ${fill} for _, n in pairs(t) do order[#order + 1] = n end
+    redis.call('set', 'script ${i}', table.concat(order, ' ') .. ' after ' .. os.clock())`,
+);
+
+/** Commands that block, each with the write that serves it. */
+const served: readonly (readonly [string, string])[] = [
+  ["BLPOP jobs 0", "RPUSH jobs a b"],
+  ["BLMOVE source target LEFT RIGHT 0", "RPUSH source a b"],
+  ["BLMPOP 0 1 batch RIGHT COUNT 2", "EVAL redis.call('rpush','batch',1,2,3) 0"],
+  ["BZPOPMIN ranked 0", "ZADD ranked 1 a 2 b"],
+  ["XREADGROUP GROUP group consumer BLOCK 0 STREAMS events >", "XADD events 1-1 field v"],
+];
+
+/** Logs commands whose results depend on how blocked clients are served, and on the internals of scripts. */
+async function writeFragileEntries(run: DurableRun): Promise<void> {
+  const client = run.client();
+  await client.call("XGROUP", "CREATE", "events", "group", "$", "MKSTREAM");
+  for (const [blocking, write] of served) {
+    const waiters = run.engine.waiters.count;
+    const reply = run.client().call(...blocking.split(" "));
+    while (run.engine.waiters.count === waiters) await client.call("DBSIZE");
+    await client.call(...write.split(" "));
+    assert.match(await reply, /^[*$]\d/);
+  }
+  for (const script of revealingScripts) assert.doesNotMatch(await client.call("EVAL", script, "0"), /^-/);
+  // The binary search logs the longest loop that is within the step limit, and the shortest that is not.
+  const loop = "for i = 1, ARGV[1] do redis.call('hincrbyfloat', 'loops', ARGV[1], 0.5) end";
+  for (let count = 0, step = 16_384; step >= 1; step /= 2)
+    if (!(await client.call("EVAL", loop, "0", String(count + step))).startsWith("-")) count += step;
+}
+
 async function writeGolden(folder: string): Promise<void> {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 4_096 });
@@ -176,6 +216,7 @@ async function writeGolden(folder: string): Promise<void> {
   }
   await client.call("KVORUM", "SCRIPTTIME", "20");
   assert.match(await client.call(...tooMuchWork), /^-EXECABORT /);
+  if (folder.endsWith("-released")) await writeFragileEntries(run);
   while ((await client.call("EXISTS", "due")) === ":1\r\n");
   const files = new Map(disk.snapshotFiles());
   files.set(`/data/${stateFile}`, Buffer.from(JSON.stringify(await stateOf(run), undefined, 1)));

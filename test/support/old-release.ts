@@ -12,6 +12,9 @@ export const firstRelease = "07cc468";
 /** The last release before 0.2.0. */
 export const secondRelease = "91e22e8";
 
+/** Release 0.2.0, the first with shards. */
+export const thirdRelease = "d561d4f3";
+
 /**
  * Returns test options that skip a test if the old release `commit` is not in this checkout's Git history.
  */

@@ -85,6 +85,13 @@ const released: Readonly<Record<number, string>> = {
   acl|users acl|whoami kvorum|session kvorum|user kvorum|dropuser kvorum|as kvorum|full kvorum|scripttime
   kvorum|wait kvorum|unblock kvorum|present
   `,
+  8: `
+  digest msetex increx xnack lease|id lease|list lock|list client|capa commandlog commandlog|get
+  commandlog|help commandlog|len commandlog|reset cluster|countkeysinslot cluster|getkeysinslot
+  cluster|myshardid cluster|replicas cluster|slaves shard shard|help kvorum|loadusers kvorum|settings
+  kvorum|shard kvorum|splittable kvorum|abort kvorum|extend etcd|stophistory etcd|raise etcd|database
+  etcd|roles etcd|roleadd
+  `,
 };
 
 test("a released engine version gets no new command, and loses none", () => {
