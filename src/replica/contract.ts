@@ -1,4 +1,5 @@
 import type { Histogram } from "../base/histogram.ts";
+import type { Growth } from "../engine/executor/growth.ts";
 import type { Changes } from "../engine/state/changes.ts";
 import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
@@ -41,6 +42,11 @@ export interface Replica {
    * the offset at which to call it again. Only a replica that executes commands immediately has this method.
    */
   prefetch?(db: number, bytes: Buffer, at: number, end: number): number;
+  /**
+   * Calls `onEnd` once the writes accepted so far have been applied or have failed. Returns false, and never calls
+   * it, if there are none. Only a replica with a log has this method.
+   */
+  afterPendingWrites?(onEnd: (areApplied: boolean) => void): boolean;
 
   /** The data that this node has applied. */
   readonly store: Store;
@@ -311,6 +317,8 @@ export interface HeldSnapshot {
 export interface Store {
   /** Tracks which keys are used, and chooses the keys to evict when memory is full. */
   readonly eviction: Eviction;
+  /** Estimates the memory that pending writes will allocate. */
+  readonly growth: Growth;
   /** Emits key events as they happen, for keyspace notifications and client-side caching. */
   readonly events: Changes;
   /** Reads past changes of keys by revision, for watches. */

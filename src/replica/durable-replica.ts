@@ -70,6 +70,10 @@ export class DurableReplica implements Replica {
     return DONE;
   }
 
+  afterPendingWrites(onEnd: (areApplied: boolean) => void): boolean {
+    return this.member?.afterPendingWrites(onEnd) ?? false;
+  }
+
   get trouble(): Unavailability | undefined {
     return this.#condition.trouble;
   }

@@ -127,6 +127,10 @@ export class Member implements Replica, Administration {
     }
   }
 
+  afterPendingWrites(onEnd: (areApplied: boolean) => void): boolean {
+    return this.#writes.afterPending(onEnd);
+  }
+
   get trouble(): Unavailability | undefined {
     return this.#condition.trouble;
   }

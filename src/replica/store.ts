@@ -1,5 +1,6 @@
 import { encodingOf } from "../engine/commands/keys/introspect.ts";
 import type { Engine } from "../engine/engine.ts";
+import { Growth } from "../engine/executor/growth.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
 import { isReadOnlyScript } from "../engine/scripts/route.ts";
 import { datasetDigest, valueDigest } from "../engine/snapshot/redis-digest.ts";
@@ -19,6 +20,7 @@ import type { KeyspaceView, Request, Store, ValueInfo } from "./contract.ts";
 /** Implements `Store`, the server's access to metrics, history and keys outside of commands. */
 export class EngineStore implements Store {
   readonly eviction: Eviction;
+  readonly growth: Growth;
   readonly events: Changes;
   readonly history: ChangeReader;
   readonly users: Users;
@@ -34,6 +36,7 @@ export class EngineStore implements Store {
    */
   constructor(engine: Engine, removeExpired: () => void = () => {}) {
     this.eviction = engine.eviction;
+    this.growth = new Growth(engine, engine.executor.table);
     this.events = engine.changes;
     this.history = new ChangeReader(engine);
     this.users = engine.users;

@@ -1,3 +1,4 @@
+import { commandsById } from "../engine/commands/index.ts";
 import { overMaxmemory } from "../engine/scripts/script-client.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
@@ -5,7 +6,7 @@ import { mayBeNumbered } from "../protocol/commands/families/session.ts";
 import { execCommand, findCommand } from "../protocol/commands/table.ts";
 import type { Reply } from "../protocol/reply.ts";
 import { type CallArgument, type CallTarget, call } from "../replica/caller.ts";
-import { FULL } from "../replica/contract.ts";
+import { FULL, type Request } from "../replica/contract.ts";
 import type { ClientState, Transaction } from "./connection/client-state.ts";
 import { refusalOfSession } from "./connection/own-sessions.ts";
 import { redirection, refusalWithoutCluster } from "./connection/redirect.ts";
@@ -29,6 +30,7 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  *     rule                                 result    RESP, text, HTTP   etcd   Sentinel
  *     configured users are loading         hold      x                  x
  *     eviction is lagging                  hold      x                  (2)
+ *     pending writes may fill maxmemory    hold      x                  (2)
  *     not authenticated                    refuse    x                  (1)    x
  *     ACL                                  refuse    x                  (1)
  *     loading, read-only, disk full        refuse    x                  x
@@ -56,20 +58,25 @@ export class Admission {
    * node's state apply.
    */
   decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
-    const { access, evictor, etcdDatabase } = this.#server;
+    const { access, evictor, etcdDatabase, reservations } = this.#server;
     if (access.configured.holds(waiter)) return HOLD;
     const transaction = client?.state.transaction;
     // As in Redis, a tracking client learns which keys a write has evicted before its next read is answered.
     const awaitsInvalidation =
       evictor.isEvictingAfterGrowth && command.route === "read" && client?.state.tracker?.isOn === true;
-    const awaitsEviction =
-      evictor.isBehind && mayAllocateMemory(command, transaction) && !this.#usesEtcdQuota(command);
-    if (awaitsInvalidation || awaitsEviction) {
+    const mayAllocate = mayAllocateMemory(command, transaction) && !this.#usesEtcdQuota(command);
+    if (awaitsInvalidation || (mayAllocate && this.#awaitsEviction(command))) {
       evictor.hold(waiter);
+      return HOLD;
+    }
+    const awaitsWrites = mayAllocate && reservations.areExhausted();
+    if (awaitsWrites && !reservations.hasFailed) {
+      reservations.hold(waiter);
       return HOLD;
     }
     const refusal = this.#refusalOf(command, args, client);
     if (refusal !== "") return refusal;
+    if (awaitsWrites) return earlierWritesFailed;
     if (etcdDatabase.isPending && isEtcdRequest(command)) {
       if (etcdDatabase.error !== "") return etcdDatabase.error;
       etcdDatabase.hold(waiter);
@@ -147,9 +154,29 @@ export class Admission {
     );
   }
 
-  /** Whether a command that may allocate memory is neither held for eviction nor refused for maxmemory. */
+  /** Whether a command that may allocate memory is neither held nor refused for maxmemory. */
   hasMemoryFor(command: Command, args: Arguments): boolean {
-    return !this.#server.evictor.isBehind && !this.isOverMemory(command, args);
+    if (this.#awaitsEviction(command) || this.#server.reservations.areExhausted()) return false;
+    return !this.isOverMemory(command, args);
+  }
+
+  /** Must be called for an admitted command that the replica has accepted and answers later. */
+  submitted(request: Request): void {
+    if (
+      this.#server.settings.maxmemoryBytes > 0 &&
+      request.command.isLogged &&
+      !this.#usesEtcdQuota(request.command)
+    )
+      this.#server.reservations.add(request);
+  }
+
+  #awaitsEviction({ id }: Command): boolean {
+    const { evictor, settings } = this.#server;
+    if (settings.maxmemoryBytes === 0) return evictor.isBehind;
+    const allocates = commandsById[id]?.allocates;
+    return allocates === "request" || allocates === "elements"
+      ? evictor.isBehind
+      : evictor.isBehindAfterGrowth();
   }
 
   /**
@@ -307,5 +334,7 @@ function refusalOfSubscriber({ out, state }: ClientContext, { fullName, whileSub
 /** The arguments of the command wrapped in SESSION ID. The object is reused for each check. */
 const wrappedArgs = new Arguments();
 export const noAuth = "NOAUTH Authentication required.";
+const earlierWritesFailed =
+  "CLUSTERDOWN earlier writes could not be committed: this was not applied, try again";
 const overEtcdQuota = "OOM the etcd database has reached 'etcd-quota': delete keys, or raise it";
 const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";

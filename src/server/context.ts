@@ -26,6 +26,7 @@ import type { LeaseHolders } from "./lease-holders.ts";
 import type { MemoryBudget } from "./memory/budget.ts";
 import type { ClientMemory } from "./memory/client-memory.ts";
 import type { Evictor } from "./memory/evictor.ts";
+import type { Reservations } from "./memory/reservations.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
@@ -94,6 +95,7 @@ export interface ServerContext {
   readonly stats: Stats;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
+  readonly reservations: Reservations;
   readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;

@@ -35,6 +35,7 @@ import { Collector } from "./memory/collector.ts";
 import { containerBytesOf, containerWarning } from "./memory/container.ts";
 import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
+import { Reservations } from "./memory/reservations.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
 import { EtcdDatabase } from "./settings/etcd-database.ts";
@@ -92,6 +93,7 @@ export class Server implements ServerContext {
   readonly #connectionLimits: ConnectionLimits<Connection>;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
+  readonly reservations: Reservations = new Reservations(this);
   readonly etcdDatabase: EtcdDatabase;
   readonly #memoryLimit = new MemoryLimit(() => this.budget.freeBytes());
   readonly #collector: Collector;
@@ -160,6 +162,7 @@ export class Server implements ServerContext {
     this.messages.notices.choose(settings.notifyClasses);
     this.settings.onChange(({ notifyClasses, loglevel }) => {
       this.evictor.reconfigure();
+      this.reservations.forgetShare();
       if (notifyClasses !== undefined) this.messages.notices.choose(notifyClasses);
       if (loglevel !== undefined) this.logger.setLevel?.(loglevel);
     });
@@ -405,6 +408,7 @@ export class Server implements ServerContext {
 
   #flushAll(): void {
     this.#memoryLimit.forget();
+    this.reservations.forgetShare();
     this.evictor.beforeReplies();
     this.messages.flush();
     this.tracking.flush();
@@ -425,6 +429,7 @@ export class Server implements ServerContext {
     this.replicatedSettings.tick();
     this.etcdDatabase.tick();
     this.evictor.tick();
+    this.reservations.tick();
     this.watches.tick();
     this.tracking.tick();
     this.access.configured.tick();

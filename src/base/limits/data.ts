@@ -194,4 +194,9 @@ export const dataLimits = {
    * usage may then exceed maxmemory by 2%: 1% for these writes, and 1% for fragmentation.
    */
   cacheWritesShare: 0.01,
+  /**
+   * The fraction of maxmemory that pending writes may reserve however little memory is free, so that small
+   * writes still share log entries just below the limit.
+   */
+  pendingWritesShare: 0.001,
 } as const;

@@ -8,6 +8,7 @@ import { finish, start } from "../../lua/start.ts";
 import { Table } from "../../lua/table.ts";
 import type { Values } from "../../lua/value.ts";
 import type { Execution } from "../executor/execution.ts";
+import { signatureOf } from "../state/scripts/script-growth.ts";
 import { client } from "./redis-library.ts";
 import { writeValue } from "./reply.ts";
 import { rulesOf } from "./rules.ts";
@@ -45,6 +46,9 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   if (allowsFullMemory === true) client.isMemoryFull = false;
   const before = out.length;
   const isRead = !state.isInTransaction;
+  const isMeasured = state.scriptGrowth.isEnabled && !isRead && !client.isMemoryFull;
+  const signature = isMeasured ? signatureOf(x.keyspace, x.command, x.args, 0) : 0;
+  const bytesBefore = isMeasured ? state.recordBytes : 0;
   if (isRead) state.budget.begin(now, true);
   const steps = state.budget.stepsOfScript(name, isRead ? state.budget.stepsLeft(true) : x.workLeft);
   start({ rules: rulesOf(state), keys, argv, steps, seed: state.nextScriptSeed() });
@@ -71,6 +75,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   } finally {
     // If the script used random numbers, advance the revision, so that the next script gets a new seed.
     if (luaRun.randomState !== randomState && state.isInTransaction) x.changed = true;
+    if (isMeasured) state.scriptGrowth.record(signature, state.recordBytes - bytesBefore);
     client.end();
     finish();
   }

@@ -20,6 +20,7 @@ import { RangeCountCache } from "./history/range-count-cache.ts";
 import { Leases } from "./leases.ts";
 import { type LongArgument, LongArguments } from "./long-arguments/long-arguments.ts";
 import { Functions } from "./scripts/functions.ts";
+import { ScriptGrowth } from "./scripts/script-growth.ts";
 import { ScriptTime } from "./scripts/script-time.ts";
 import { Scripts } from "./scripts/scripts.ts";
 import { TransactionBudget } from "./scripts/transaction-budget.ts";
@@ -117,6 +118,8 @@ export class State {
   readonly changes: Changes = new Changes();
   /** Local: cached key counts of ranges that etcd clients read page by page. */
   readonly listings: RangeCountCache = new RangeCountCache();
+  /** Local: the memory that recent script calls have allocated. */
+  readonly scriptGrowth: ScriptGrowth = new ScriptGrowth();
   /** Local: LRU and LFU statistics. */
   readonly accesses: Accesses = new Accesses();
   readonly writeTimes: WriteTimes = new WriteTimes();

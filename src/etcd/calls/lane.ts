@@ -195,8 +195,10 @@ export class RequestLane implements Origin {
     const verdict = this.#store.replica.submit(this.#request);
     this.#isRetrying = verdict === FULL;
     if (verdict === FULL) return false;
-    if (verdict === LATER) this.#inFlight.push(receiver);
-    else this.#deliver(receiver);
+    if (verdict === LATER) {
+      this.#store.admission.submitted(this.#request);
+      this.#inFlight.push(receiver);
+    } else this.#deliver(receiver);
     return true;
   }
 

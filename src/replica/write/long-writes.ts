@@ -51,6 +51,12 @@ export class LongWrites {
     return write !== undefined;
   }
 
+  /** Returns a function that tells whether any of the writes that are unfinished now still is. */
+  watchUnfinished(): () => boolean {
+    const writes = [...this.#writes];
+    return () => writes.some(([origin, write]) => this.#writes.get(origin) === write);
+  }
+
   /** Accepts a write, and references its bytes until it is answered. */
   submit(request: Request, split: Split, quorum: number): Verdict {
     const { origin } = request;

@@ -43,7 +43,7 @@ export class WriteQueue {
   readonly #sealed: Batch[] = [];
   #sealedBytes = 0;
   #sealedPages = 0;
-  #waiting = new Set<Origin>();
+  #waiting = new Set<Pick<Origin, "isGone" | "drain">>();
 
   /** `onOffered` is called when something was added to the open batch. */
   constructor(clock: Clock, onOffered: () => void, bytesMax: number = limits.proposalBytesMax) {
@@ -89,7 +89,7 @@ export class WriteQueue {
   }
 
   /** Returns FULL (retry later), and registers the origin for the next `drain`. */
-  later(origin: Origin): Verdict {
+  later(origin: Pick<Origin, "isGone" | "drain">): Verdict {
     this.#waiting.add(origin);
     return FULL;
   }
@@ -126,6 +126,13 @@ export class WriteQueue {
   /** The oldest sealed batch that waits for its own log entry to be applied. */
   get oldestWrite(): Batch | undefined {
     return this.#sealed.find(needsEntry);
+  }
+
+  /** The newest batch with writes that are not applied. */
+  get newestWrite(): Batch | undefined {
+    return this.open.writes > 0
+      ? this.open
+      : this.#sealed.findLast(({ writes, isApplied }) => writes > 0 && !isApplied);
   }
 
   /** The oldest sealed batch that is not proposed yet. */

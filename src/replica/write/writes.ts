@@ -97,6 +97,27 @@ export class Writes {
     return this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
   }
 
+  /** See `Replica.afterPendingWrites`. */
+  afterPending(onEnd: (areApplied: boolean) => void): boolean {
+    const queue = this.#queue;
+    // A split write enters the queue only after all its parts.
+    const isSplitting = this.#longWrites.watchUnfinished();
+    let last = queue.newestWrite;
+    let awaitsParts = isSplitting();
+    if (last === undefined && !awaitsParts) return false;
+    const waiter = {
+      isGone: false,
+      drain(): void {
+        if (awaitsParts) last = queue.newestWrite ?? last;
+        awaitsParts &&= isSplitting();
+        if (awaitsParts || (last !== undefined && !last.isApplied && !last.isDone)) queue.later(waiter);
+        else onEnd(last?.isBegun ?? true);
+      },
+    };
+    queue.later(waiter);
+    return true;
+  }
+
   /** Retries the commands that are waiting for a higher engine version. */
   tick(): void {
     if (!this.#versionGate.isAwaited) return;

@@ -157,6 +157,15 @@ export class Evictor {
     return this.#isAfterGrowth && this.#queue.goingBytes > 0;
   }
 
+  /**
+   * Like `isBehind`, but first checks whether the last write has grown the data far beyond the limit. Without a
+   * log, a whole pipeline is executed before `beforeReplies` is called.
+   */
+  isBehindAfterGrowth(): boolean {
+    if (!this.isBehind && this.#growthTicks > 0 && this.isOn && this.#isFarOver) this.#step(true);
+    return this.isBehind;
+  }
+
   /** Makes a client wait until eviction has caught up, then calls its `drain`. */
   hold(client: Waiter): void {
     this.#held.add(client);

@@ -4,13 +4,13 @@ import type { Command } from "../../protocol/commands/definition.ts";
 
 /**
  * Checks whether memory is over maxmemory. Computing memory use takes longer than a small write, so each
- * computation grants a credit: a number of request bytes that are certain to fit. It is recomputed when the
- * credit is used up or the event loop iteration ends. As with a check before every command, only the command
- * that crosses the limit can overshoot it.
+ * computation grants a credit: a number of bytes that are certain to fit. It is recomputed when the
+ * credit is used up or the event loop iteration ends. Writes that are not applied yet are covered by
+ * reservations.ts.
  */
 export class MemoryLimit {
   readonly #freeBytes: () => number;
-  /** Remaining request bytes that are certain to fit without recomputing memory use. */
+  /** Remaining bytes that are certain to fit without recomputing memory use. */
   #credit = 0;
   /** The maxmemory value for which the credit was computed. CONFIG SET may change the limit. */
   #limitBytes = 0;
@@ -21,14 +21,14 @@ export class MemoryLimit {
 
   /** Whether the limit is exceeded, so that a command that may allocate memory has to be refused. */
   isExceeded(limitBytes: number, command: Command, args: Arguments): boolean {
-    const bytes = growsWithRequest(command) ? args.to - args.from + smallBytes : Number.POSITIVE_INFINITY;
+    const bytes = growsWithRequest(command) ? requestGrowth(args) : Number.POSITIVE_INFINITY;
     if (bytes <= this.#credit && limitBytes === this.#limitBytes) {
       this.#credit -= bytes;
       return false;
     }
     const freeBytes = this.#freeBytes();
     this.#limitBytes = limitBytes;
-    this.#credit = Math.max(0, freeBytes / growthMax - bytes);
+    this.#credit = Math.max(0, freeBytes - bytes);
     return freeBytes < 0;
   }
 
@@ -36,6 +36,11 @@ export class MemoryLimit {
   forget(): void {
     this.#credit = 0;
   }
+}
+
+/** Returns the memory that a command may allocate to store its arguments. */
+export function requestGrowth(args: Arguments): number {
+  return (args.to - args.from + smallBytes) * growthMax;
 }
 
 /** Fixed overhead added to the size of each request, so that tiny requests are not underestimated. */

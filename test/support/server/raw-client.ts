@@ -59,6 +59,12 @@ export class RawClient {
     return this.reply();
   }
 
+  /** Sends several commands in one write and resolves with their replies. */
+  pipeline(commands: readonly (readonly RequestArgument[])[]): Promise<Reply[]> {
+    this.send(Buffer.concat(commands.map((args) => encodeRequest(args))));
+    return this.replies(commands.length);
+  }
+
   /** Like `call`, for a command that replies with a binary string. */
   async callForBytes(...args: readonly RequestArgument[]): Promise<Buffer> {
     this.#decoder.bulkForm = "bytes";

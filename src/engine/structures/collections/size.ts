@@ -1,4 +1,6 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { valueLength } from "../../storage/memory/record.ts";
 import { countOf, isTree, itemBytesOf, kindOf, kinds } from "../../storage/trees/head.ts";
 import { rowBytesOf } from "../streams/size.ts";
 
@@ -14,6 +16,12 @@ export function treeBytesOf(keyspace: Keyspace, handle: number): number {
   const items = itemBytesOf(arena, handle);
   const second = kind === kinds.zset ? items + countOf(arena, handle) * moreBytesByHash : 0;
   return Math.ceil((items + second) * nodeBytesPerItemByte);
+}
+
+/** Returns the size of the value whose key is argument `index`, including its trees; 0 if there is none. */
+export function storedBytesAt(keyspace: Keyspace, { bytes, start, end }: Arguments, index: number): number {
+  const handle = keyspace.peek(bytes, start[index]!, end[index]!);
+  return handle === 0 ? 0 : valueLength(keyspace.arena, handle) + treeBytesOf(keyspace, handle);
 }
 
 /** Extra bytes per sorted set member in the hash-ordered tree, compared with the score-ordered tree. */

@@ -1,0 +1,170 @@
+import { limits } from "../../base/limits.ts";
+import { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import { commandOf, findCommand } from "../../protocol/commands/table.ts";
+import { nameAt } from "../scripts/programs.ts";
+import { signatureOf } from "../state/scripts/script-growth.ts";
+import type { State } from "../state/state.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import { recordLength, valueLength } from "../storage/memory/record.ts";
+import { storedBytesAt } from "../structures/collections/size.ts";
+import type { CommandTable } from "./execution.ts";
+import { forEachQueued } from "./transaction.ts";
+
+/**
+ * Estimates the memory that pending writes (submitted, but not applied yet) will allocate beyond the size of
+ * their requests. A high estimate only delays later writes, while a low one lets them exceed maxmemory.
+ */
+export class Growth {
+  readonly #state: State;
+  readonly #table: CommandTable;
+  /** The total size of the pending requests, all of which may add to one collection. */
+  #requestBytes = 0;
+  /** The largest value that a pending write creates or renames. A later write may find it under any key. */
+  #largestBytes = 0;
+  /** Whether a pending write moves values away from their keys. */
+  #hasMoves = false;
+
+  constructor(state: State, table: CommandTable) {
+    this.#state = state;
+    this.#table = table;
+  }
+
+  /** Adds a pending write and returns its estimate in bytes, or Infinity if there is none. */
+  add(command: Command, args: Arguments, db: number): number {
+    if (command.wrappedCommandAt !== undefined) {
+      const inner = new Arguments();
+      inner.takeRest(args, command.wrappedCommandAt);
+      return this.add(commandOf(inner), inner, db);
+    }
+    if (command.route === "transaction") return this.#addTransaction(args);
+    const bytes = this.#estimate(command, args, this.#state.keyspaces[db]!);
+    this.#requestBytes += args.to - args.from;
+    this.#creates(args.to - args.from);
+    return bytes;
+  }
+
+  /** Called when no write is pending any more. */
+  reset(): void {
+    this.#requestBytes = 0;
+    this.#largestBytes = 0;
+    this.#hasMoves = false;
+  }
+
+  #addTransaction(item: Arguments): number {
+    let bytes = 0;
+    forEachQueued(item, (command, args, db) => {
+      if (command.isLogged) bytes += this.add(command, args, db);
+      return true;
+    });
+    return bytes;
+  }
+
+  #estimate(command: Command, args: Arguments, keyspace: Keyspace): number {
+    const allocates = this.#table.commandsById[command.id]?.allocates;
+    if (command.isPlain && (allocates === "request" || allocates === "elements")) return 0;
+    if (allocates === "script") return this.#ofScript(command, args, keyspace);
+    switch (command.fullName) {
+      case "append":
+        return this.#ofString(keyspace, args, 0, args.lengthOf(2));
+      case "setrange":
+        return this.#ofString(keyspace, args, Number(args.integer(2) ?? 0) + args.lengthOf(3));
+      case "setbit":
+        return this.#ofString(keyspace, args, Number(args.integer(2) ?? 0) / 8 + 1);
+      case "bitfield":
+        return this.#ofString(keyspace, args, bitfieldEnd(args));
+      case "restore":
+      case "xrestore":
+        return this.#creates((args.to - args.from) * restoreFactor);
+      case "copy":
+      case "bitop":
+        return this.#ofResult(command, args, keyspace, 1);
+      case "pfmerge":
+      case "pfdebug":
+        return this.#creates(denseSketchBytes);
+      case "rename":
+      case "renamenx":
+      case "move":
+        this.#hasMoves = true;
+        this.#creates(storedBytesAt(keyspace, args, 1));
+        return 0;
+      case "function|load":
+      case "function|restore":
+        this.#state.scriptGrowth.clear();
+        return unknown;
+      // These change what later commands refer to.
+      case "script|load":
+      case "swapdb":
+        return unknown;
+      case "sort":
+        for (let i = 2; i < args.count; i++) if (args.is(i, "get")) return unknown;
+    }
+    return allocates === "result" && command.denyOom
+      ? this.#ofResult(command, args, keyspace, resultFactor)
+      : 0;
+  }
+
+  /** Estimates a command that extends the string at its key to `end` bytes, or by `appended` bytes. */
+  #ofString(keyspace: Keyspace, args: Arguments, end: number, appended: number = 0): number {
+    const { arena } = keyspace;
+    const handle = this.#hasMoves ? 0 : keyspace.peek(args.bytes, args.start[1]!, args.end[1]!);
+    const before = handle === 0 ? 0 : valueLength(arena, handle);
+    const after = Math.min(Math.max(end, before + appended), limits.valueBytesMax);
+    if (handle !== 0 && recordLength(arena, handle) + after - before <= arena.capacityOf(handle)) return 0;
+    // The new slot has up to an eighth of spare capacity.
+    return this.#creates(after * 1.125) - before;
+  }
+
+  /** Estimates a command that stores up to `factor` times the size of the keys that it reads. */
+  #ofResult(command: Command, args: Arguments, keyspace: Keyspace, factor: number): number {
+    let storedBytes = 0;
+    let pendingBytes = this.#requestBytes;
+    for (const spec of keySpecsOf(command)) {
+      if (spec.use.startsWith("OW")) continue;
+      for (const at of keyPositions(spec, args, 0) ?? []) {
+        storedBytes += storedBytesAt(keyspace, args, at);
+        pendingBytes += this.#largestBytes;
+      }
+    }
+    return factor * (this.#creates(storedBytes) + pendingBytes);
+  }
+
+  #ofScript(command: Command, args: Arguments, keyspace: Keyspace): number {
+    const { scriptGrowth, scripts } = this.#state;
+    const at = command.scriptAt ?? 0;
+    const runner = at === 0 ? command : findCommand(args, at)!;
+    const bytes = scriptGrowth.predict(signatureOf(keyspace, runner, args, at));
+    // The call will fail with NOSCRIPT. A pending command that loads the script has its own estimate.
+    if (bytes === unknown && runner.script === "hash" && !scripts.has(nameAt(args, at + 1))) return 0;
+    this.#creates(bytes);
+    return this.#largestBytes;
+  }
+
+  /** Records that a pending write may create a value of this size, and returns the size. */
+  #creates(bytes: number): number {
+    if (bytes > this.#largestBytes) this.#largestBytes = bytes;
+    return bytes;
+  }
+}
+
+/** Returns the offset in bytes after the last field that BITFIELD writes. */
+function bitfieldEnd(args: Arguments): number {
+  let bits = 0;
+  for (let i = 2; i + 2 < args.count; i++) {
+    if (!args.is(i, "set") && !args.is(i, "incrby")) continue;
+    const width = Number(args.text(i + 1).slice(1));
+    const offset = args.text(i + 2);
+    const end = width + (offset.startsWith("#") ? width * Number(offset.slice(1)) : Number(offset));
+    if (end > bits) bits = end;
+  }
+  return Math.ceil(bits / 8);
+}
+
+const unknown: number = Number.POSITIVE_INFINITY;
+/** LZF expands a payload up to 88 times, and its elements take more space in a tree than in a listpack. */
+const restoreFactor = 128;
+/** The size of a sorted set relative to a set with the same short members. */
+const resultFactor = 4;
+/** The slot of a HyperLogLog in the dense encoding. */
+const denseSketchBytes = 13_312;

@@ -1,0 +1,79 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
+import { parseKeyCount } from "../../../protocol/commands/keys.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { storedBytesAt } from "../../structures/collections/size.ts";
+
+/**
+ * Remembers how much memory script calls have allocated on this member, to predict it for similar calls. It is
+ * not replicated, and no reply depends on it.
+ */
+export class ScriptGrowth {
+  /** Whether calls are measured. The first prediction enables this, so it costs nothing without maxmemory. */
+  isEnabled = false;
+  readonly #bytesBySignature = new Map<number, number>();
+
+  /** Returns the recent maximum for calls with this signature, or Infinity if none has run. */
+  predict(signature: number): number {
+    this.isEnabled = true;
+    return this.#bytesBySignature.get(signature) ?? Number.POSITIVE_INFINITY;
+  }
+
+  record(signature: number, bytes: number): void {
+    if (this.#bytesBySignature.size > signaturesMax) this.clear();
+    const earlier = this.#bytesBySignature.get(signature) ?? 0;
+    this.#bytesBySignature.set(signature, Math.max(bytes, Math.floor(earlier * decayPerCall)));
+  }
+
+  clear(): void {
+    this.#bytesBySignature.clear();
+  }
+}
+
+/**
+ * Returns a hash that similar calls share: they run the same script, and their request sizes, numeric arguments and
+ * stored values have the same magnitude. The command's name is at argument `at`.
+ */
+export function signatureOf(keyspace: Keyspace, { script }: Command, args: Arguments, at: number): number {
+  const firstKey = at + 3;
+  const keysEnd = firstKey + parseKeyCount(args, at + 2);
+  let requestBytes = 0;
+  let storedBytes = 0;
+  let numberBits = 0;
+  for (let i = firstKey; i < args.count; i++) {
+    requestBytes += args.lengthOf(i) + 1;
+    if (i >= keysEnd) numberBits += bitsOfNumber(args, i);
+    else if (i < firstKey + measuredKeysMax) storedBytes += storedBytesAt(keyspace, args, i);
+  }
+  const sizes = (Math.clz32(requestBytes / 256) << 6) | Math.clz32(storedBytes / 4_096);
+  return hashOfScript(args, at + 1, script === "text") ^ ((numberBits << 12) | sizes);
+}
+
+/** Returns the bit length of an argument that could be a size or an offset, and 0 for any other. */
+function bitsOfNumber(args: Arguments, index: number): number {
+  const value = args.lengthOf(index) <= 9 ? args.integer(index) : undefined;
+  return typeof value === "number" ? 32 - Math.clz32(value) : 0;
+}
+
+/**
+ * Hashes a script's name or the start of its source. In a source, digits and quoted strings count only by their
+ * length, because some clients put their values into it.
+ */
+function hashOfScript({ bytes, start, end }: Arguments, index: number, isSource: boolean): number {
+  let hash = end[index]! - start[index]!;
+  let isQuoted = false;
+  for (let i = start[index]!, to = Math.min(end[index]!, i + hashedBytesMax); i < to; i++) {
+    const byte = bytes[i]!;
+    if (byte === 0x22 || byte === 0x27) isQuoted = !isQuoted;
+    if (!isSource || !(isQuoted || (byte >= 0x30 && byte <= 0x39))) hash = Math.imul(hash ^ byte, 0x01000193);
+  }
+  return hash;
+}
+
+/** Enough for hundreds of scripts with dozens of signatures each, in under 1 MiB. */
+const signaturesMax = 16_384;
+/** Halves the weight of an unusually large call after 700 others. */
+const decayPerCall = 0.999;
+/** These two limits keep the cost of a signature below a microsecond. */
+const measuredKeysMax = 4;
+const hashedBytesMax = 256;

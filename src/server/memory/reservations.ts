@@ -1,0 +1,110 @@
+import { limits } from "../../base/limits.ts";
+import type { Replica, Request } from "../../replica/contract.ts";
+import type { Settings } from "../../settings/settings.ts";
+import type { Waiter } from "../pause.ts";
+import type { MemoryBudget } from "./budget.ts";
+import type { Evictor } from "./evictor.ts";
+import { requestGrowth } from "./limit.ts";
+
+interface Parts {
+  readonly replica: Replica;
+  readonly settings: Pick<Settings, "maxmemoryBytes">;
+  readonly budget: Pick<MemoryBudget, "freeBytes">;
+  readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
+}
+
+/**
+ * Makes maxmemory cover pending writes, which are submitted but not applied yet. Each reserves the memory that it
+ * may allocate. When the reservations exceed this member's share of the free memory, further writes wait until the
+ * pending ones are applied, and are then checked against the real memory use. An estimate never causes OOM.
+ */
+export class Reservations {
+  readonly #parts: Parts;
+  /** The reservations since the last time at which no write was pending. */
+  #reservedBytes = 0;
+  /** The cached limit for `#reservedBytes`; 0 if it has to be recomputed. */
+  #shareBytes = 0;
+  #members = 1;
+  #isWaiting = false;
+  readonly #held = new Set<Waiter>();
+  /** For how many more ticks `hasFailed` is true. */
+  #failedTicks = 0;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Reserves memory for a write that the replica has accepted and answers later. */
+  add({ command, args, db }: Request): void {
+    const { replica, evictor } = this.#parts;
+    this.#reservedBytes += replica.store.growth.add(command, args, db);
+    // The evictor has its own limit on the size of pending requests.
+    if (!evictor.isOn) this.#reservedBytes += requestGrowth(args);
+  }
+
+  /** Whether a write that may allocate memory has to wait for the pending ones. */
+  areExhausted(): boolean {
+    return this.#reservedBytes > this.#shareBytes && this.#check();
+  }
+
+  /**
+   * Whether the pending writes have just failed. The writes that waited for them must then fail too, or each
+   * would add a write timeout to the wait of the next.
+   */
+  get hasFailed(): boolean {
+    return this.#failedTicks > 0;
+  }
+
+  /** Calls the client's `drain` when the pending writes have ended. */
+  hold(client: Waiter): void {
+    this.#held.add(client);
+  }
+
+  /** Called at the end of an event loop iteration, since the memory in use may have changed. */
+  forgetShare(): void {
+    this.#shareBytes = 0;
+  }
+
+  tick(): void {
+    this.forgetShare();
+    if (this.#failedTicks > 0) this.#failedTicks--;
+    if (this.#parts.settings.maxmemoryBytes > 0)
+      this.#members = this.#parts.replica.status?.configuration.members.length || 1;
+  }
+
+  #check(): boolean {
+    const { settings, budget, evictor, replica } = this.#parts;
+    if (this.#isWaiting || this.hasFailed) return true;
+    if (settings.maxmemoryBytes > 0) {
+      const freeBytes = budget.freeBytes();
+      const evicts = evictor.isOn || evictor.awaitsLeader;
+      // The write gets OOM, so it need not wait.
+      if (freeBytes < 0 && !evicts) return false;
+      const minBytes =
+        settings.maxmemoryBytes * (evicts ? limits.cacheWritesShare : limits.pendingWritesShare);
+      // Half of the free memory is left as a margin for low estimates and for replication lag.
+      this.#shareBytes = Math.max(freeBytes / 2, minBytes) / this.#members;
+      if (this.#reservedBytes <= this.#shareBytes) return false;
+      this.#isWaiting = replica.afterPendingWrites?.((areApplied) => this.#release(areApplied)) === true;
+    }
+    if (!this.#isWaiting) this.#reset();
+    return this.#isWaiting;
+  }
+
+  #release(areApplied: boolean): void {
+    this.#isWaiting = false;
+    if (areApplied) this.#reset();
+    else this.#failedTicks = 2;
+    const [first, ...others] = this.#held;
+    this.#held.clear();
+    // Rotate the clients, so that one with a long pipeline cannot take every turn.
+    for (const client of others) client.drain();
+    first?.drain();
+  }
+
+  #reset(): void {
+    this.#reservedBytes = 0;
+    this.#shareBytes = 0;
+    this.#parts.replica.store.growth.reset();
+  }
+}

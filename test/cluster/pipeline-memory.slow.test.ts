@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
+import { info } from "../support/server/cache-load.ts";
+import type { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
+
+type Line = readonly string[];
+
+const ids = ["n1", "n2", "n3"];
+const freeBytes = 8_000_000;
+const size = 1_000_000;
+const count = 48;
+const fill = "return redis.call('SETRANGE', KEYS[1], ARGV[1], 'x')";
+const copy = "return redis.call('COPY', KEYS[1], KEYS[2])";
+const source: Line = ["SETRANGE", "source", `${size}`, "x"];
+const members: Line = ["SADD", "source", ...Array.from({ length: 900 }, (_, i) => `${i}`.padEnd(1_000, "m"))];
+
+/** Commands that store about `size` bytes at a key, and a command that precedes them. */
+const loads: Readonly<Record<string, readonly [store: (key: string) => Line[], first?: Line]>> = {
+  SET: [(key) => [["SET", key, "v".repeat(size)]]],
+  SETBIT: [(key) => [["SETBIT", key, `${8 * size}`, "1"]]],
+  BITFIELD: [(key) => [["BITFIELD", key, "SET", "u8", `#${size}`, "1"]]],
+  "SETRANGE and RENAME": [(key) => [source, ["RENAME", "source", key]], source],
+  COPY: [(key) => [["COPY", "source", key]], source],
+  BITOP: [(key) => [["BITOP", "NOT", key, "source"]], source],
+  SUNIONSTORE: [(key) => [["SUNIONSTORE", key, "source"]], members],
+  SORT: [(key) => [["SORT", "source", "BY", "nosort", "STORE", key]], members],
+  MULTI: [(key) => [["MULTI"], ["SETRANGE", key, `${size}`, "x"], ["EXEC"]]],
+  "a script with a larger argument": [
+    (key) => [["EVAL", fill, "1", key, `${size}`]],
+    ["EVAL", fill, "1", "a", "1"],
+  ],
+  "a script with a larger key": [
+    (key) => [
+      ["EVAL", copy, "2", "no", key],
+      ["EVAL", copy, "2", "source", key],
+    ],
+    source,
+  ],
+};
+
+let cluster: Cluster;
+let leader: RawClient;
+let followerId: string;
+let follower: RawClient;
+let all: RawClient[];
+
+before(async () => {
+  // Memory held by a snapshot is in addition to the limit.
+  cluster = await Cluster.startWith(["--snapshot-log-size", "0"], ...ids);
+  for (const id of ids) await cluster.call(id, "EVAL", "return 1", "0");
+  const leaderId = await cluster.leader("n1");
+  followerId = ids.find((id) => id !== leaderId)!;
+  all = await Promise.all(ids.map((id) => cluster.client(id)));
+  leader = all[ids.indexOf(leaderId)]!;
+  follower = all[ids.indexOf(followerId)]!;
+});
+
+after(() => cluster[Symbol.asyncDispose]());
+
+async function empty(bytes: number = freeBytes): Promise<void> {
+  for (const client of all) {
+    await client.call("FLUSHALL");
+    await client.call("CONFIG", "SET", "maxmemory", `${(await info(client, "used_memory_startup")) + bytes}`);
+  }
+}
+
+/** Sends a load in one pipeline per client, and checks that it ends at most `excess` commands over the limit. */
+async function check(name: string, clients: readonly RawClient[], excess: number): Promise<void> {
+  const [store, first = ["DEL", "source"]] = loads[name]!;
+  await empty();
+  await Promise.all(
+    clients.map((client, c) => {
+      const lines = Array.from({ length: count / clients.length }, (_, i) => store(`${c}:${i}`));
+      return client.pipeline([first, ...lines.flat()]);
+    }),
+  );
+  const keys = Number(await leader.call("DBSIZE"));
+  assert.ok(keys >= freeBytes / size - 2 && keys <= freeBytes / size + excess, `${keys} keys`);
+}
+
+for (const name of Object.keys(loads)) {
+  test(`a pipeline of ${name} exceeds maxmemory by at most one command`, async () => {
+    await check(name, [leader], 1);
+    await check(name, [follower], 1);
+    // A slow member may submit its share of the free memory, two commands, while the others use up all of it.
+    await check(name, all, 1 + 2 * (all.length - 1));
+  });
+}
+
+test("many connections exceed maxmemory by at most one command", async () => {
+  const clients = await Promise.all(Array.from({ length: count }, () => cluster.client(followerId)));
+  for (const name of ["SET", "SETBIT", "MULTI"]) await check(name, clients, 1);
+});
+
+test("far from the limit, pipelined commands share log entries", async () => {
+  await empty(1e9);
+  const entries = () => info(leader, "rdb_changes_since_last_save");
+  const before = await entries();
+  const lines = Array.from({ length: 500 }, (_, i) => [
+    ["SETBIT", `b${i}`, "1000", "1"],
+    ["COPY", `b${i}`, `c${i}`],
+    ["EVAL", fill, "1", `s${i}`, "100"],
+    ["EVAL", `return redis.call('SET', 'k${i}', ${i})`, "0"],
+  ]);
+  await leader.pipeline(lines.flat());
+  const added = (await entries()) - before;
+  assert.ok(added > 0 && added < 40, `${added} entries`);
+});
+
+test("with an eviction policy, a pipeline waits for eviction and gets no error", async () => {
+  await empty();
+  await leader.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+  await until(async () => String(await follower.call("CONFIG", "GET", "maxmemory-policy")).endsWith("lru"));
+  for (const client of [leader, follower]) {
+    await client.call("FLUSHALL");
+    const lines = Array.from({ length: count }, (_, i) => [
+      ["SETBIT", `${i}`, `${8 * size}`, "1"],
+      ["DBSIZE"],
+    ]);
+    for (const reply of await client.pipeline(lines.flat()))
+      assert.ok(Number(reply) <= freeBytes / size + 1, String(reply));
+  }
+});
+
+test("writes that wait for a write that times out fail with it", async () => {
+  await empty();
+  for (const id of ids) if (id !== followerId) await cluster.kill(id);
+  const replies = await follower.pipeline(
+    Array.from({ length: count }, (_, i) => ["SETBIT", `${i}`, "99999999", "1"]),
+  );
+  assert.match(String(replies.at(-1)), /^-CLUSTERDOWN earlier writes/);
+});
