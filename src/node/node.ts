@@ -2,6 +2,7 @@ import type { Address } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { Engine } from "../engine/engine.ts";
+import { PagePool } from "../engine/storage/memory/pages.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import { EtcdServer } from "../etcd/server.ts";
 import { HttpServer } from "../http/http-server.ts";
@@ -317,7 +318,7 @@ interface StorageParts {
 function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: StorageParts): Storage {
   const { random, clock } = platform;
   const hashKey = [random.uint32() | 0, random.uint32() | 0] as const;
-  const engine = new Engine(hashKey);
+  const engine = new Engine(hashKey, new PagePool(undefined, platform.process.heap?.allocate));
   logScripts(engine, logger);
   const replica = new MemoryReplica(engine, clock);
   const { memoryShards } = config.place;
@@ -389,7 +390,10 @@ async function durable(
     answerShards,
     removed,
   });
-  const engine = new Engine(directory.identity.hashKey);
+  const engine = new Engine(
+    directory.identity.hashKey,
+    new PagePool(undefined, platform.process.heap?.allocate),
+  );
   const traces =
     config.otlpEndpoint === ""
       ? undefined

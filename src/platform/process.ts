@@ -3,6 +3,7 @@ import { machine, release, totalmem, type } from "node:os";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { containerLimit } from "./cgroup.ts";
+import { allocateReleasable } from "./mapped-memory.ts";
 import { timerObservers } from "./system-timers.ts";
 
 /** Metrics (for INFO) and resource limits of the process in which a node runs. */
@@ -33,6 +34,11 @@ export interface Heap {
   allocatedBytes(): number;
   /** Runs a full garbage collection. */
   collect(): void;
+  /**
+   * Allocates a large, long-lived buffer whose memory returns to the system when it is collected.
+   * `isReplacement` means that such a buffer has just been freed.
+   */
+  readonly allocate?: (bytes: number, isReplacement: boolean) => Buffer;
 }
 
 export interface LoopWatch {
@@ -64,6 +70,7 @@ export const systemProcess: HostProcess = {
       return used_heap_size + external_memory;
     },
     collect,
+    allocate: allocateReleasable,
   },
   cpuSeconds() {
     const { user, system } = process.cpuUsage();

@@ -26,6 +26,7 @@ import type { LeaseHolders } from "./lease-holders.ts";
 import type { MemoryBudget } from "./memory/budget.ts";
 import type { ClientMemory } from "./memory/client-memory.ts";
 import type { Evictor } from "./memory/evictor.ts";
+import type { Releaser } from "./memory/releaser.ts";
 import type { Reservations } from "./memory/reservations.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
@@ -95,6 +96,7 @@ export interface ServerContext {
   readonly stats: Stats;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
+  readonly releaser: Releaser;
   readonly reservations: Reservations;
   readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;

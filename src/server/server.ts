@@ -35,6 +35,7 @@ import { Collector } from "./memory/collector.ts";
 import { containerBytesOf, containerWarning } from "./memory/container.ts";
 import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
+import { Releaser } from "./memory/releaser.ts";
 import { Reservations } from "./memory/reservations.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
@@ -93,6 +94,7 @@ export class Server implements ServerContext {
   readonly #connectionLimits: ConnectionLimits<Connection>;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
+  readonly releaser: Releaser;
   readonly reservations: Reservations = new Reservations(this);
   readonly etcdDatabase: EtcdDatabase;
   readonly #memoryLimit = new MemoryLimit(() => this.budget.freeBytes());
@@ -130,6 +132,7 @@ export class Server implements ServerContext {
       ...this.settings.keepAliveOptions(),
       accept: (stream) => this.#acceptFromAnywhere(stream),
     });
+    this.releaser = new Releaser(parts.replica, parts.clock, parts.process.heap);
     this.stats = new Stats(parts.clock);
     this.budget = new MemoryBudget(this.replica, this.settings, this.stats);
     this.evictor = new Evictor(this.replica, this.clock, this.settings, this.budget);
@@ -429,6 +432,7 @@ export class Server implements ServerContext {
     this.replicatedSettings.tick();
     this.etcdDatabase.tick();
     this.evictor.tick();
+    this.releaser.tick();
     this.reservations.tick();
     this.watches.tick();
     this.tracking.tick();

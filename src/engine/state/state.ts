@@ -155,7 +155,7 @@ export class State {
       this.users.sessionOwners.remove(id);
       this.shard.sessionEnded(id);
     });
-    this.longArguments = new LongArguments(context);
+    this.longArguments = new LongArguments(context, pages);
     this.databases = new Databases(this, hashKey);
     this.keyspaces = this.databases.keyspaces;
     this.expiry = new Expiry(this.keyspaces, this.leases, this.changes);

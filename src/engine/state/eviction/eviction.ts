@@ -100,9 +100,22 @@ export class Eviction {
     return this.#state.keyspaces.some(({ nodes }) => nodes.hasGarbage);
   }
 
-  /** Frees some tree nodes of removed collections, or runs one defragmentation step. */
-  tidy(): void {
-    this.#state.maintain();
+  /** Frees some tree nodes of removed collections, or runs one defragmentation step. Returns whether there was work. */
+  tidy(): boolean {
+    return this.#state.maintain();
+  }
+
+  /**
+   * If at least `bytesMin` were freed since the last release, drops the spare pages and returns true. The caller then
+   * runs the garbage collector.
+   */
+  releaseFreed(bytesMin: number): boolean {
+    const { pages, image } = this.#state;
+    if (pages.spareBytes + pages.droppedBytes < bytesMin) return false;
+    this.dropSpares();
+    // A running snapshot may still reference the buffers, so they need another collection.
+    if (image === undefined) pages.droppedBytes = 0;
+    return true;
   }
 
   /** Releases the free pages and index segments that are pooled for reuse. */

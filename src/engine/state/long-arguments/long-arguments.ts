@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
+import type { PagePool } from "../../storage/memory/pages.ts";
 
 /**
  * A large command argument that is split across several log entries, so that other clients' entries can be
@@ -26,10 +27,10 @@ export class LongArgument {
   /** The size of the other arguments at the start of `bytes`, once the last entry has arrived. */
   wordBytes = 0;
 
-  constructor(id: string, from: number, total: number) {
+  constructor(id: string, from: number, bytes: Buffer) {
     this.id = id;
     this.from = from;
-    this.bytes = Buffer.allocUnsafeSlow(from + total);
+    this.bytes = bytes;
   }
 
   /** Length of the whole argument. */
@@ -41,10 +42,12 @@ export class LongArgument {
 /** The large arguments of which only some parts have arrived. They are replicated state. */
 export class LongArguments {
   readonly #context: ApplyContext;
+  readonly #pages: PagePool;
   readonly #byId = new Map<string, LongArgument>();
   #bytes = 0;
 
-  constructor(context: ApplyContext) {
+  constructor(context: ApplyContext, pages: PagePool) {
+    this.#pages = pages;
     this.#context = context;
   }
 
@@ -80,7 +83,7 @@ export class LongArguments {
     let argument = this.#byId.get(id);
     if (argument === undefined) {
       if (offset > 0 || this.#bytes + from + total > bytesMax || from + total >= 2 ** 31) return false;
-      argument = new LongArgument(id, from, total);
+      argument = new LongArgument(id, from, this.#pages.takeLarge(from + total));
       this.restore(argument);
     }
     if (argument.length !== offset || offset + part.length > argument.total) return false;

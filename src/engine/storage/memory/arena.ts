@@ -1,5 +1,5 @@
 import { assert } from "../../../base/assert.ts";
-import { makePage, type Page, type PagePool, pageBytes, pageOf } from "./pages.ts";
+import { type Page, type PagePool, pageBytes, pageOf } from "./pages.ts";
 import { classBytes, classes, classOf, slabBytesMax, slotBytes } from "./size-classes.ts";
 
 /**
@@ -138,8 +138,8 @@ export class Arena {
   clear(): void {
     for (let number = 1; number < this.bytes.length; number++) {
       const { sizeClass } = this.#pages[number]!;
-      if (sizeClass < 0 || sizeClass === largeClass) continue;
-      this.#pool.give(this.#pageOf(number));
+      if (sizeClass === largeClass) this.#pool.dropLarge(this.bytes[number]!);
+      else if (sizeClass >= 0) this.#pool.give(this.#pageOf(number));
     }
     this.bytes.length = 1;
     this.words.length = 1;
@@ -226,7 +226,7 @@ export class Arena {
   }
 
   #allocateLarge(size: number): number {
-    return this.#installLarge(this.#takeNumber(), () => makePage(slotBytes(size)));
+    return this.#installLarge(this.#takeNumber(), () => pageOf(this.#pool.takeLarge(slotBytes(size))));
   }
 
   #installLarge(number: number, make: () => Page): number {
@@ -245,6 +245,7 @@ export class Arena {
     const { length } = this.bytes[number]!;
     this.residentBytes -= length;
     this.usedBytes -= length;
+    this.#pool.dropLarge(this.bytes[number]!);
     this.#retire(number, page);
   }
 

@@ -13,10 +13,11 @@ export interface Page {
   readonly touchedBytes: number;
 }
 
-export function makePage(size: number): Page {
-  // The buffer is not zeroed, so the operating system commits its memory only on the first write.
-  return pageOf(Buffer.allocUnsafeSlow(size));
-}
+/**
+ * Allocates a buffer without zeroing it, so that the operating system commits its memory only on the first write.
+ * `isReplacement` means that a large record has just been freed.
+ */
+type Allocate = (bytes: number, isReplacement: boolean) => Buffer;
 
 /** Wraps a buffer as a page. Its byte offset must be a multiple of 4. */
 export function pageOf(bytes: Buffer): Page {
@@ -42,12 +43,17 @@ export class PagePool {
   leastLeft: number;
   /** Resident bytes of the empty pages in the pool. */
   spareBytes = 0;
+  /** Bytes that were left to the garbage collector. Whoever runs a collection resets this. */
+  droppedBytes = 0;
 
+  readonly #allocate: Allocate;
+  #hasFreedLarge = false;
   readonly #users: PageUser[] = [];
   readonly #spares: Page[] = [];
 
   /** `numbers` is limited by the 15 page bits of a handle. Tests pass a smaller value to run out of pages. */
-  constructor(numbers: number = 1 << 15) {
+  constructor(numbers: number = 1 << 15, allocate: Allocate = (bytes) => Buffer.allocUnsafeSlow(bytes)) {
+    this.#allocate = allocate;
     this.numbers = numbers;
     this.leastLeft = numbers - 1;
   }
@@ -72,19 +78,36 @@ export class PagePool {
   }
 
   take(): Page {
-    const page = this.#spares.pop() ?? makePage(pageBytes);
+    const page = this.#spares.pop() ?? pageOf(this.#allocate(pageBytes, false));
     this.spareBytes -= page.touchedBytes;
     return page;
   }
 
   give(page: Page): void {
-    if (this.#spares.length >= sparesMax) return;
+    if (this.#spares.length >= sparesMax) {
+      this.droppedBytes += page.touchedBytes;
+      return;
+    }
     this.#spares.push(page);
     this.spareBytes += page.touchedBytes;
   }
 
+  /** Allocates the buffer of a record that is too large for a page. */
+  takeLarge(bytes: number): Buffer {
+    const isReplacement = this.#hasFreedLarge;
+    this.#hasFreedLarge = false;
+    return this.#allocate(bytes, isReplacement);
+  }
+
+  /** Records that the buffer of a large record is left to the garbage collector. */
+  dropLarge({ length }: Buffer): void {
+    this.droppedBytes += length;
+    this.#hasFreedLarge = true;
+  }
+
   /** Leaves the empty pages to the garbage collector. */
   dropSpares(): void {
+    this.droppedBytes += this.spareBytes;
     this.#spares.length = 0;
     this.spareBytes = 0;
   }

@@ -36,7 +36,7 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
         name: "purge",
         arity: 2,
         flags: [],
-        summary: "Does nothing: memory is released automatically",
+        summary: "Returns the memory of deleted data to the system",
         complexity: "O(1)",
         queuedSince: 7,
       },

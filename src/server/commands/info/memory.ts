@@ -4,9 +4,12 @@ import type { ClientContext, LocalHandler, ServerContext } from "../../context.t
 /** MEMORY, except for MEMORY USAGE, which concerns a key and is implemented by the engine. */
 export const memoryHandlers: Readonly<Record<string, LocalHandler>> = {
   "memory|doctor": ({ out, server }) => out.verbatim("txt", diagnosis(memoryMetricsOf(server))),
-  // These replies match a Redis built without jemalloc. Node.js manages and releases memory itself.
+  // This reply matches a Redis built without jemalloc.
   "memory|malloc-stats": ({ out }) => out.bulkText("Stats not supported for the current allocator"),
-  "memory|purge": ({ out }) => out.ok(),
+  "memory|purge": ({ out, server }) => {
+    server.releaser.purge();
+    out.ok();
+  },
   "memory|stats": stats,
 };
 
