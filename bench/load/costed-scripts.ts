@@ -8,6 +8,7 @@ export function sourceOf([, count, body, setup = ""]: ScriptWorkload): string {
 const numbers = "local t, sum = {}, 0 for i = 1, 1000 do t[i] = i end";
 const record = "local o = {id = 1000, name = 'some name here', tags = {'a', 'b'}, score = 2.5}";
 const unsorted = "local t = {} for j = 1, 10000 do t[j] = j * 7919 % 10007 end";
+const text = "local s = ('the quick brown fox jumps over the lazy dog again\\n'):rep(20000)";
 const thousand = "for j = 1, 1000 do redis.call('rpush', 'l', 'element:' .. j) end";
 
 /** Scripts by kind of work. The counts make each take tens of milliseconds. Each starts with an empty database. */
@@ -65,6 +66,30 @@ export const scriptWorkloads: Readonly<Record<string, readonly ScriptWorkload[]>
     ["string.match", 5e4, "s:match('^(%w+):(%d+)')", "local s = 'user:123:name'"],
     ["string.gmatch", 100, "for word in s:gmatch('%S+') do end", "local s = ('word '):rep(1000)"],
     ["string.gsub", 100, "s:gsub('-', '_')", "local s = ('a-b '):rep(1000)"],
+  ],
+  "Lua long strings": [
+    ["equality of different lengths", 2e3, "if s == e then break end", `${text} local e = ''`],
+    [
+      "equality of different starts",
+      2e3,
+      "if a == b then break end",
+      `${text} local a, b = 'a' .. s, 'b' .. s`,
+    ],
+    ["equality of copies", 500, "if a ~= b then break end", `${text} local a, b = s .. 'a', s .. 'a'`],
+    ["order of different starts", 2e3, "if a > b then break end", `${text} local a, b = 'a' .. s, 'b' .. s`],
+    ["order of different ends", 500, "if a > b then break end", `${text} local a, b = s .. 'a', s .. 'b'`],
+    ["appending", 1e4, "s = s .. 'a line of the report\\n'", "local s = ''"],
+    ["appending and reading", 200, "s = s .. 'x' s:byte(i)", text],
+    ["cutting off the start", 200, "s = s:sub(51)", text],
+    ["finding a long string", 20, "s:find(part, i * 50, true)", `${text} local part = s:sub(1, 200)`],
+    ["finding nothing", 200, "s:find('needle', 1, true)", text],
+    ["finding no byte", 500, "s:find('#', 1, true)", text],
+    ["lazy patterns", 2, "for line in s:gmatch('(.-)\\n') do end", text],
+    ["string.rep", 200, "('x'):rep(1e6):byte(i)"],
+    ["table.concat of long strings", 100, "table.concat({s, s})", text],
+    ["cjson of long strings", 10, "cjson.decode(cjson.encode({s}))", "local s = ('x'):rep(1e6)"],
+    ["similar keys", 3e3, "t[100000 + i .. tail] = true", "local t, tail = {}, ('a'):rep(340)"],
+    ["one long key", 500, "t[s] = i", `${text} local t = {}`],
   ],
   "Lua libraries": [
     ["cjson.encode", 1e4, "cjson.encode(o)", record],
