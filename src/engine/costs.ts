@@ -38,7 +38,9 @@ export const stepsPerDumpedByte = 4;
 /** Steps per cell of the LCS dynamic programming table. */
 export const stepsPerCell = 4;
 /** Steps to add two long doubles of ordinary magnitude. */
-export const stepsPerFloatSum = 10_000;
+export const stepsPerFloatSum = 4_000;
+/** `stepsPerFloatSum` under engine versions before 9. */
+export const legacyStepsPerFloatSum = 10_000;
 /** Extra steps to add two long doubles, per unit of the larger binary exponent (up to thousands). */
 export const stepsPerAddedFloatBit = 50;
 /** Steps to parse a long double, per bit of its digits and per unit of its binary exponent. */

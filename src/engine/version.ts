@@ -52,6 +52,13 @@ export const introducedIn = {
   implicitForwardReplies: 8,
   /** Database 0 can be split into shards. Release 0.2.0. */
   shards: 8,
+  /**
+   * Lua tables hash all bytes of a string. String comparisons and searches, BITPOS and floating point increments
+   * are charged for the work that they really do. Release 0.3.0.
+   */
+  accurateScriptCosts: 9,
+  /** A log entry can limit the pages that its scripts allocate, so that they run in a large store. Release 0.3.0. */
+  scriptPageLimits: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. Release 0.3.0. */
   confirmedDelivery: 9,
 } as const;

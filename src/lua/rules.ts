@@ -10,6 +10,10 @@ export interface Rules {
    * results.
    */
   readonly isLegacy: boolean;
+  /** Whether tables hash all bytes of a string key, instead of at most 32. This affects the order of `pairs`. */
+  readonly hashesAllBytes: boolean;
+  /** Whether comparing and searching strings is charged for the bytes read, instead of for the worst case. */
+  readonly chargesBytesRead: boolean;
   /** Maximum total size of the active call frames, in machine words. */
   readonly depthWords: number;
   /**
@@ -30,6 +34,8 @@ export interface Rules {
 
 export const currentRules: Rules = {
   isLegacy: false,
+  hashesAllBytes: true,
+  chargesBytesRead: true,
   depthWords: limits.scriptFrameWordsMax,
   tailDepth: limits.scriptFrameWordsMax - 100_000,
   stackWords: limits.scriptStackWordsMax,
@@ -38,12 +44,17 @@ export const currentRules: Rules = {
   overdraft: 0,
 };
 
+/** The rules for replaying log entries of release 0.2.0. */
+export const sampledHashRules: Rules = { ...currentRules, hashesAllBytes: false, chargesBytesRead: false };
+
 /**
  * Limits for replaying log entries of release 0.1.0, which limited only steps, call depth and string length. The other
  * limits are so high that they only stop scripts that would have crashed or hung that release.
  */
 export const legacyRules: Rules = {
   isLegacy: true,
+  hashesAllBytes: false,
+  chargesBytesRead: false,
   depthWords: 60_000,
   tailDepth: 20_000,
   stackWords: 100_000,

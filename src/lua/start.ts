@@ -1,4 +1,5 @@
 import { resetBudget } from "./budget.ts";
+import { forgetLongKeys } from "./hash.ts";
 import { forgetIdentities } from "./identity.ts";
 import { forgetJsonSettings } from "./library/json.ts";
 import { randomStateFrom } from "./library/math.ts";
@@ -41,6 +42,7 @@ export function finish(): void {
   forgetIdentities();
   forgetJsonSettings();
   forgetPatterns();
+  forgetLongKeys();
   forgetCoroutine();
   forgetFrames();
   forgetTailCalls();

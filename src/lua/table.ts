@@ -1,5 +1,5 @@
 import { allocate, budget, checkSteps, spend, spendExtra } from "./budget.ts";
-import { hashText, mainPosition } from "./hash.ts";
+import { hashKey, mainPosition } from "./hash.ts";
 import { type Container, touch } from "./memory.ts";
 import type { Value } from "./value.ts";
 
@@ -169,7 +169,7 @@ export class Table implements Container {
     const nodes = this.#nodes;
     if (nodes.length === 0) return undefined;
     let node =
-      nodes[typeof key === "string" ? hashText(key) & (nodes.length - 1) : mainPosition(key, nodes.length)];
+      nodes[typeof key === "string" ? hashKey(key) & (nodes.length - 1) : mainPosition(key, nodes.length)];
     // Charge by key length, because long strings can have the same hash and differ only in their last byte.
     const compared = typeof key === "string" ? key.length >>> 3 : 0;
     for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerSlot + compared;

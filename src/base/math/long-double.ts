@@ -40,6 +40,8 @@ export function parseLongDouble(bytes: Buffer, start: number, end: number): Long
 /** Adds two numbers. Undefined if the sum is infinite or NaN. */
 export function addLongDouble(a: LongDouble, b: LongDouble): LongDouble | undefined {
   if (!Number.isFinite(a.exponent) || !Number.isFinite(b.exponent)) return undefined;
+  if (a.mantissa === 0n) return b;
+  if (b.mantissa === 0n) return a;
   const exponent = Math.min(a.exponent, b.exponent);
   const sum = (a.mantissa << BigInt(a.exponent - exponent)) + (b.mantissa << BigInt(b.exponent - exponent));
   return round(sum, exponent, false);
@@ -59,6 +61,7 @@ export function isLessLongDouble(a: LongDouble, b: LongDouble): boolean {
 
 /** Formats a finite number like `%.17Lf` in C, without trailing zeros. */
 export function formatLongDouble(value: LongDouble): string {
+  if (value.mantissa === 0n) return "0";
   const digits = decimals(value, 17).toString().padStart(18, "0");
   const fraction = digits.slice(-17).replace(/0+$/, "");
   const whole = digits.slice(0, -17);

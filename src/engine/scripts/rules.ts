@@ -1,4 +1,4 @@
-import { currentRules, legacyRules, type Rules } from "../../lua/rules.ts";
+import { currentRules, legacyRules, type Rules, sampledHashRules } from "../../lua/rules.ts";
 import { introducedIn } from "../version.ts";
 
 /**
@@ -6,5 +6,6 @@ import { introducedIn } from "../version.ts";
  * version, the cluster-wide number that selects the state machine's behaviour.
  */
 export function rulesOf({ version }: { readonly version: number }): Rules {
-  return version >= introducedIn.containment ? currentRules : legacyRules;
+  if (version >= introducedIn.accurateScriptCosts) return currentRules;
+  return version >= introducedIn.containment ? sampledHashRules : legacyRules;
 }

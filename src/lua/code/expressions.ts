@@ -180,11 +180,11 @@ function writeIndex(writer: FunctionWriter, table: Code, key: Expression, line: 
     const { text } = writeExpression(writer, key);
     return { text: writer.slowPath(`index(${table.text},${text}${nameArgument(table)})`, line), name };
   }
-  return { text: writer.slowPath(writeField(table.text, field, table), line), name };
+  return { text: writer.slowPath(writeField(writer, table.text, field, table), line), name };
 }
 
-function writeField(text: string, field: string, table: Code): string {
-  return `field(${text},${quoted(field)},${hashText(field)}${nameArgument(table)})`;
+function writeField({ script }: FunctionWriter, text: string, field: string, table: Code): string {
+  return `field(${text},${quoted(field)},${hashText(field, script.rules.hashesAllBytes)}${nameArgument(table)})`;
 }
 
 function writeCall(writer: FunctionWriter, call: Call, object: Code): Code {
@@ -213,7 +213,7 @@ export function writeCallee(writer: FunctionWriter, call: Call, object: Code): C
   writer.cost.items += call.method.length >>> 3;
   const [self, before] = writer.hold(object);
   const name = writer.temporary();
-  const found = `${before}${name}=${writer.slowPath(writeField(self, call.method, object), call.line)}`;
+  const found = `${before}${name}=${writer.slowPath(writeField(writer, self, call.method, object), call.line)}`;
   const called = quoted(`method '${call.method}'`);
   const text = `(${found},typeof ${name}==="function"?${name}:callable(${name},${called}))`;
   return { text, self, isKnown: false };

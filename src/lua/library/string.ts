@@ -87,8 +87,17 @@ function reverse(...args: Value[]): string {
 /** Matches the characters that are special in a Lua pattern. */
 const special = /[\^$*+?.([%-]/;
 
-/** Returns the offset of `source` in `text` from offset `at` on, or -1. */
-function findPlain(text: string, source: string, at: number): number {
+/** Returns the offset of `source` in `text` from offset `from` on, or -1. */
+function findPlain(text: string, source: string, from: number): number {
+  const { chargesBytesRead } = budget.rules;
+  let at = from;
+  // The start of a long search string usually identifies it within a few attempts.
+  for (let attempts = 0; source.length >= 128 && chargesBytesRead && attempts < 16; attempts++, at++) {
+    at = findPlain(text, source.slice(0, 127), at);
+    if (at < 0) return -1;
+    spendBytes(source.length >>> 2);
+    if (text.slice(at, at + source.length) === source) return at;
+  }
   if (source.length >= 128 || budget.rules.isLegacy) {
     // Charge for the worst case, in which a long search string almost matches at every position.
     spendBytes((4 + (source.length >>> 7) * 32) * (text.length - at) + 4 * source.length);
@@ -96,7 +105,7 @@ function findPlain(text: string, source: string, at: number): number {
   }
   const found = text.indexOf(source, at);
   const searched = (found < 0 ? text.length : found) - at;
-  spend(30 + (source.length === 1 ? searched >>> 3 : searched));
+  spend(30 + (source.length === 1 ? searched >>> (chargesBytesRead ? 5 : 3) : searched));
   return found;
 }
 

@@ -1,6 +1,6 @@
 import { spend } from "../budget.ts";
 import { fail } from "../error.ts";
-import { hashText } from "../hash.ts";
+import { hashKey } from "../hash.ts";
 import { one } from "../kinds.ts";
 import { Table } from "../table.ts";
 import type { Value } from "../value.ts";
@@ -116,5 +116,5 @@ export function rawSet(table: Table, key: Value, value: Value, level = 1): void 
 
 /** Reads a string-keyed field without metamethods. Used by library functions. */
 export function fieldOf(table: Table, key: string): Value {
-  return table.getText(key, hashText(key));
+  return table.getText(key, hashKey(key));
 }

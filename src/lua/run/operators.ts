@@ -1,4 +1,4 @@
-import { spendBytes } from "../budget.ts";
+import { budget, spendBytes } from "../budget.ts";
 import { chargeForString, fail } from "../error.ts";
 import { isTrue, one, typeOf } from "../kinds.ts";
 import { textOfNumber } from "../numbers/format.ts";
@@ -70,12 +70,29 @@ export function length(value: Value, name?: string): number {
 }
 
 export function equal(a: Value, b: Value): boolean {
-  if (typeof a === "string") spendBytes(a.length);
+  if (typeof a === "string" && a.length > 64) chargeEquality(a, b);
   if (a === b) return true;
   if (!(a instanceof Table && b instanceof Table) || a.meta === undefined || b.meta === undefined)
     return false;
   const handler = a.meta.get("__eq");
   return handler !== undefined && handler === b.meta.get("__eq") && isTrue(one(call(handler, a, b)));
+}
+
+function chargeEquality(a: string, b: Value): void {
+  if (!budget.rules.chargesBytesRead) spendBytes(a.length);
+  // Testing for equality is four times as fast as ordering.
+  else if (typeof b === "string" && a.length === b.length) spendBytes(comparedBytes(a, b) >>> 2);
+}
+
+/**
+ * Returns an upper bound for the bytes that a comparison of two strings reads before it finds a difference. The
+ * bound is at most 256, or four times their common prefix.
+ */
+function comparedBytes(a: string, b: string): number {
+  const length = Math.min(a.length, b.length);
+  for (let from = 0, to = 256; to < length; from = to, to *= 4)
+    if (a.slice(from, to) !== b.slice(from, to)) return to;
+  return length;
 }
 
 export function less(a: Value, b: Value): boolean {
@@ -91,7 +108,7 @@ export function lessOrEqual(a: Value, b: Value): boolean {
 }
 
 function compareTexts(a: string, b: string): number {
-  spendBytes(Math.min(a.length, b.length));
+  spendBytes(budget.rules.chargesBytesRead ? comparedBytes(a, b) : Math.min(a.length, b.length));
   return a < b ? -1 : Number(a > b);
 }
 

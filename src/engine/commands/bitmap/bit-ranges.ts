@@ -4,6 +4,7 @@ import { bitsPerStep } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, wordsOf } from "../../storage/memory/record.ts";
+import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { readString } from "../shared/lookup.ts";
@@ -120,8 +121,17 @@ function scanBits(
   bit: number,
 ): number {
   const { arena } = x.keyspace;
-  const steps = Math.ceil((last - first) / bitsPerStep);
+  const result = over(
+    bytesOf(arena, handle),
+    wordsOf(arena, handle),
+    valueStart(arena, handle),
+    first,
+    last,
+    bit,
+  );
+  const endsEarly = over === findBit && result >= 0 && x.state.version >= introducedIn.accurateScriptCosts;
+  const steps = Math.ceil(((endsEarly ? result : last) - first) / bitsPerStep);
   x.work += steps;
   if (over === countBits) x.extraWork += steps;
-  return over(bytesOf(arena, handle), wordsOf(arena, handle), valueStart(arena, handle), first, last, bit);
+  return result;
 }

@@ -8,7 +8,6 @@ import {
   negateLongDouble,
   zeroLongDouble,
 } from "../../../base/math/long-double.ts";
-import { stepsPerAddedFloatBit, stepsPerFloatSum } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -18,7 +17,7 @@ import { findKey, findString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { clearDeadline, hasPassed, setDeadline } from "../shared/ttl.ts";
 import { removeRecord } from "../shared/values.ts";
-import { readLongDouble, setNumber } from "./counters.ts";
+import { readLongDouble, setNumber, stepsToAdd } from "./counters.ts";
 import { readDeadline } from "./options.ts";
 
 /** INCREX of Redis 8.8, which increments a number within bounds and sets its TTL, as rate limiters do. */
@@ -65,8 +64,8 @@ const floats: Arithmetic<LongDouble> = {
   invalidValue: notAFloat,
   parse(x, bytes, from, to) {
     const value = readLongDouble(x, bytes, from, to);
-    const bits = value?.mantissa && Number.isFinite(value.exponent) ? Math.abs(value.exponent) : 0;
-    x.work += 2 * (stepsPerFloatSum + bits * stepsPerAddedFloatBit);
+    const exponent = value?.mantissa && Number.isFinite(value.exponent) ? value.exponent : 0;
+    x.work += 2 * stepsToAdd(x, { mantissa: 1n, exponent });
     return value;
   },
   isFinite: ({ exponent }) => Number.isFinite(exponent),

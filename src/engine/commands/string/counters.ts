@@ -7,11 +7,17 @@ import {
   zeroLongDouble,
 } from "../../../base/math/long-double.ts";
 import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
-import { stepsPerAddedFloatBit, stepsPerFloatSum, stepsPerParsedFloatBit } from "../../costs.ts";
+import {
+  legacyStepsPerFloatSum,
+  stepsPerAddedFloatBit,
+  stepsPerFloatSum,
+  stepsPerParsedFloatBit,
+} from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { addWork } from "../../structures/added-work.ts";
+import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { notAFloat, notAnInteger, reject } from "../shared/errors.ts";
 import { findString } from "../shared/lookup.ts";
@@ -107,10 +113,21 @@ function incrbyfloat(x: Execution): void {
 export function sumOfFloats(x: Execution, old: LongDouble, step: LongDouble): string | undefined {
   const sum = addLongDouble(old, step);
   if (sum === undefined) return reject(x, "ERR increment would produce NaN or Infinity");
-  x.work +=
-    stepsPerFloatSum + Math.max(Math.abs(old.exponent), Math.abs(step.exponent)) * stepsPerAddedFloatBit;
+  x.work += Math.max(stepsToAdd(x, old), stepsToAdd(x, step));
   return formatLongDouble(sum);
 }
+
+/** Returns the steps to add a finite number and to format the sum. */
+export function stepsToAdd({ state }: Execution, { mantissa, exponent }: LongDouble): number {
+  if (state.version < introducedIn.accurateScriptCosts)
+    return legacyStepsPerFloatSum + Math.abs(exponent) * stepsPerAddedFloatBit;
+  // Zero has the lowest exponent, but needs no shift.
+  const bits = mantissa === 0n ? 0 : Math.max(Math.abs(exponent) - ordinaryExponent, 0);
+  return stepsPerFloatSum + bits * stepsPerAddedFloatBit;
+}
+
+/** `stepsPerFloatSum` covers binary exponents up to this magnitude, which is that of 10^-10. */
+const ordinaryExponent = 97;
 
 /** Parses bytes[from, to) as a long double, and counts the work for a number with many digits or a large exponent. */
 export function readLongDouble(
