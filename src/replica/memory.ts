@@ -83,6 +83,7 @@ export class MemoryReplica implements Replica {
       origin.out.error(outOfMemory);
       return DONE;
     }
+    if (!command.isPlain) this.#engine.budget.limitScriptPages(this.#engine.executor.scriptPagesMax);
     if (mayWait(command, args)) return this.#submitWaiting(request);
     if (command.route === "read" || command.route === "write") {
       const slice = this.#engine.executor.execute(command, args, db, origin.out);

@@ -9,7 +9,7 @@ import type { State } from "../state/state.ts";
 import type { Waiter } from "../state/waiters/waiter.ts";
 import type { ApplyContext } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import { Demand, pagesAmple, pagesReserved } from "../storage/memory/demand.ts";
+import { Demand, pagesAmple, pagesReserved, scriptPagesMaxOf } from "../storage/memory/demand.ts";
 import { createdOf } from "../storage/memory/record.ts";
 import { introducedIn } from "../version.ts";
 import { applyTransaction } from "./apply-transaction.ts";
@@ -122,6 +122,7 @@ export class Executor implements NestedExecutor {
     context.isUndoable = true;
     x.maySlice = false;
     const savedDraws = x.draws;
+    const { pageStepsLeft } = budget;
     // Hash the revision, or consecutive transactions would pick nearly the same random keys.
     x.draws = Math.imul(state.revision, 0x9e3779b1);
     /** The database of each command that changed something. */
@@ -144,7 +145,10 @@ export class Executor implements NestedExecutor {
     const isDone = budget.error === "";
     const isCommitted = isDone && !isDryRun;
     if (isCommitted) state.commit();
-    else state.undo();
+    else {
+      state.undo();
+      budget.pageStepsLeft = pageStepsLeft;
+    }
     context.isUndoable = false;
     if (!isDone && !isDryRun) budget.recordAbort(out);
     if (!isCommitted || changedDbs.length === 0) {
@@ -230,7 +234,8 @@ export class Executor implements NestedExecutor {
     const x = this.#execution;
     const { command: outerCommand, args: outerArgs, out: outerOut, db: outerDb, changed, work, workLeft } = x;
     x.workLeft = steps;
-    this.#run(command, args, db, out);
+    if (this.state.budget.pageStepsLeft === Number.POSITIVE_INFINITY) this.#run(command, args, db, out);
+    else this.#runWithinPages(command, args, db, out);
     let stepsUsed = x.work + requestWork(command, args);
     if (
       x.changed &&
@@ -290,6 +295,15 @@ export class Executor implements NestedExecutor {
     return isDone;
   }
 
+  /**
+   * The pages that the scripts of a new log entry may allocate. Unless it is Infinity, whoever relies on `hasRoomFor`
+   * must enforce it with `TransactionBudget.limitScriptPages`.
+   */
+  get scriptPagesMax(): number {
+    const { version, pages } = this.state;
+    return version >= introducedIn.scriptPageLimits ? scriptPagesMaxOf(pages) : Number.POSITIVE_INFINITY;
+  }
+
   /** Whether so few memory pages are free that commands that add data must be rejected. */
   get isAlmostFull(): boolean {
     const { pages } = this.state;
@@ -308,12 +322,12 @@ export class Executor implements NestedExecutor {
     const { pages } = this.state;
     if (pages.leastLeft - promised >= pagesAmple(pages)) return true;
     const demand = this.#demand;
-    demand.clear();
+    demand.clear(this.scriptPagesMax);
     forEachWithin(command, args, (each, innerArgs) => {
       const allocates = this.table.commandsById[each.id]?.allocates;
       if (allocates !== undefined) demand.add(allocates, each, innerArgs);
     });
-    const reserved = demand.grows ? pagesReserved(pages) : 0;
+    const reserved = demand.reservedIn(pages);
     return demand.pages === 0 || pages.leastLeft - promised - reserved >= demand.pages;
   }
 
@@ -327,6 +341,24 @@ export class Executor implements NestedExecutor {
     const { state } = this;
     if (!state.isInTransaction) return true;
     return state.budget.hold(heldWork(command, args, steps, this.table.commandsById[command.id]!.allocates));
+  }
+
+  /** Executes a command of a script whose pages are limited. If it needs too many, its work counts as infinite. */
+  #runWithinPages(command: Command, args: Arguments, db: number, out: ReplyWriter): void {
+    const x = this.#execution;
+    const { budget } = this.state;
+    const { allocates } = this.table.commandsById[command.id]!;
+    if (allocates === "none" || allocates === "script" || !this.state.isInTransaction) {
+      this.#run(command, args, db, out);
+      return;
+    }
+    let steps = requestWork(command, args);
+    if (steps <= budget.pageStepsLeft) {
+      x.workLeft = Math.min(x.workLeft, budget.pageStepsLeft);
+      this.#run(command, args, db, out);
+      steps += x.work;
+    }
+    if (!budget.holdPages(heldWork(command, args, steps, allocates))) x.work = Number.POSITIVE_INFINITY;
   }
 
   #run(command: Command, args: Arguments, db: number, out: ReplyWriter): void {

@@ -3,7 +3,6 @@ import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import { commandOf, findCommand } from "../../protocol/commands/table.ts";
-import { nameAt } from "../scripts/programs.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
@@ -136,7 +135,8 @@ export class Growth {
     const runner = at === 0 ? command : findCommand(args, at)!;
     const bytes = scriptGrowth.predict(signatureOf(keyspace, runner, args, at));
     // The call will fail with NOSCRIPT. A pending command that loads the script has its own estimate.
-    if (bytes === unknown && runner.script === "hash" && !scripts.has(nameAt(args, at + 1))) return 0;
+    if (bytes === unknown && runner.script === "hash" && !scripts.has(args.text(at + 1).toLowerCase()))
+      return 0;
     this.#creates(bytes);
     return this.#largestBytes;
   }

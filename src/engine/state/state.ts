@@ -289,6 +289,7 @@ export class State {
     context.estimate = context.now;
     context.revision = this.revision + 1;
     this.#scriptsRun = 0;
+    this.budget.limitScriptPages(Number.POSITIVE_INFINITY);
     this.history.beginEntry();
     const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
     if (removed > 0) this.revision++;

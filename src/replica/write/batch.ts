@@ -81,6 +81,8 @@ export class Batch {
   writes = 0;
   /** Maximum number of memory pages that applying the batch can allocate (see Executor.hasRoomFor). */
   pages = 0;
+  /** Whether the batch contains KVORUM SCRIPTPAGES (script-pages.ts). */
+  limitsScripts = false;
   /** The session ID and sequence number that deduplicate the batch; 0 if it has none. */
   session = 0;
   sequence = 0;

@@ -10,6 +10,7 @@ import type { Condition } from "../condition.ts";
 import { FULL, LATER, type Origin, type Request, type Verdict } from "../contract.ts";
 import { outOfMemory, partLost } from "../errors.ts";
 import { maxPagesOf } from "./batch.ts";
+import { limitScriptPages } from "./script-pages.ts";
 import { joinCommand, type Split } from "./split.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -177,6 +178,7 @@ class LongWrite implements Origin {
       else queue.later(this);
       return;
     }
+    limitScriptPages(engine, queue, { command: this.#command, args: this.#args }, quorum);
     const join = joinCommand(id, this.#args, index);
     const pages = maxPagesOf(index === 0 ? this.#args : join);
     if (queue.addWrite(join, this.#db, this.#origin, quorum, pages) === FULL) {

@@ -13,6 +13,7 @@ import type { Quorums } from "../read/quorums.ts";
 import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts";
 import { versionForSize } from "./legacy-sizes.ts";
 import { LongWrites } from "./long-writes.ts";
+import { limitScriptPages } from "./script-pages.ts";
 import { splitOf } from "./split.ts";
 import type { VersionGate } from "./version-gate.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -94,6 +95,7 @@ export class Writes {
     const logged = isBlocking ? this.#waiting.entryOf(args) : args;
     const split = splitOf(command, logged, this.#engine.version);
     if (split !== undefined) return this.#longWrites.submit({ ...request, args: logged }, split, wanted);
+    if (!command.isPlain) limitScriptPages(this.#engine, this.#queue, request, wanted);
     return this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
   }
 

@@ -79,6 +79,7 @@ export class ReplayStore implements KeySource {
     engine.usesRealTime = isStreamRestore || command.group === "stream" || command.name === "xrestore";
     // Advance the engine as a log entry would, which frees the memory of deleted keys.
     engine.advance(engine.now, 0);
+    engine.budget.limitScriptPages(engine.executor.scriptPagesMax);
     const slice = engine.executor.execute(command, args, db, this.#out);
     while (slice?.() === false);
     engine.usesRealTime = false;

@@ -25,6 +25,7 @@ export const scriptCommands: EngineCommands = {
   },
   "script|load": { run: load, since: 7, allocates: "request", event: "none" },
   "kvorum|scripttime": { run: setTime, since: 7, allocates: "request", event: "none" },
+  "kvorum|scriptpages": { run: limitPages, since: 9, allocates: "none", event: "none" },
   "script|exists": { run: exists, since: 7, allocates: "none", event: "none" },
   "script|flush": { run: flush, since: 7, allocates: "none", event: "none" },
 };
@@ -140,6 +141,12 @@ function load(x: Execution): void {
  */
 function setTime({ args, state, out }: Execution): void {
   state.scriptTime.setLimit(Number(args.text(2)));
+  out.ok();
+}
+
+/** KVORUM SCRIPTPAGES pages: limits the memory pages that the following scripts of this log entry may allocate. */
+function limitPages({ args, state, out }: Execution): void {
+  state.budget.limitScriptPages(Number(args.integer(2) ?? 0));
   out.ok();
 }
 

@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerCompiledByte, stepsPerGeneratedByte, stepsPerMs } from "../../costs.ts";
 import { limitsOf } from "../../replicated-limits.ts";
+import { pageBytes } from "../../storage/memory/pages.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
 import type { ScriptTime } from "./script-time.ts";
 
@@ -42,6 +43,8 @@ export class TransactionBudget {
   #minStepsLeft = 0;
   #scriptStepsLeft = 0;
   #writeStepsLeft = 0;
+  /** The steps that the writes of all further scripts of this log entry may take. See `limitScriptPages`. */
+  pageStepsLeft: number = Number.POSITIVE_INFINITY;
   /** The name and the budget of the script that was aborted. */
   #aborted: readonly [name: string, steps: number] | undefined;
   /**
@@ -76,6 +79,19 @@ export class TransactionBudget {
     if (this.#compiledBytes === 0) return;
     this.#forgetCompiled();
     this.#compiledBytes = 0;
+  }
+
+  /** Limits the pages that scripts may allocate until the next log entry. A step allocates at most two bytes. */
+  limitScriptPages(pages: number): void {
+    this.pageStepsLeft = (pages * pageBytes) / 2;
+  }
+
+  /** Charges a script's write to the limit of `limitScriptPages`. Returns false if that is exceeded. */
+  holdPages(steps: number): boolean {
+    this.pageStepsLeft -= steps;
+    if (this.pageStepsLeft >= 0) return true;
+    this.error ||= `OOM a database is too close to its maximum size for the writes of this script: ${undone}. Split its work, or delete keys`;
+    return false;
   }
 
   /** Returns the steps that the next command may use. */

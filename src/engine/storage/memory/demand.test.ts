@@ -198,6 +198,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "kvorum|forget",
     "kvorum|part",
     "kvorum|present",
+    "kvorum|scriptpages",
     "kvorum|unblock",
     "kvorum|used",
     "lease|revoke",

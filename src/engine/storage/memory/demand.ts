@@ -43,7 +43,8 @@ export type Allocation = "none" | "request" | "elements" | "value" | "result" | 
  * reserve (`pagesReserved`) covers that excess.
  *
  * These bounds are far too high for long transactions, which copy a shared node only once, and a script's
- * writes are not known in advance. Both are bounded by `pagesDemandedMax` instead.
+ * writes are not known in advance. Both are bounded by `pagesDemandedMax` instead, and scripts also by
+ * `scriptPagesMaxOf`.
  */
 export class Demand {
   /** Whether any of the commands has the `denyoom` flag, and so is rejected when memory is short. */
@@ -55,8 +56,11 @@ export class Demand {
   #copies = 0;
   #hasResult = false;
   #hasScript = false;
+  #scriptPagesMax = Number.POSITIVE_INFINITY;
 
-  clear(): void {
+  /** `scriptPagesMax` is the limit under which scripts will run. See `scriptPagesMaxOf`. */
+  clear(scriptPagesMax: number = Number.POSITIVE_INFINITY): void {
+    this.#scriptPagesMax = scriptPagesMax;
     this.grows = false;
     this.#puts = 0;
     this.#putBytes = 0;
@@ -73,7 +77,6 @@ export class Demand {
     const bytes = args.to - args.from;
     if (allocates === "script") {
       this.#hasScript = true;
-      this.grows = true;
       return;
     }
     if (allocates === "request") {
@@ -89,9 +92,16 @@ export class Demand {
     }
   }
 
+  /** Returns the pages that must stay free. Scripts may use half of the reserve, since they might only read or delete. */
+  reservedIn(pool: PagePool): number {
+    if (this.grows) return pagesReserved(pool);
+    return this.#hasScript ? pagesReserved(pool) / 2 : 0;
+  }
+
   get pages(): number {
-    if (this.#hasScript) return pagesDemandedMax;
     let pages = this.#copies + pagesForPuts(this.#puts, this.#putBytes);
+    // The write that exceeds the limit of scripts may allocate as much again before it is stopped.
+    if (this.#hasScript) pages += classes + 2 * this.#scriptPagesMax;
     if (this.#elements > 0) pages += pagesForElements(this.#elements, this.#elementBytes);
     return Math.min(this.#hasResult ? pages + pagesForResult : pages, pagesDemandedMax);
   }
@@ -131,3 +141,15 @@ export function pagesReserved(pool: PagePool): number {
 export function pagesAmple(pool: PagePool): number {
   return pagesReserved(pool) + pagesDemandedMax;
 }
+
+/**
+ * Returns the pages that the scripts of one log entry may allocate, or Infinity if any script fits. It is an eighth
+ * of the free pages, because several entries and members can have scripts in flight.
+ */
+export function scriptPagesMaxOf(pool: PagePool): number {
+  if (pool.leastLeft >= pagesAmple(pool)) return Number.POSITIVE_INFINITY;
+  return Math.max((pool.leastLeft - pagesReserved(pool)) >> 3, scriptPagesMin);
+}
+
+/** Enough for about 20,000 small writes. Its demand fits into half of the reserve. */
+const scriptPagesMin = 64;
