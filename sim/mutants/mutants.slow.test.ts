@@ -47,6 +47,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "log-not-synced": { seconds: 6, clients: 2, ...noPrograms },
   "keys-survive-lease": { seconds: 5 },
   "acknowledged-comes-again": { seconds: 5 },
+  "members-share-session-limit": { seconds: 15, voters: 3, faults: ["crash"], clients: 1, ...noPrograms },
   "write-after-freeze": oneSplit,
   "stale-read-at-parent": oneSplit,
   "session-id-reused": oneSplit,
@@ -55,6 +56,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
 /** Seeds that are known to find a bug in its small run. If a change has moved the bug, all seeds are tried. */
 const knownSeeds: Readonly<Record<string, number>> = {
   "vote-forgotten-by-loser": 20,
+  "members-share-session-limit": 15,
   "log-not-synced": 3,
   "keys-survive-lease": 2,
 };

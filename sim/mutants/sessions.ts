@@ -33,6 +33,15 @@ export const sessions: readonly Mutant[] = [
     wrong: 'if (sequence <= low)\n            return "apply";',
   },
   {
+    name: "members-share-session-limit",
+    bug: "A member gets no session for its own writes while clients have filled the session table.",
+    rule: "No client can exhaust what members need (docs/reference/limits.md, When a client exhausts a limit).",
+    foundBy: ["simulator"],
+    file: "engine/state/state.js",
+    right: 'this.version >= introducedIn.isolatedLimits || this.sessions.openRefusal === ""',
+    wrong: 'this.sessions.openRefusal === ""',
+  },
+  {
     name: "local-expiry",
     bug: "Keys expire by the clock of each node.",
     rule: "Nothing in apply reads a clock: entries carry the time (src/engine/README.md).",

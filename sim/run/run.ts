@@ -18,6 +18,7 @@ import { SimClient } from "./client.ts";
 import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
 import { sliceEtcdRequests } from "./etcd/slicing.ts";
+import { GreedyClient } from "./greedy-client.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
 import { ClusterOperator } from "./operator.ts";
 import { limited, type RunOptions } from "./options.ts";
@@ -57,6 +58,8 @@ const judging = {
 };
 /** The time for operations in flight to complete: the longest write timeout plus the clients' own timeout. */
 const restMsMax = 60_000;
+/** The time for a write after convergence. It ends before the session of a crashed member expires and frees a slot. */
+const writeMsMax = 35_000;
 /**
  * How far the replicated wall time may be from the median of the clocks. It corrects only differences above a
  * second, a leader trusts its own clock up to a second from the others, and their reports are delayed.
@@ -123,6 +126,7 @@ export class SimRun {
     const words = [describeKnobs(this.world.knobs), describeWorkload(this.#workload)];
     if (programs > 0) words.push(`${programs} programs`);
     if (applications > 0) words.push(`${applications} applications`);
+    if (GreedyClient.isIn(this.#seed)) words.push("a client leaks sessions");
     return words.join("; ");
   }
 
@@ -140,9 +144,13 @@ export class SimRun {
   async run(): Promise<RunResult> {
     using _ = sliceEtcdRequests();
     observeReached((point) => this.#reached.count(point));
+    using greedy = GreedyClient.isIn(this.#seed)
+      ? new GreedyClient(this.#seed, this.world.scheduler, this.#watch.settlement)
+      : undefined;
+    greedy?.leak(this.#nodes);
     try {
       await this.#safety();
-      await this.#liveness();
+      await this.#liveness(greedy);
     } catch (error) {
       if (error instanceof StandStill) this.#violations.add(error.message);
       else this.#crashes.add(`A node has crashed: ${error instanceof Error ? error.stack : error}`);
@@ -164,7 +172,7 @@ export class SimRun {
     storm.end();
   }
 
-  async #liveness(): Promise<void> {
+  async #liveness(greedy: GreedyClient | undefined): Promise<void> {
     const { scheduler } = this.world;
     const { convergence } = this.#watch.checkers;
     convergence.healed(() => this.#watch.members, scheduler.nowMs * 1000);
@@ -176,6 +184,7 @@ export class SimRun {
       convergence.isReached(limitMs * 1000 + 1);
       return;
     }
+    if (greedy !== undefined) await this.#checkWrites(greedy);
     if (!(await this.#until(() => this.#clients.every((client) => client.isAtRest), limitMs + restMsMax)))
       this.#violations.add("Clients still wait for replies, long after everything was healed.");
     const haveEnded = (): boolean => this.#programs?.waitsFor === undefined;
@@ -194,6 +203,14 @@ export class SimRun {
       this.#judgeState();
       await this.#rest();
     }
+  }
+
+  async #checkWrites(greedy: GreedyClient): Promise<void> {
+    greedy.probe(() => this.#members);
+    await this.#until(() => greedy.starved.size === 0, this.world.scheduler.nowMs + writeMsMax);
+    greedy.isLeaking = false;
+    for (const [id, error] of greedy.starved)
+      this.#violations.add(`${id} completes no write after a client has leaked sessions: ${error}`);
   }
 
   /** Checks the final state on one member, since all have the same state. */

@@ -61,6 +61,11 @@ export const introducedIn = {
   scriptPageLimits: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. Release 0.3.0. */
   confirmedDelivery: 9,
+  /**
+   * A client that exhausts sessions, leases or the script cache does not affect members or the plain commands
+   * of other clients. Release 0.3.0.
+   */
+  isolatedLimits: 9,
 } as const;
 
 /** The highest engine version that this release supports. */

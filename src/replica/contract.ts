@@ -349,6 +349,8 @@ export interface Store {
   readonly etcdMemory: Readonly<Record<"keyBytes" | "gapBytes" | "historyBytes", number>>;
   /** The approximate memory of all leases, in bytes. */
   readonly leaseBytes: number;
+  /** The approximate memory of all sessions, their stored replies and the script cache, in bytes. */
+  readonly sessionAndScriptBytes: number;
   readonly revision: number;
   readonly expiredKeys: number;
   /** Number of hash fields that have expired. */

@@ -89,6 +89,10 @@ export class EngineStore implements Store {
     return { keyBytes, gapBytes, historyBytes: history.residentBytesOf(db) };
   }
 
+  get sessionAndScriptBytes(): number {
+    return this.#engine.sessions.residentBytes + this.#engine.scripts.bytes;
+  }
+
   get leaseBytes(): number {
     return this.#engine.leases.bytes;
   }

@@ -263,6 +263,7 @@ export class Admission {
     const { replica, budget, etcdDatabase } = this.#server;
     // The request is held, and checked again when it is known which limit applies.
     if (etcdDatabase.isPending && isEtcdRequest(command)) return "";
+    if (leaseGrants.has(command.fullName) && budget.hasTooManyLeases) return tooManyLeases;
     if (!this.#usesEtcdQuota(command)) return this.isOverMemory(command, args) ? overMaxmemory : "";
     if (replica.store.isFull) return overMaxmemory;
     return budget.isOverEtcdQuota ? overEtcdQuota : "";
@@ -337,4 +338,6 @@ export const noAuth = "NOAUTH Authentication required.";
 const earlierWritesFailed =
   "CLUSTERDOWN earlier writes could not be committed: this was not applied, try again";
 const overEtcdQuota = "OOM the etcd database has reached 'etcd-quota': delete keys, or raise it";
+const leaseGrants: ReadonlySet<string> = new Set(["lease|grant", "etcd|leasegrant", "etcd|leasecopy"]);
+const tooManyLeases = "OOM too many leases: they may use a quarter of 'maxmemory'. Revoke some, or raise it";
 const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";

@@ -28,6 +28,7 @@ import type { ClientMemory } from "./memory/client-memory.ts";
 import type { Evictor } from "./memory/evictor.ts";
 import type { Releaser } from "./memory/releaser.ts";
 import type { Reservations } from "./memory/reservations.ts";
+import type { WatchMemory } from "./memory/watch-memory.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
@@ -103,6 +104,7 @@ export interface ServerContext {
   readonly loop: LoopWatch;
   readonly backups: Backups;
   readonly watches: Watches;
+  readonly watchMemory: WatchMemory;
   readonly access: AccessControl;
   readonly admission: Admission;
   readonly monitors: Monitors;

@@ -37,6 +37,7 @@ import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
 import { Releaser } from "./memory/releaser.ts";
 import { Reservations } from "./memory/reservations.ts";
+import { WatchMemory } from "./memory/watch-memory.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
 import { EtcdDatabase } from "./settings/etcd-database.ts";
@@ -76,6 +77,7 @@ export class Server implements ServerContext {
 
   /** Notifies clients of key changes. */
   readonly watches: WatchHub;
+  readonly watchMemory: WatchMemory = new WatchMemory(() => limits.watchesBytesMax);
   readonly messages: PubSubHub;
   /** Sends invalidation messages for client-side caching. */
   readonly tracking: Tracking;

@@ -7,6 +7,7 @@ import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientOptions } from "../../src/client/options/options.ts";
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { type MockReply, status } from "../support/clients/replies.ts";
+import { until } from "../support/until.ts";
 
 /**
  * The outcome of a write that is refused, lost or resent, against a mock server with a scripted reply for
@@ -126,6 +127,35 @@ test("a write that was applied on too few voters reports that", () =>
   having(leader("-UNDER_REPLICATED this was applied"), async (client) => {
     await assert.rejects(client.set("a", 1), { code: "UNDER_REPLICATED", applied: "yes" });
   }));
+
+const repliesFull = "-BUSY the replies of all sessions take 67000000 bytes of 67108864";
+
+test("a write that the full session table refuses is sent without a number, and then not retried", () =>
+  having(leader(repliesFull, cut, 1), async (client, server) => {
+    await assert.rejects(client.increment("n"), { code: "UNKNOWN_OUTCOME", applied: "maybe" });
+    assert.deepEqual(numbersOf(server), ["1/1"]);
+    assert.equal(server.commands.filter(([name]) => name === "INCR").length, 1);
+  }));
+
+test("a write that may have been applied keeps its number while the session table is full", () =>
+  having(leader(cut, repliesFull, 1), async (client, server) => {
+    assert.equal(await client.increment("n"), 1);
+    assert.deepEqual(numbersOf(server), ["1/1", "1/1", "1/1"]);
+  }));
+
+test("a client that got no session asks again later", () => {
+  let opens = 0;
+  const usual = leader();
+  const answer: Answer = (words, ...rest) => {
+    if (words[1] === "OPEN" && opens++ === 0) return "-BUSY 32768 sessions are open";
+    return words.includes("INCR") ? 1 : usual(words, ...rest);
+  };
+  return having(answer, async (client, server) => {
+    await client.increment("n");
+    assert.deepEqual(numbersOf(server), []);
+    await until(async () => (await client.increment("n")) === 1 && numbersOf(server).length > 0, 50);
+  });
+});
 
 test("transient refusals are retried", () =>
   having(

@@ -1,16 +1,15 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { Etcd3 } from "etcd3";
 import { KvClient } from "../../src/client/api/client.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
+import { whileBlocked } from "../support/blocked-workers.ts";
 import { Cluster } from "../support/cluster.ts";
 import { endpoint, endpoints, ids } from "../support/etcd/members.ts";
-import { oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
+import { oldRelease, requireRelease, secondRelease, thirdRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { until } from "../support/until.ts";
-
-const needsRelease = requireRelease(secondRelease, "test/golden.test.ts opens its data");
 
 const script = "return redis.call('incrby', KEYS[1], ARGV[1])";
 const library =
@@ -60,54 +59,60 @@ async function prepare(client: KvClient): Promise<string> {
   return String(await client.call("SCRIPT", "LOAD", script));
 }
 
-test(
-  "a rolling upgrade keeps every data type, scripts, watches and leases in use",
-  needsRelease,
-  async (t) => {
-    await using cluster = new Cluster(ids);
-    const start = (id: string, ...options: string[]) =>
-      cluster.start(id, "--cluster", cluster.list, "--etcd-listen", endpoint(cluster, id), ...options);
-    cluster.program = oldRelease(secondRelease);
-    for (const id of ids) start(id);
-    for (const id of ids) await cluster.serving(id);
-    // A node that is never restarted gets the same commands, and supplies the expected replies.
-    await using single = await SpawnedNode.startForLong();
-    await using reference = new KvClient(`127.0.0.1:${single.port}`);
-    await using client = new KvClient(ids.map((id) => cluster.clientsOf(id)));
-    const etcd = new Etcd3({ hosts: endpoints(cluster, "n1").map((address) => `http://${address}`) });
-    t.after(() => etcd.close());
-    const sha = await prepare(client);
-    await prepare(reference);
+for (const release of [secondRelease, thirdRelease])
+  test(
+    `a rolling upgrade from ${release} keeps every data type, scripts, blocked clients, watches and leases in use`,
+    requireRelease(release, "test/golden.test.ts opens its data"),
+    (t) => upgradeUnderLoad(t, release),
+  );
 
-    const lease = etcd.lease(20);
-    await lease.put("leased").value("v");
-    const seenByEtcd: string[] = [];
-    const etcdWatcher = await etcd.watch().prefix("watched/").create();
-    etcdWatcher.on("put", ({ value }) => seenByEtcd.push(String(value)));
-    const seenByClient: string[] = [];
-    const since = Number((await etcd.getAll().prefix("watched/").exec()).header.revision);
-    const watching = (async () => {
-      for await (const { key, value } of client.watch("watched/", { since })) {
-        if (key === "watched/end") return;
-        seenByClient.push(String(value));
-      }
-    })();
+async function upgradeUnderLoad(t: TestContext, release: string): Promise<void> {
+  await using cluster = new Cluster(ids);
+  const start = (id: string, ...options: string[]) =>
+    cluster.start(id, "--cluster", cluster.list, "--etcd-listen", endpoint(cluster, id), ...options);
+  cluster.program = oldRelease(release);
+  for (const id of ids) start(id);
+  for (const id of ids) await cluster.serving(id);
+  // A node that is never restarted gets the same commands, and supplies the expected replies.
+  await using single = await SpawnedNode.startForLong();
+  await using reference = new KvClient(`127.0.0.1:${single.port}`);
+  await using client = new KvClient(ids.map((id) => cluster.clientsOf(id)));
+  const etcd = new Etcd3({ hosts: endpoints(cluster, "n1").map((address) => `http://${address}`) });
+  t.after(() => etcd.close());
+  const sha = await prepare(client);
+  await prepare(reference);
 
-    let rounds = 0;
-    let isWriting = true;
-    const writing = (async () => {
-      for (; isWriting; rounds++)
-        for (const [name, ...args] of writes(rounds + 1, sha))
-          assert.deepEqual(await client.call(name!, ...args), await reference.call(name!, ...args), name);
-    })();
-    const writeMore = (): Promise<void> => {
-      const target = rounds + 8;
-      return Promise.race([writing, until(() => rounds >= target || !isWriting)]);
-    };
+  const lease = etcd.lease(20);
+  await lease.put("leased").value("v");
+  const seenByEtcd: string[] = [];
+  const etcdWatcher = await etcd.watch().prefix("watched/").create();
+  etcdWatcher.on("put", ({ value }) => seenByEtcd.push(String(value)));
+  const seenByClient: string[] = [];
+  const since = Number((await etcd.getAll().prefix("watched/").exec()).header.revision);
+  const watching = (async () => {
+    for await (const { key, value } of client.watch("watched/", { since })) {
+      if (key === "watched/end") return;
+      seenByClient.push(String(value));
+    }
+  })();
 
-    try {
-      cluster.program = undefined;
-      for (const id of ids) {
+  let rounds = 0;
+  let isWriting = true;
+  const writing = (async () => {
+    for (; isWriting; rounds++)
+      for (const [name, ...args] of writes(rounds + 1, sha))
+        assert.deepEqual(await client.call(name!, ...args), await reference.call(name!, ...args), name);
+  })();
+  const writeMore = (): Promise<void> => {
+    const target = rounds + 8;
+    return Promise.race([writing, until(() => rounds >= target || !isWriting)]);
+  };
+
+  try {
+    cluster.program = undefined;
+    for (const id of ids) {
+      const others = ids.filter((other) => other !== id).map((other) => cluster.addressOf(other));
+      await whileBlocked(others, client, async () => {
         await writeMore();
         // The new release starts from a snapshot of the old one, and replays the log after it.
         assert.equal(await cluster.call(id, "SAVE"), "OK");
@@ -115,31 +120,32 @@ test(
         assert.equal(await cluster.stop(id), 0);
         start(id, "--state-check-interval", "1");
         await cluster.serving(id);
-      }
-      for (const id of ids)
-        await cluster.logs(id, new RegExp(`upgraded to engine version ${engineVersionMax}:`));
-      await writeMore();
-    } finally {
-      isWriting = false;
+        if (id !== ids.at(-1)) return;
+        for (const each of ids)
+          await cluster.logs(each, new RegExp(`upgraded to engine version ${engineVersionMax}:`));
+      });
     }
-    await writing;
+    await writeMore();
+  } finally {
+    isWriting = false;
+  }
+  await writing;
 
-    const expected = Array.from({ length: rounds }, (_, i) => String(i + 1));
-    await until(() => seenByEtcd.length >= rounds);
-    assert.deepEqual(seenByEtcd, expected);
-    await etcdWatcher.cancel();
-    await client.set("watched/end", "");
-    await watching;
-    assert.deepEqual(seenByClient, expected);
+  const expected = Array.from({ length: rounds }, (_, i) => String(i + 1));
+  await until(() => seenByEtcd.length >= rounds);
+  assert.deepEqual(seenByEtcd, expected);
+  await etcdWatcher.cancel();
+  await client.set("watched/end", "");
+  await watching;
+  assert.deepEqual(seenByClient, expected);
 
-    using plain = await RawClient.connect(single.port);
-    for (const id of ids)
-      for (const read of reads)
-        assert.deepEqual(await cluster.call(id, ...read), await plain.call(...read), `${id}: ${read[0]}`);
+  using plain = await RawClient.connect(single.port);
+  for (const id of ids)
+    for (const read of reads)
+      assert.deepEqual(await cluster.call(id, ...read), await plain.call(...read), `${id}: ${read[0]}`);
 
-    assert.equal((await lease.keepaliveOnce()).TTL, "20");
-    assert.equal(await cluster.call("n2", "GET", "leased"), "v");
-    await lease.revoke();
-    assert.equal(await cluster.call("n2", "GET", "leased"), null);
-  },
-);
+  assert.equal((await lease.keepaliveOnce()).TTL, "20");
+  assert.equal(await cluster.call("n2", "GET", "leased"), "v");
+  await lease.revoke();
+  assert.equal(await cluster.call("n2", "GET", "leased"), null);
+}

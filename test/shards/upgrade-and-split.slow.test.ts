@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
+import { formatAddress } from "../../src/base/address.ts";
+import { KvClient } from "../../src/client/api/client.ts";
+import { engineVersionMax } from "../../src/engine/version.ts";
+import { whileBlocked } from "../support/blocked-workers.ts";
+import { oldRelease, requireRelease, secondRelease, thirdRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { CounterLoad } from "./counter-load.ts";
@@ -38,5 +42,32 @@ test(
     using after = await RawClient.connect(port, host);
     for (const key of keys) assert.equal(String(await after.call("GET", key)), `value of ${key}`);
     assert.ok((await cluster.list()).every((shard) => shard.keys > 200));
+  },
+);
+
+test(
+  "the shards of 0.2.0 are upgraded machine by machine while clients write and block",
+  requireRelease(thirdRelease, "test/durable/golden.test.ts opens its data"),
+  async () => {
+    await using cluster = new ShardedProcesses({ shards: 2 });
+    const program = oldRelease(thirdRelease);
+    for (const id of cluster.founders) cluster.startMachine(id, 2, { program });
+    await cluster.untilServing(2);
+    const addresses = cluster.founders.map((id) => cluster.addressOf(id));
+    await using load = new CounterLoad(addresses);
+    await using producer = new KvClient(addresses.map(formatAddress));
+    for (const id of cluster.founders) {
+      await cluster.stopMachine(id);
+      await load.check();
+      const others = [...cluster.machines.keys()].map((other) => cluster.addressOf(other));
+      await whileBlocked(others, producer, async () => {
+        await cluster.startMachine(id).sees(/serves on/);
+        await load.check();
+      });
+    }
+    const upgraded = `upgraded to engine version ${engineVersionMax}:`;
+    for (const machine of cluster.machines.values())
+      await cluster.until(() => machine.stderr.split(upgraded).length > 2);
+    await whileBlocked(addresses, producer, () => load.check());
   },
 );

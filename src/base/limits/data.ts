@@ -79,6 +79,11 @@ export const dataLimits = {
    * work).
    */
   nodesFreedPerTick: 4_096,
+  /**
+   * Maximum number of leases, which take about 250 MB and cannot be evicted. It is far more than a cluster can
+   * renew. It is enforced while applying log entries, so a change needs a new engine version.
+   */
+  leasesMax: 4_194_304,
   /** Maximum lease TTL, the same as in etcd. */
   leaseMsMax: 9_000_000_000_000,
   /**
@@ -91,6 +96,8 @@ export const dataLimits = {
    * its clients.
    */
   clientWatchesMax: 10_000,
+  /** Maximum heap memory of the WATCHKEYS and etcd watches of a node, enough for 500,000 of them. */
+  watchesBytesMax: 1_073_741_824, // 1 GiB
   /**
    * Interval at which an idle watch reports the revision to resume from. It is well below the history-age
    * setting.

@@ -330,6 +330,9 @@ export class Dispatcher implements Owner {
       case "noSession":
         this.#newNumber(operation);
         break;
+      case "sessionsFull":
+        this.#sendUnnumbered(operation);
+        break;
       case "noScript":
         if (operation.useSource()) this.#beginAgain(operation);
         else operation.fail(operation.lastError);
@@ -385,6 +388,19 @@ export class Dispatcher implements Owner {
     }
     this.#sessions.lost(operation);
     this.#sessions.number(operation, this.#ownerOf(operation));
+  }
+
+  /**
+   * Handles a full session table. A write that was definitely not applied is sent without a sequence number,
+   * so that other clients cannot stop it. It is then not retried if its outcome is unknown.
+   */
+  #sendUnnumbered(operation: Operation): void {
+    if (operation.number === undefined) operation.fail(operation.lastError!);
+    else if (operation.isInDoubt) this.#retry(operation, false);
+    else {
+      this.#sessions.release(operation);
+      this.#try(operation);
+    }
   }
 
   /** Retries an operation: immediately for the first attempts, then with backoff. */

@@ -13,6 +13,8 @@ export type Outcome =
   | { readonly type: "unknown" }
   /** The server does not know the session of the write. */
   | { readonly type: "noSession" }
+  /** The command was not executed, because the space that all sessions share is used up. */
+  | { readonly type: "sessionsFull" }
   /** The server has not cached the script that EVALSHA names. */
   | { readonly type: "noScript" }
   /** The error is final and is returned to the caller. */
@@ -41,6 +43,9 @@ const bareIpv6 = /^([^[\]]*:[^[\]]*):(\d+)$/;
 /** The location that the server appends to an error that was raised in a script or function. */
 const raisedByScript = / script: \S+, on \S+:\d+\.$/;
 
+/** Matches the errors of the limits that all sessions share. */
+export const sessionsFull: RegExp = /^BUSY (?:\d+ sessions are open|the replies of all sessions take)/;
+
 /** The texts with which kvorum and Redis refuse a command before it is executed. */
 const refusedByServer = new RegExp(
   [
@@ -49,6 +54,7 @@ const refusedByServer = new RegExp(
     "^LOADING (?:kvorum|this member|the configured users|Redis|Valkey)",
     "^MISCONF (?:the disk|this member|.*takes no more writes)",
     "^NOSESSION (?:session \\d+ is|the session has)",
+    "^BUSY too many sessions are open",
     "^TRYAGAIN a split is moving",
     "^READONLY You can't",
     "^MASTERDOWN Link",
@@ -59,6 +65,7 @@ const refusedByServer = new RegExp(
 export function outcomeOf({ code, message }: ReplyError, runsScript: boolean = false): Outcome {
   // An error that a script has raised can have any code, and a retry would repeat the script's writes.
   if (raisedByScript.test(message)) return final;
+  if (sessionsFull.test(message)) return { type: "sessionsFull" };
   // A script can return any code as its own error. Its sequence number then keeps a retry from executing it again.
   const isRetried = byCode.has(code) || code === "NOT_LEADER";
   if (runsScript && isRetried && !refusedByServer.test(message)) return unknown;

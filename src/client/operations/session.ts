@@ -1,6 +1,7 @@
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { RequestWriter } from "../../protocol/request-encoder.ts";
+import { sessionsFull } from "./outcome.ts";
 
 /**
  * A write's session and sequence number. All attempts at a write use the same one, so that the server applies
@@ -73,6 +74,8 @@ export class WriteSession {
 
 /** An unused session expires after this time, which is longer than a write is usually retried. */
 export const sessionTtlMs = 300_000;
+/** The interval at which a client asks for a session again while the server has too many. */
+const reopenMs = 1_000;
 
 /** A session that is being opened. There is no timeout, because the waiting writes have their own. */
 export interface Opening {
@@ -117,8 +120,8 @@ export class WriteNumbering<W extends NumberedWrite> {
   #waiting = 0;
   #session: WriteSession | undefined;
   #opening: Opening | undefined;
-  /** Whether the server lacks session support, in which case writes get no sequence numbers. */
-  #isUnsupported = false;
+  /** Until this time, writes get no sequence numbers, because the server lacks sessions or has too many. */
+  #unnumberedUntilMs: number = Number.NEGATIVE_INFINITY;
   #isGuest = false;
 
   constructor(
@@ -179,8 +182,8 @@ export class WriteNumbering<W extends NumberedWrite> {
 
   /** Tries to assign a sequence number. Returns false if the write has to wait. */
   #assign(write: W): boolean {
-    if (this.#isUnsupported) return true;
     const nowMs = this.#nowMs();
+    if (nowMs < this.#unnumberedUntilMs) return true;
     if (this.#session?.isOld(nowMs)) this.#session = undefined;
     if (this.#session === undefined) this.#openOne();
     write.number = this.#session?.take(nowMs);
@@ -196,15 +199,18 @@ export class WriteNumbering<W extends NumberedWrite> {
         if (opening === this.#opening) this.#opened(id);
       },
       (error: Error) => {
-        if (opening === this.#opening) this.#failAll(error);
+        if (opening !== this.#opening) return;
+        if (sessionsFull.test(error.message)) this.#opened(undefined, reopenMs);
+        else this.#failAll(error);
       },
     );
   }
 
-  #opened(id: number | bigint | undefined): void {
+  /** Serves the queued writes. Without an `id`, the next attempt to open a session follows after `retryMs`. */
+  #opened(id: number | bigint | undefined, retryMs: number = Number.POSITIVE_INFINITY): void {
     this.#isGuest = this.#opening?.isGuest === true;
     this.#opening = undefined;
-    if (id === undefined) this.#isUnsupported = true;
+    if (id === undefined) this.#unnumberedUntilMs = this.#nowMs() + retryMs;
     else this.#session = new WriteSession(id, this.#nowMs());
     this.#serve();
   }

@@ -77,11 +77,15 @@ export class Leases {
 
   /** The approximate memory of all leases without their keys, in bytes. */
   get bytes(): number {
+    return this.count * leaseBytes;
+  }
+
+  get count(): number {
     const rows = this.#rows;
     this.#seekFirst(tables.leases);
     const first = rows.rank;
     this.#seekFirst(tables.ends);
-    return (rows.rank - first) * leaseBytes;
+    return rows.rank - first;
   }
 
   /** The approximate memory of the rows that attach the keys of a database to their leases, in bytes. */

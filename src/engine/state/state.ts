@@ -151,7 +151,7 @@ export class State {
     this.functions = new Functions(this.tables);
     this.users = new Users(this.tables);
     this.shard = new ShardState(this.tables, () => this.keyspaces[0]!);
-    this.sessions = new Sessions(context, (id) => {
+    this.sessions = new Sessions(context, this, (id) => {
       this.users.sessionOwners.remove(id);
       this.shard.sessionEnded(id);
     });
@@ -384,12 +384,24 @@ export class State {
     return Math.imul(this.revision + 1, 0x9e3779b1) ^ Math.imul(count, isWrite ? 0x85ebca6b : 0xc2b2ae35);
   }
 
+  /** The reason why no further lease may be granted, or "" if one may. */
+  get leaseRefusal(): string {
+    const { leasesMax } = limits;
+    if (this.version < introducedIn.isolatedLimits || this.leases.count < leasesMax) return "";
+    return `too many leases: the limit is ${leasesMax}. Revoke some, or wait until they expire`;
+  }
+
+  /** Members are exempt from the session limit. Each needs one session at a time, which expires within a minute. */
+  get admitsMemberSession(): boolean {
+    return this.version >= introducedIn.isolatedLimits || this.sessions.openRefusal === "";
+  }
+
   /**
    * Opens a session that deduplicates a member's forwarded batches. Returns its ID, or 0 if too many are
    * open.
    */
   openSession(ttlMs: number): number {
-    if (this.sessions.openRefusal !== "") return 0;
+    if (!this.admitsMemberSession) return 0;
     this.revision = this.shard.nextSessionId(this.revision);
     this.sessions.open(this.revision, ttlMs);
     return this.revision;

@@ -62,6 +62,8 @@ export function etcdError(text: string): EtcdError {
   if (own !== null) return new EtcdError(Number(own[1]), own[2]!);
   const word = text.split(" ", 1)[0]!;
   if (word === "LOADING") return new EtcdError(codes.unavailable, `etcdserver: ${text}`);
+  if (/^\w+ too many (?:leases|sessions)/.test(text))
+    return new EtcdError(codes.resourceExhausted, `etcdserver:${text.slice(word.length)}`);
   // Clients retry an unknown error, or count it as a failure of the member.
   if (text.includes(" of a sharded cluster"))
     return new EtcdError(codes.failedPrecondition, `etcdserver: ${text}`);

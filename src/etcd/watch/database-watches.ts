@@ -2,7 +2,7 @@ import type { ServerContext } from "../../server/context.ts";
 import { noHistoryInShards } from "../../server/history-maintenance.ts";
 import type { KeyRange, Watch, Watcher, Watches } from "../../watches/contract.ts";
 
-type Server = Pick<ServerContext, "watches" | "replica" | "etcdDatabase">;
+type Server = Pick<ServerContext, "watches" | "watchMemory" | "replica" | "etcdDatabase">;
 
 /**
  * Opens the watches of the etcd API in the database that the `etcd-database` setting selects, ignoring the
@@ -18,6 +18,10 @@ export class DatabaseWatches implements Watches {
     server.etcdDatabase.onChange(() => {
       for (const watch of [...this.#open]) watch.review();
     });
+  }
+
+  get memory(): Server["watchMemory"] {
+    return this.#server.watchMemory;
   }
 
   get size(): number {

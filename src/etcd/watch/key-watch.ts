@@ -22,6 +22,7 @@ export class KeyWatch implements Watcher {
   /** Responses to later requests, which are deferred until the "created" response has been sent. */
   readonly deferredResponses: (() => void)[] = [];
   readonly #stream: WatchStream;
+  readonly #releaseMemory: () => void;
   readonly #wantsProgress: boolean;
   #watch: Watch | undefined;
   /** Whether the watch is paused because the client has not read all its events. */
@@ -29,10 +30,16 @@ export class KeyWatch implements Watcher {
   /** Whether there have been changes since the last call to `isQuiet`. */
   #wasBusy = true;
 
-  constructor(id: bigint, request: Message<"WatchCreateRequest">, stream: WatchStream) {
+  constructor(
+    id: bigint,
+    request: Message<"WatchCreateRequest">,
+    stream: WatchStream,
+    releaseMemory: () => void,
+  ) {
     this.id = id;
     this.#startRevision = Number(request.start_revision);
     this.#stream = stream;
+    this.#releaseMemory = releaseMemory;
     this.#wantsProgress = request.progress_notify;
     this.eventOptions = {
       wantsPuts: !request.filters.includes(noPut),
@@ -84,6 +91,7 @@ export class KeyWatch implements Watcher {
 
   ended(end: WatchEnd): void {
     this.#watch = undefined;
+    this.close();
     this.#stream.watchEnded(this, end);
   }
 
@@ -94,6 +102,7 @@ export class KeyWatch implements Watcher {
   }
 
   close(): void {
+    this.#releaseMemory();
     this.#stream.forget(this);
     this.#watch?.close();
     this.#watch = undefined;

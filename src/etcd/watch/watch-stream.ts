@@ -1,11 +1,12 @@
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { ChangeBatch, WatchEnd, Watches } from "../../watches/contract.ts";
+import type { ChangeBatch, KeyRange, WatchEnd } from "../../watches/contract.ts";
 import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Call, RequestStream } from "../calls/call.ts";
 import { noLeader, stopped } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
+import type { DatabaseWatches } from "./database-watches.ts";
 import type { WatchEvents } from "./events.ts";
 import { KeyWatch, rangeOf } from "./key-watch.ts";
 
@@ -13,7 +14,7 @@ import { KeyWatch, rangeOf } from "./key-watch.ts";
 export interface WatchHost {
   readonly answers: ResponseEncoder;
   readonly events: WatchEvents;
-  readonly watches: Watches & { readonly refusal: string };
+  readonly watches: DatabaseWatches;
   readonly clock: Clock;
   /** All open Watch streams. */
   readonly streams: Set<WatchStream>;
@@ -186,18 +187,32 @@ export class WatchStream implements RequestStream {
     else if (this.#call.pass.permissions?.reads(request.key, request.range_end) === false)
       refusal = "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
     else if (request.start_revision < 0n) refusal = "etcdserver: mvcc: required revision has been compacted";
-    else if (this.#watches.size >= limits.etcdWatchesMax) refusal = "etcdserver: too many requests";
+    else refusal ||= this.#limitRefusal(range);
     if (refusal !== "" || range === undefined) {
       const answer = { watch_id: noWatch, created: true, canceled: true, cancel_reason: refusal };
       this.#inOrder(() => this.sendResponse(this.#host.revision, answer));
       return;
     }
-    const watch = new KeyWatch(request.watch_id === 0n ? this.#newId() : request.watch_id, request, this);
+    const releaseMemory = this.#host.watches.memory.add(this.#call.client, range);
+    const watch = new KeyWatch(
+      request.watch_id === 0n ? this.#newId() : request.watch_id,
+      request,
+      this,
+      releaseMemory,
+    );
     this.#watches.set(watch.id, watch);
     this.#newest = watch;
     if (watch.isInFuture(this.#host.revision)) this.#futureWatches.add(watch);
     watch.begin(this.#host.watches, range, Number(request.start_revision));
     this.#sentUpTo = Math.min(this.#sentUpTo, watch.upTo);
+  }
+
+  /** Returns the error if another watch would exceed a limit, or "". */
+  #limitRefusal(range: KeyRange): string {
+    if (this.#watches.size >= limits.etcdWatchesMax)
+      return `etcdserver: too many requests: a stream may have ${limits.etcdWatchesMax} watches`;
+    const refusal = this.#host.watches.memory.refusalOf(this.#call.client, range);
+    return refusal && `etcdserver: ${refusal}`;
   }
 
   #cancel(id: bigint): void {

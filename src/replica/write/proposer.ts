@@ -10,6 +10,7 @@ import type { ClusterTime } from "../apply/cluster-time.ts";
 import type { OwnEntries } from "../apply/own-entries.ts";
 import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
+import { noMemberSession } from "../errors.ts";
 import type { Quorums } from "../read/quorums.ts";
 import type { Batch } from "./batch.ts";
 import { Gathering } from "./gathering.ts";
@@ -257,7 +258,11 @@ export class Proposer {
   #deliverNew(batch: Batch): boolean {
     const { numbering } = this;
     numbering.beginTerm(this.#consensus.term);
-    if (numbering.needsSession) {
+    const { needsSession } = numbering;
+    const { queue, engine } = this.#parts;
+    const isRefused = needsSession && !engine.admitsMemberSession && this.#consensus.leaderId !== undefined;
+    queue.unproposedError = isRefused ? noMemberSession : undefined;
+    if (needsSession) {
       this.#openSession();
       return false;
     }

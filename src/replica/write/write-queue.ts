@@ -36,6 +36,8 @@ export class WriteQueue {
   isHeld = false;
   /** Receives the timings of sampled batches; undefined if tracing is off. */
   tracer: WriteTracer | undefined;
+  /** The error for batches that time out before they are proposed, if the proposer knows the cause. */
+  unproposedError: string | undefined;
   readonly #clock: Clock;
   readonly #onOffered: () => void;
   readonly #bytesMax: number;
@@ -224,6 +226,7 @@ export class WriteQueue {
       if ((batch.isBegun || batch.isAdmitted) && !batch.isApplied) continue;
       // The batch itself is complete, and only waits for an earlier batch that is late.
       if (batch.isApplied && batch.writeQuorum === 0) continue;
+      if (!batch.isReadOnly && !batch.isProposed) batch.error ??= this.unproposedError;
       batch.error ??= lateError(batch);
       isLate = true;
     }

@@ -79,7 +79,7 @@ function changes(client: ClientContext, args: Arguments): void {
 function watchkeys(client: ClientContext, args: Arguments): void {
   const { out, state, late, server } = client;
   const request = parseWatchRequest(client, args, false);
-  const refusal = typeof request === "string" ? request : watchRefusal(client);
+  const refusal = typeof request === "string" ? request : watchRefusal(client, request.range);
   if (typeof request === "string" || refusal !== "") {
     out.error(refusal);
     return;
@@ -118,12 +118,13 @@ function answerWatch(out: ReplyWriter, outcome: WatchStarted | WatchEnd): void {
 }
 
 /** Returns the error if the client may not start a watch, or "" if it may. */
-function watchRefusal({ out, state }: ClientContext): string {
+function watchRefusal({ out, state, server }: ClientContext, range: KeyRange): string {
   if (out.protocol !== 3)
     return "ERR WATCHKEYS needs RESP3, which HELLO 3 begins. In RESP2, ask for CHANGES again and again";
   if ((state.keyWatches?.size ?? 0) >= limits.clientWatchesMax)
     return `TOO_LARGE a client may have ${limits.clientWatchesMax} watches`;
-  return "";
+  const refusal = server.watchMemory.refusalOf(state, range);
+  return refusal && `TOO_LARGE ${refusal}`;
 }
 
 /** UNWATCHKEYS watch: returns 1, or 0 if there is no such watch. */

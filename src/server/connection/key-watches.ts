@@ -67,6 +67,7 @@ class PushedWatch implements Watcher {
   readonly #all: KeyWatches;
   readonly #answer: (answer: WatchStarted | WatchEnd) => void;
   #watch: Watch | undefined;
+  #releaseMemory: (() => void) | undefined;
   #hasBegun = false;
   #isBehind = false;
   /** Whether a change was pushed since the last call of `sendProgress`. */
@@ -79,7 +80,9 @@ class PushedWatch implements Watcher {
   }
 
   begin(range: KeyRange, fromRevision: number): void {
-    this.#watch = this.#all.client.server.watches.watch(range, fromRevision, this);
+    const { server, state } = this.#all.client;
+    this.#releaseMemory = server.watchMemory.add(state, range);
+    this.#watch = server.watches.watch(range, fromRevision, this);
   }
 
   begun(): void {
@@ -117,6 +120,7 @@ class PushedWatch implements Watcher {
   }
 
   close(): void {
+    this.#releaseMemory?.();
     this.#watch?.close();
     this.#watch = undefined;
   }

@@ -38,7 +38,30 @@ export class MemoryBudget {
   }
 
   get countedBytes(): number {
-    return this.programBytes + this.#replica.store.residentBytes - this.etcdBytes;
+    return this.programBytes + this.#replica.store.residentBytes - this.etcdBytes - this.#excessBytes;
+  }
+
+  /** Whether leases have used up their share of maxmemory. */
+  get hasTooManyLeases(): boolean {
+    return this.#settings.maxmemoryBytes > 0 && this.#replica.store.leaseBytes >= this.#unevictableBytesMax;
+  }
+
+  /**
+   * The memory of sessions and cached scripts above their share of a configured maxmemory. They have limits of
+   * their own and grow even in a full store, so counting it would only displace the keys of other clients.
+   */
+  get #excessBytes(): number {
+    const bytes = this.#replica.store.sessionAndScriptBytes;
+    if (bytes <= smallestCacheBytes || this.#settings.hasDefaultLimit || this.#settings.maxmemoryBytes === 0)
+      return 0;
+    return Math.max(0, bytes - this.#unevictableBytesMax);
+  }
+
+  get #unevictableBytesMax(): number {
+    return Math.max(
+      smallestCacheBytes,
+      Math.floor((this.#settings.maxmemoryBytes - this.programBytes) * unevictableShare),
+    );
   }
 
   /**
@@ -138,6 +161,8 @@ export class MemoryBudget {
 const smallestCacheBytes = 1_048_576;
 /** Maximum fraction of the memory available for data that the history may use. */
 const historyShare = 0.1;
+/** The same for leases, and again for sessions and cached scripts together. Eviction cannot free any of them. */
+const unevictableShare = 0.25;
 /**
  * The fraction by which a reserved etcd database may exceed the default maxmemory, so that etcd clients can
  * still write when Redis clients have reached it.

@@ -46,9 +46,10 @@ export class Guests implements ShardTask {
   async #openAndWake(id: number, origin: number): Promise<void> {
     const waiting = new Set<Connection>();
     this.#opening.set(id, waiting);
-    const error = await this.#open(id, origin).catch(
-      (failure: Error) =>
-        `CLUSTERDOWN session ${id} of shard ${origin} could not be opened in this shard (${failure.message}): this was not applied, try again`,
+    const error = await this.#open(id, origin).catch((failure: Error) =>
+      failure instanceof KvorumError && failure.code === "BUSY"
+        ? `BUSY ${failure.message}`
+        : `CLUSTERDOWN session ${id} of shard ${origin} could not be opened in this shard (${failure.message}): this was not applied, try again`,
     );
     if (error !== "") this.#refusals.set(id, { error, atMs: this.#parts.server.coarseMs });
     this.#opening.delete(id);

@@ -36,6 +36,11 @@ function grant(x: Execution): void {
     x.out.error(`ERR a lease may last 1 to ${limits.leaseMsMax} milliseconds`);
     return;
   }
+  const { leaseRefusal } = x.state;
+  if (leaseRefusal !== "") {
+    x.out.error(`BUSY ${leaseRefusal}`);
+    return;
+  }
   // The ID is the revision of this write, so `x.changed` must be set to advance the revision. Used IDs are
   // skipped, because a transaction may grant several leases in one revision.
   const number = x.state.leases.firstUnused(x.state.revision + 1);

@@ -57,7 +57,7 @@ export const etcdCommands: EngineCommands = {
   "etcd|leaserevoke": { run: replyingInSlices(revokeLease), since: 5, allocates: "none", event: "none" },
   "etcd|leasekeepalive": { run: replying(keepAlive), since: 5, allocates: "request", event: "none" },
   "etcd|leasetimetolive": { run: replyingInSlices(timeToLive), since: 5, allocates: "none", event: "none" },
-  "etcd|leases": { run: replying(listLeases), since: 5, allocates: "none", event: "none" },
+  "etcd|leases": { run: replyingInSlices(listLeases), since: 5, allocates: "none", event: "none" },
 };
 
 function* range(x: Execution, request: ProtobufReader, response: ResponseWriter): Steps {
@@ -181,6 +181,7 @@ function grantLease(x: Execution, request: ProtobufReader, response: ProtobufWri
   if (id === undefined) throw noLease();
   if (seconds > leaseSecondsMax) throw new EtcdFault("outOfRange", "too large lease TTL");
   if (leases.read(id) !== undefined) throw new EtcdFault("failedPrecondition", "lease already exists");
+  checkLeaseLimit(x.state);
   const granted = Math.max(seconds, leaseSecondsMin);
   leases.grant(id, granted * 1000);
   writeLease(response, id);
@@ -203,7 +204,12 @@ function copyLease(x: Execution, request: ProtobufReader): void {
   }
   if (id === undefined) throw noLease();
   if (Math.max(seconds, left) > leaseSecondsMax) throw new EtcdFault("outOfRange", "too large lease TTL");
+  if (x.state.leases.read(id) === undefined) checkLeaseLimit(x.state);
   x.state.leases.grant(id, Math.max(seconds, leaseSecondsMin) * 1000, Math.max(left, 0) * 1000);
+}
+
+function checkLeaseLimit({ leaseRefusal }: State): void {
+  if (leaseRefusal !== "") throw new EtcdFault("resourceExhausted", leaseRefusal);
 }
 
 function* revokeLease(x: Execution, request: ProtobufReader): Steps {
@@ -276,12 +282,17 @@ function* timeToLive(x: Execution, request: ProtobufReader, response: ResponseWr
   }
 }
 
-function listLeases(x: Execution, _request: ProtobufReader, response: ProtobufWriter): void {
-  for (const id of x.state.leases.all()) {
-    const status = response.begin(2);
-    const view = viewOf(id);
-    response.int64(1, view.getInt32(0), view.getInt32(4));
-    response.end(status);
+function* listLeases(x: Execution, _request: ProtobufReader, response: ProtobufWriter): Steps {
+  for (let next: LeaseId | undefined; ; yield) {
+    const ids = x.state.leases.all(next, leasedKeysPerSlice + 1);
+    next = ids[leasedKeysPerSlice];
+    for (const id of ids.slice(0, leasedKeysPerSlice)) {
+      const status = response.begin(2);
+      const view = viewOf(id);
+      response.int64(1, view.getInt32(0), view.getInt32(4));
+      response.end(status);
+    }
+    if (next === undefined) return;
   }
 }
 

@@ -148,7 +148,7 @@ function repeat(x: Execution, reply: string | undefined): void {
   if (reply !== undefined) writeKept(x.out, Buffer.from(reply, "latin1"), reply.length);
   else
     x.out.error(
-      `REPLY_NOT_KEPT the write was applied; its reply was over ${limits.sessionReplyBytesMax} bytes`,
+      `REPLY_NOT_KEPT the write was applied; its reply was over ${limits.sessionReplyBytesMax} bytes, or over the space left for stored replies`,
     );
 }
 

@@ -6,6 +6,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { nameAt, nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";
+import { introducedIn } from "../../version.ts";
 import { reject } from "../shared/errors.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
@@ -125,7 +126,8 @@ function load(x: Execution): void {
   const name = nameOfScript(text);
   const { scripts } = x.state;
   if (compile(x, name, text) === undefined) return;
-  if (!scripts.canLoad(text.length)) {
+  const needsNoSpace = x.state.version >= introducedIn.isolatedLimits && scripts.isLoaded(name);
+  if (!needsNoSpace && !scripts.canLoad(text.length)) {
     x.out.error(
       `TOO_LARGE the loaded scripts have ${limits.scriptsBytesMax} bytes: use SCRIPT FLUSH, and pass what changes as arguments`,
     );

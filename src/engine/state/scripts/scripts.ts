@@ -42,6 +42,16 @@ export class Scripts {
     return this.#known.size;
   }
 
+  /** The approximate memory of all scripts, in bytes. */
+  get bytes(): number {
+    return this.#loadedBytes + this.#evaluatedBytes;
+  }
+
+  /** Whether SCRIPT LOAD has added this script. */
+  isLoaded(name: string): boolean {
+    return this.#known.get(name)?.isLoaded === true;
+  }
+
   has(name: string): boolean {
     return this.#known.has(name);
   }

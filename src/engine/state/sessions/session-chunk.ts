@@ -44,7 +44,8 @@ export function readSession(chunk: Buffer, at: number): { readonly session: Sess
   session.low = readU48(chunk, at + 18);
   checkSession(session, at);
   const count = readU32(chunk, at + 24);
-  if (count > limits.sessionRepliesMax) refuseChunk(at, `a session of ${count} replies`);
+  // Blocked commands can add their replies to a session that already has `limits.sessionRepliesMax`.
+  if (count * replyHeadBytes > chunk.length) refuseChunk(at, `a session of ${count} replies`);
   let end = at + headBytes;
   for (let i = 0; i < count; i++) end = readReply(session, chunk, end);
   return { session, end };

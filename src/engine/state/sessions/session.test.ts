@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
-import { encodeTransaction } from "../../executor/transaction.ts";
+import { commandOf } from "../../../protocol/commands/table.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { encodeArguments, encodeTransaction } from "../../executor/transaction.ts";
+import { introducedIn } from "../../version.ts";
+import { readSession, sessionLength, writeSession } from "./session-chunk.ts";
 
 function opened(ttl = 1000): { readonly client: EngineClient; readonly id: number } {
   const client = new EngineClient();
@@ -212,6 +216,32 @@ test("a reply that is too long is not kept: a client that repeats the write lear
     client.run("SESSION", "ID", id, 1, 1, "GETDEL", "k"),
     /^-REPLY_NOT_KEPT the write was applied/,
   );
+});
+
+test("blocked commands that time out together leave a session that a snapshot can restore", () => {
+  const { client, id } = opened(60_000);
+  const count = limits.sessionRepliesMax + 1;
+  const { waiters, sessions } = client.engine;
+  for (let sequence = 1; sequence <= count; sequence++) {
+    const words = `KVORUM WAIT n1 0 SESSION ID ${id} ${sequence} 1 BLPOP k 1`.split(" ");
+    const args = encodeArguments(words.map((word) => Buffer.from(word)));
+    client.engine.executor.execute(commandOf(args), args, 0, new ReplyWriter());
+  }
+  while (waiters.count > 0) client.engine.advance(client.now + 2_000, count);
+  const session = sessions.find(id)!;
+  const chunk = Buffer.alloc(sessionLength(session));
+  writeSession(chunk, 0, session);
+  assert.equal(readSession(chunk, 0).session.replies.size, count);
+});
+
+test("late replies of blocked commands are stored only within the session's limit", () => {
+  const { client, id } = opened();
+  const { sessions } = client.engine;
+  client.engine.raiseVersion(introducedIn.isolatedLimits);
+  const session = sessions.find(id)!;
+  for (let sequence = 1; sequence <= 5; sequence++) sessions.keep(session, sequence, "v".repeat(1_000_000));
+  assert.ok(session.replyBytes <= limits.sessionBytesMax);
+  assert.match(client.run("SESSION", "ID", id, 5, 1, "BLPOP", "k", 0), /^-REPLY_NOT_KEPT/);
 });
 
 test("the number of open sessions is limited", () => {

@@ -2,6 +2,7 @@ import { assert } from "../../../base/assert.ts";
 import { limits } from "../../../base/limits.ts";
 import { reached } from "../../../base/reached.ts";
 import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
+import { introducedIn } from "../../version.ts";
 import { SessionQueue } from "./session-queue.ts";
 
 /**
@@ -66,14 +67,16 @@ export class Sessions {
   saver: SessionSaver | undefined = undefined;
 
   readonly #context: ApplyContext;
+  readonly #state: { readonly version: number };
   readonly #onEnded: (id: number) => void;
   readonly #byId = new Map<number, Session>();
   readonly #queue = new SessionQueue();
   #replyBytes = 0;
 
   /** `onEnded` is called when a session is closed or has expired. */
-  constructor(context: ApplyContext, onEnded: (id: number) => void) {
+  constructor(context: ApplyContext, state: { readonly version: number }, onEnded: (id: number) => void) {
     this.#context = context;
+    this.#state = state;
     this.#onEnded = onEnded;
   }
 
@@ -145,8 +148,15 @@ export class Sessions {
    */
   keep(session: Session, sequence: number, reply: string | undefined): void {
     assert(!session.replies.has(sequence) && sequence >= session.low, "a write is applied once");
-    const bytes = replyBytes(reply);
-    session.replies.set(sequence, reply);
+    // Blocked commands passed `writeRefusal` when they started, and other replies may have used the space since.
+    const freeBytes = Math.min(
+      limits.sessionBytesMax - session.replyBytes,
+      limits.sessionsBytesMax - this.#replyBytes,
+    );
+    const fits = replyBytes(reply) <= freeBytes || this.#state.version < introducedIn.isolatedLimits;
+    const stored = fits ? reply : undefined;
+    const bytes = replyBytes(stored);
+    session.replies.set(sequence, stored);
     session.replyBytes += bytes;
     this.#replyBytes += bytes;
   }
