@@ -116,6 +116,8 @@ export class SimRun {
     const counts = { programs, applications };
     if (programs + applications > 0)
       this.#programs = new Programs({ world: this.world, nodes: this.#nodes, seed, counts });
+    // Members are exempt from the session limit only after an upgrade, which a run may never complete.
+    if (GreedyClient.isIn(seed)) this.world.network.oldReleases = 0;
     this.#addNodes(first);
     this.#addClients();
     this.#operator = new ClusterOperator(this.world, this.#nodes);
