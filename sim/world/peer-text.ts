@@ -25,6 +25,8 @@ export function peerText(message: PeerMessage): string {
       return `STATE_CHECK round=${message.term}.${message.round} index=${message.index}`;
     case "stateHashReport":
       return `STATE_HASH round=${message.term}.${message.round} ${message.hash || "missed"}`;
+    case "backlogReport":
+      return `BACKLOG_REPORT index=${message.index} spent=${message.spentMs}`;
     case "repairRequest":
       return `REPAIR_REQUEST index=${message.index}`;
     case "busy":

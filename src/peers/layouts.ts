@@ -295,6 +295,15 @@ export const hostLayouts: HostLayouts = {
     write: (out, { index }) => out.u48(index),
     read: (from, ends) => ({ type: "repairRequest", ...ends, index: from.u48() }),
   },
+  backlogReport: {
+    kind: 56,
+    ...fixed(12),
+    write(out, { index, spentMs }) {
+      out.u48(index);
+      out.u48(spentMs);
+    },
+    read: (from, ends) => ({ type: "backlogReport", ...ends, index: from.u48(), spentMs: from.u48() }),
+  },
   relayed: {
     kind: 39,
     bytesMin: 0,

@@ -13,6 +13,7 @@ export type PeerMessage =
   | StateCheckRequest
   | StateHashReport
   | RepairRequest
+  | BacklogReport
   | Relayed
   | Held
   | Busy
@@ -145,6 +146,14 @@ export interface StateHashReport extends Envelope {
 export interface RepairRequest extends Envelope {
   readonly type: "repairRequest";
   readonly index: LogIndex;
+}
+
+/** Sent by a follower that takes long to apply its committed entries. The leader may respond with a snapshot. */
+export interface BacklogReport extends Envelope {
+  readonly type: "backlogReport";
+  /** The last applied entry, and the time spent on the next one so far. */
+  readonly index: LogIndex;
+  readonly spentMs: number;
 }
 
 /** Pub/Sub traffic from the sender, encoded by src/pubsub. It bypasses replication. */

@@ -11,6 +11,7 @@ import { type Configuration, emptyConfiguration } from "../raft/configuration.ts
 import type { EntryId, LogIndex, PlacedConfiguration } from "../raft/types.ts";
 import { Applier } from "./apply/applier.ts";
 import type { AppliedState } from "./apply/progress.ts";
+import { ReplayCost } from "./apply/replay-cost.ts";
 import { bufferLimit, type DurableOptions } from "./durable-options.ts";
 import { type Fork, takeFork, writeFork } from "./members/fork.ts";
 import {
@@ -22,7 +23,7 @@ import {
   isVoterIn,
 } from "./members/members.ts";
 import { committedIndex, isMissingEntries, repairLostLogEnd } from "./snapshots/lost-log-end.ts";
-import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
+import { type Base, type Loaded, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
 
 /** The result of recovery, from which a `Member` is built. */
 export interface Recovered {
@@ -48,6 +49,7 @@ export class Loader {
   log: Wal | undefined;
   /** Set this to abort loading. The load then rejects with LOADING. */
   isAborted = false;
+  readonly cost: ReplayCost = new ReplayCost();
   readonly #engine: Engine;
   readonly #directory: DataDirectory;
   readonly #clock: Clock;
@@ -74,13 +76,7 @@ export class Loader {
     const logger = this.#logger;
     const first = await this.#bind();
     const onProgress = this.#phase("loading the snapshot", 0, 0.5);
-    const { base, damage } = await loadNewest(
-      this.#engine,
-      directory.snapshots,
-      this.#clock,
-      logger,
-      onProgress,
-    );
+    const { base, damage } = await this.#loadNewest(onProgress);
     const log = await this.#openLog(base, damage, events).catch(async (error: unknown) => {
       const isRepaired =
         error instanceof KvorumError && (await repairLostLogEnd(directory, base, first, logger));
@@ -110,14 +106,21 @@ export class Loader {
   /** Replaces the engine's state with the snapshot that has just been received, which ends at `index`. */
   async loadReceived(index: LogIndex): Promise<AppliedState> {
     this.#engine.reset();
-    const { snapshots } = this.#directory;
     const onProgress = this.#phase("loading the leader's snapshot", 0, 1);
-    const { base, damage } = await loadNewest(this.#engine, snapshots, this.#clock, this.#logger, onProgress);
+    const { base, damage } = await this.#loadNewest(onProgress);
     // The received snapshot is damaged. An older one cannot replace it, because the log now starts after the
     // received one.
     if (damage !== undefined) throw damage;
     assert(base.index === index, "the installed snapshot is loaded");
     return { index, term: base.term, placed: placedOf(base, emptyConfiguration) };
+  }
+
+  async #loadNewest(onProgress: (fraction: number) => void): Promise<Loaded> {
+    const clock = this.#clock;
+    const startMs = clock.monotonicMs();
+    const loaded = await loadNewest(this.#engine, this.#directory.snapshots, clock, this.#logger, onProgress);
+    this.cost.loaded(loaded.base.index, clock.monotonicMs() - startMs);
+    return loaded;
   }
 
   /** Waits until the data directory is assigned to a cluster. Resolves with the initial configuration. */
@@ -173,10 +176,12 @@ export class Loader {
     const onProgress = this.#phase("replaying the log", 0.6, 1);
     const applier = new Applier(this.#engine, this.#clock, this.#directory.skipped);
     let fork: Fork | undefined;
+    const startMs = this.#clock.monotonicMs();
     const index = await replay(log, base, committed, applier, this.#clock, onProgress, () => {
       fork = takeFork(this.#engine, this.#directory.identity);
       return fork !== undefined;
     });
+    this.cost.replayed(index, this.#clock.monotonicMs() - startMs);
     // Warn even if no entries follow the snapshot, because a crash may have lost all of them.
     if (syncsLate && log.lastIndex > 0) {
       this.#logger.info(

@@ -6,7 +6,7 @@ import { probeBoot } from "../peers/traffic.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Status } from "../raft/ready.ts";
 import type { Entry, EntryId, LogIndex, NodeId, ReadToken } from "../raft/types.ts";
-import { type ApplyListener, ApplyLoop } from "./apply/apply-loop.ts";
+import { type ApplyListener, ApplyLoop, type ApplyPacer } from "./apply/apply-loop.ts";
 import { ClusterTime } from "./apply/cluster-time.ts";
 import { Outages } from "./apply/outages.ts";
 import { OwnEntries } from "./apply/own-entries.ts";
@@ -53,7 +53,8 @@ export interface PipelineParts {
   /** The last entry and the configuration that recovery applied. */
   readonly state: AppliedState;
   readonly consensus: ConsensusParts;
-  /** Receives the peer messages with which members compare their state hashes. */
+  readonly pacer: ApplyPacer;
+  /** Receives the peer messages with which members compare their state hashes and request snapshots. */
   readonly onMessage: (message: PeerMessage) => void;
   /** See `ApplyListener.slotsFrozen`. */
   readonly onFrozen: () => boolean;
@@ -179,6 +180,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       skipped,
       failures,
       listener: this,
+      pacer: parts.pacer,
     });
     this.reads = new Reads({ engine, clock, time, queue, progress });
     this.writes = new Writes({ engine, queue, quorums, condition, waiting, versionGate, label });

@@ -17,7 +17,9 @@ import { bufferLimit, type DurableOptions, settingsOf } from "./durable-options.
 import type { Loader, Recovered } from "./loader.ts";
 import { Member } from "./member.ts";
 import { type Fork, isAboutToFork, takeFork } from "./members/fork.ts";
+import { CatchUp } from "./snapshots/catch-up.ts";
 import { DiskMaintenance } from "./snapshots/disk-maintenance.ts";
+import { SnapshotPacer } from "./snapshots/pacer.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
 import type { EngineStore } from "./store.ts";
@@ -52,6 +54,7 @@ export class Supervisor implements SnapshotInstaller {
   readonly maintenance: DiskMaintenance;
   readonly #parts: SupervisorParts;
   readonly #timer: Timer;
+  readonly #catchUp: CatchUp;
   #postponedUntilMs = Number.NEGATIVE_INFINITY;
   /**
    * The engine version (the version of the rules for applying entries) that was last logged, or with which
@@ -69,6 +72,8 @@ export class Supervisor implements SnapshotInstaller {
     this.#parts = parts;
     this.#loggedVersion = engine.version;
     this.#isNew = log.lastIndex <= 1;
+    const { cost } = parts.loader;
+    const pacer = new SnapshotPacer(cost, clock, this);
     const member = new Member({
       store,
       persistence,
@@ -80,7 +85,9 @@ export class Supervisor implements SnapshotInstaller {
         state,
         settings: settingsOf(options),
         consensus: this.#consensusParts(recovered),
-        onMessage: (message) => this.guard.received(message),
+        pacer,
+        onMessage: (message) =>
+          message.type === "backlogReport" ? this.#catchUp.reported(message) : this.guard.received(message),
         onFrozen: () => this.#leaveIfFounder(),
       },
     });
@@ -90,6 +97,8 @@ export class Supervisor implements SnapshotInstaller {
       log,
       clock,
       logger,
+      cost,
+      pacer,
       clusterId,
       hashKey,
       store: directory.snapshots,
@@ -107,7 +116,15 @@ export class Supervisor implements SnapshotInstaller {
       log,
       clock,
       logger,
+      cost,
       snapshotLogBytes,
+    });
+    this.#catchUp = new CatchUp({
+      engine,
+      member,
+      directory,
+      cost,
+      peers: options.cluster?.peers ?? noPeers,
     });
     this.#timer = clock.every(maintenanceMs, () => this.tick());
   }
@@ -166,6 +183,8 @@ export class Supervisor implements SnapshotInstaller {
     this.#logVersion();
     if (!condition.hasFailed) this.guard.tick();
     if (condition.diskFailure !== undefined || this.snapshotter.refusal !== undefined) return;
+    if (this.member.consensus.isLoadingSnapshot) return;
+    this.#catchUp.tick();
     if (isAboutToFork(engine, this.member.placed.configuration, directory.identity.nodeId))
       this.postponeSnapshots();
     if (clock.monotonicMs() < this.#postponedUntilMs && !this.snapshotter.isShort) return;
@@ -183,12 +202,13 @@ export class Supervisor implements SnapshotInstaller {
     this.#timer.cancel();
     await this.member.close();
     guard.check.cancel();
-    if (this.isCorrupt) await Promise.allSettled([this.#repairing, guard.repair.settled()]);
+    await Promise.allSettled([this.#repairing, guard.repair.settled()]);
     // The data directory is unlocked next, so finish any snapshot that is being written.
     if (snapshotter.isSaving) await snapshotter.save(true).catch(() => {});
     const maySave =
       persistence.diskState === "ok" &&
       snapshotter.refusal === undefined &&
+      !this.member.consensus.isLoadingSnapshot &&
       !this.#parts.condition.isDiscarded;
     if (!takesSnapshot || !maySave || persistence.entriesSinceSave <= 0) return;
     reached("saved-at-end");
@@ -232,10 +252,14 @@ export class Supervisor implements SnapshotInstaller {
   }
 
   repair(snapshot: Snapshot, adopt: () => Promise<void>): Promise<void> | undefined {
-    if (!this.isCorrupt || this.#parts.loader.isAborted || snapshot.index < this.member.appliedIndex)
-      return undefined;
+    const { index } = snapshot;
+    const isWanted = this.isCorrupt ? index >= this.member.appliedIndex : this.#catchUp.wants(index);
+    if (!isWanted || this.#parts.loader.isAborted) return undefined;
+    // Stop applying now, so that the state does not pass the snapshot.
+    this.guard.check.cancel();
+    this.member.install();
     this.#repairing = this.snapshotter
-      .abort("the data of this member is corrupt")
+      .abort("a newer state came from the leader")
       .then(adopt)
       .then(() => this.install(snapshot));
     return this.#repairing;

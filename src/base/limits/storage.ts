@@ -90,6 +90,11 @@ export const storageLimits = {
    */
   snapshotRetryMs: 10_000,
   /**
+   * The longest replay of log entries after a restart or an absence, unless a snapshot takes longer to load. It
+   * equals the default write timeout. Ordinary writes reach `snapshot-log-size` with much less work.
+   */
+  replayMsMax: 5_000,
+  /**
    * A snapshot file is fsynced each time this many bytes have been written. A larger fsync would delay log
    * writes.
    */

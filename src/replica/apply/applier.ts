@@ -80,9 +80,11 @@ export class Applier {
     this.#continuationReply = [];
   }
 
-  /** Begins a time slice of limits.applyMsPerTurn. */
-  beginTurn(): void {
-    this.#untilMs = this.#clock.monotonicMs() + limits.applyMsPerTurn;
+  /** Begins a time slice of limits.applyMsPerTurn. Returns its start, in monotonic ms. */
+  beginTurn(): number {
+    const nowMs = this.#clock.monotonicMs();
+    this.#untilMs = nowMs + limits.applyMsPerTurn;
+    return nowMs;
   }
 
   get isTurnOver(): boolean {

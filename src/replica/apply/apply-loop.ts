@@ -36,7 +36,16 @@ export interface ApplyListener {
   progressed(): void;
 }
 
+/** Shares the main thread between the apply loop and snapshots. */
+export interface ApplyPacer {
+  /** Called after a time slice that took `ms`. `index` is the last entry that is completely applied. */
+  applied(index: LogIndex, ms: number): void;
+  /** Whether the loop must apply nothing now. It asks again a moment later. */
+  mustWait(): boolean;
+}
+
 export interface ApplyLoopParts {
+  readonly pacer?: ApplyPacer;
   readonly engine: Engine;
   readonly clock: Clock;
   readonly log: Wal;
@@ -155,7 +164,9 @@ export class ApplyLoop {
   /** Applies entries and answers commands for one time slice. */
   run(): void {
     if (this.#isPaused) return;
-    this.#applier.beginTurn();
+    const { clock, pacer } = this.#parts;
+    const startMs = this.#applier.beginTurn();
+    const hasEntries = this.isBehind;
     try {
       if (!activity.during(() => this.#applyAll() && this.#answerReads())) this.#runSoon();
     } catch (error) {
@@ -165,16 +176,20 @@ export class ApplyLoop {
       this.#parts.failures.applyFailed(error.inEntry({ index, term: this.#log.termOf(index)! }));
       return;
     }
+    if (hasEntries) pacer?.applied(this.#progress.applied.index, clock.monotonicMs() - startMs);
     this.#parts.listener.progressed();
   }
 
   #runSoon(): void {
     if (this.#runsSoon || this.#isLoading) return;
     this.#runsSoon = true;
-    this.#parts.clock.nextTurn(() => {
+    const { clock, pacer } = this.#parts;
+    const run = (): void => {
       this.#runsSoon = false;
       this.run();
-    });
+    };
+    if (pacer?.mustWait()) clock.after(1, run);
+    else clock.nextTurn(run);
   }
 
   /**
@@ -183,7 +198,7 @@ export class ApplyLoop {
    */
   #applyAll(): boolean {
     while (this.isBehind) {
-      if (!this.#applyNext()) return false;
+      if (this.#parts.pacer?.mustWait() || !this.#applyNext()) return false;
       if (this.#applier.isTurnOver && this.isBehind) return false;
     }
     return true;

@@ -41,6 +41,9 @@ const spaceRetryMs = 1000;
 /** Delay before the Raft core may retry a failed read of log entries. */
 const loadRetryMs = 200;
 
+/** A snapshot transfer counts as stalled when no chunk has arrived for this long. */
+const transferIdleMs = 2_000;
+
 /** A gap of this many ticks is ordinary timer delay, however short the heartbeat interval is. */
 const lateTicksMax = 3;
 
@@ -102,6 +105,8 @@ export class Consensus {
   /** Whether the next tick was deferred. */
   #isTickDeferred = false;
   #isStopped = false;
+  /** When the last chunk of a snapshot arrived, by `Roster.nowMs`. */
+  #chunkReceivedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ConsensusParts, host: ConsensusHost, time: ClusterTime) {
     const { config, restored, directory, log, clock, peers, logger, installer } = parts;
@@ -301,6 +306,10 @@ export class Consensus {
     this.#snapshots.sender.stopAll();
   }
 
+  get isReceivingSnapshot(): boolean {
+    return this.#snapshots.receiver.isReceiving && this.roster.nowMs < this.#chunkReceivedMs + transferIdleMs;
+  }
+
   get isLoadingSnapshot(): boolean {
     return this.#snapshots.isLoading;
   }
@@ -485,6 +494,7 @@ export class Consensus {
         if (message.wallMs > 0) this.#time.recordWallTime(message.from, message.wallMs);
         break;
       case "snapshotPiece":
+        this.#chunkReceivedMs = this.roster.nowMs;
         this.#snapshots.receiver.received(message, this.#node.term);
         break;
       case "snapshotProgress":

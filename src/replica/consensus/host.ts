@@ -40,7 +40,7 @@ export interface SnapshotInstaller {
   /** Called when the transfer of a snapshot to another member begins, and again when it has succeeded. */
   sendsSnapshot(): void;
   /**
-   * Replaces a corrupt state with a received snapshot. The log already has the snapshot's entries and is
+   * Replaces a corrupt or lagging state with a received snapshot. The log already has the snapshot's entries and is
    * kept. `adopt` makes the snapshot the only one in the data directory. Returns undefined if no repair is
    * needed or this snapshot cannot be used for it.
    */

@@ -29,7 +29,7 @@ export interface SnapshotExchangeParts {
    * consensus has stopped.
    */
   readonly input: (put: () => void) => void;
-  /** Called when a corrupt state has been replaced, so that entries can be applied again. */
+  /** Called when a corrupt or lagging state has been replaced, so that entries can be applied again. */
   readonly onRepaired: () => void;
   readonly onFailed: (error: unknown) => void;
 }
@@ -40,7 +40,7 @@ export class SnapshotExchange {
   readonly receiver: SnapshotReceiver;
   readonly #parts: SnapshotExchangeParts;
   /**
-   * Why a received snapshot is being loaded: to catch up ("install") or to replace a corrupt state
+   * Why a received snapshot is being loaded: to replace the log and the state ("install"), or only the state
    * ("repair").
    */
   #loading: "install" | "repair" | undefined;
@@ -98,7 +98,7 @@ export class SnapshotExchange {
 
   /**
    * Handles a fully received snapshot. The Raft core installs it only if the log lacks its entries. Otherwise
-   * it can still repair a corrupt state.
+   * it can still replace a corrupt or lagging state.
    */
   #arrived(message: InstallSnapshot): void {
     const { node, view, installer, input, onRepaired, onFailed } = this.#parts;

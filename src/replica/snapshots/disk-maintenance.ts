@@ -4,6 +4,7 @@ import type { Engine } from "../../engine/engine.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import { type Clock, pause } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
+import type { ReplayCost } from "../apply/replay-cost.ts";
 import { diskAlmostFull, diskFull } from "../errors.ts";
 import type { Member } from "../member.ts";
 import type { Snapshotter } from "./snapshotter.ts";
@@ -13,6 +14,7 @@ export interface DiskMaintenanceParts {
   readonly member: Member;
   readonly snapshotter: Snapshotter;
   readonly log: Wal;
+  readonly cost: ReplayCost;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Bytes of log growth that trigger a snapshot; 0 disables automatic snapshots. */
@@ -59,23 +61,28 @@ export class DiskMaintenance {
   }
 
   /**
-   * Takes a snapshot if the log has grown enough, and checks a full disk for free space. Called periodically.
+   * Takes a snapshot if the log has grown enough or would take too long to replay, and checks a full disk for
+   * free space. Called periodically.
    */
   tick(): void {
-    const { clock, engine, member, snapshotter, log, snapshotLogBytes } = this.#parts;
+    const { clock, engine, member, snapshotter, log, cost, snapshotLogBytes } = this.#parts;
     const { persistence } = member;
     if (snapshotter.isShort) this.#checkSpace();
     if (!this.#isRepairing) void this.#repair(snapshotter);
-    if (snapshotLogBytes === 0 || persistence.isSaving || persistence.entriesSinceSave === 0) return;
+    const isUnchanged = persistence.entriesSinceSave === 0 && member.isBetweenEntries;
+    if (snapshotLogBytes === 0 || persistence.isSaving || isUnchanged) return;
     if (clock.monotonicMs() < snapshotter.failedMs + limits.snapshotRetryMs) return;
     // A snapshot would slow down the replay of the log after a restart, for which clients are waiting.
     const isReplaying = member.appliedIndex < Math.min(this.#lastIndexAtStart, member.consensus.commitIndex);
-    if (isReplaying && !snapshotter.isShort) return;
+    if (isReplaying && !snapshotter.isShort && !cost.isOverLimit) return;
     const { recordBytes, residentBytes } = engine;
+    const sizeShare = this.#bytesSinceSave(log) / Math.max(snapshotLogBytes, residentBytes);
+    // Ordinary writes reach the size limit soon anyway, and earlier snapshots would slow them down.
+    const isExpensive = sizeShare < 0.5 ? cost.isSnapshotDue : cost.isOverLimit;
     // On a full disk, a snapshot frees space if it is smaller than the log that it replaces.
     const isSnapshotDue = snapshotter.isShort
       ? log.bytesFreedBy(member.appliedIndex) > recordBytes
-      : this.#bytesSinceSave(log) > Math.max(snapshotLogBytes, residentBytes);
+      : sizeShare > 1 || isExpensive;
     if (isSnapshotDue) persistence.save(false).catch(() => {});
   }
 

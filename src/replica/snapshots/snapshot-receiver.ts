@@ -90,6 +90,11 @@ export class SnapshotReceiver {
     if (!this.#isBusy) void this.#store(arrival, previous);
   }
 
+  /** Whether a transfer has begun, and has neither completed nor failed. */
+  get isReceiving(): boolean {
+    return this.#arrival?.hasFailed === false && this.#arrival.meta === undefined;
+  }
+
   /** Drops all further chunks until the complete snapshot has been adopted. */
   hold(): void {
     this.#isHeld = true;

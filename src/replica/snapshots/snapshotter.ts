@@ -9,14 +9,18 @@ import type { SnapshotWriter } from "../../log/snapshots/unfinished-snapshot.ts"
 import type { Wal } from "../../log/wal/wal.ts";
 import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
+import type { ReplayCost } from "../apply/replay-cost.ts";
 import type { HeldSnapshot } from "../contract.ts";
 import type { Member } from "../member.ts";
+import type { SnapshotPacer } from "./pacer.ts";
 import { stateMetaOf } from "./state-meta.ts";
 
 export interface SnapshotterParts {
   readonly engine: Engine;
   readonly member: Member;
   readonly log: Wal;
+  readonly cost: ReplayCost;
+  readonly pacer: SnapshotPacer;
   readonly store: SnapshotStore;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -123,6 +127,7 @@ export class Snapshotter {
       throw error;
     } finally {
       this.isSaving = false;
+      this.#parts.pacer.snapshot = "none";
       this.#isUnthrottled = false;
     }
   }
@@ -176,20 +181,25 @@ export class Snapshotter {
   }
 
   async #write(): Promise<void> {
-    const { engine, member, store, clock, logger } = this.#parts;
+    const { engine, member, store, clock, logger, cost, pacer } = this.#parts;
     const released = this.#parts.awaitImage();
     if (released !== undefined) await released;
+    pacer.snapshot = "pending";
     for (this.#throwIfAborted(); !member.isBetweenEntries; this.#throwIfAborted())
       await yieldToEventLoop(clock);
+    pacer.snapshot = "writing";
     const startMs = clock.monotonicMs();
+    const { totalMs } = cost;
     const meta = this.#meta();
     const image = new SnapshotImage(engine);
     let writer: SnapshotWriter | undefined;
     try {
       writer = await store.create(meta);
-      await this.#fill(image, writer);
+      const serializeMs = await this.#fill(image, writer);
       this.#throwIfAborted();
       await writer.finish();
+      // Loading a snapshot takes about as long as serializing it, or longer.
+      cost.saved(totalMs, serializeMs);
       const seconds = ((clock.monotonicMs() - startMs) / 1000).toFixed(1);
       logger.info(`snapshot up to entry ${meta.index} in ${seconds} s`);
     } catch (error) {
@@ -201,11 +211,17 @@ export class Snapshotter {
     }
   }
 
-  async #fill(image: SnapshotImage, writer: SnapshotWriter): Promise<void> {
-    const { member, clock, pendingBytesMax } = this.#parts;
+  /** Writes all records. Resolves with the time that serializing them took. */
+  async #fill(image: SnapshotImage, writer: SnapshotWriter): Promise<number> {
+    const { member, clock, pendingBytesMax, pacer } = this.#parts;
+    let serializeMs = 0;
+    // A longer step means that the process was paused.
+    const elapsedMs = (sinceMs: number): number =>
+      Math.min(clock.monotonicMs() - sinceMs, limits.longPauseMs);
     for (let hasMore = true; hasMore; ) {
       this.#throwIfAborted();
-      const untilMs = clock.monotonicMs() + limits.imageMsPerTurn;
+      let startMs = clock.monotonicMs();
+      const untilMs = startMs + limits.imageMsPerTurn;
       for (let left = limits.imageRecordsPerTurn; left > 0 && hasMore; left -= limits.imageRecordsPerStep) {
         hasMore = image.next(limits.imageRecordsPerStep);
         if (clock.monotonicMs() >= untilMs) break;
@@ -214,12 +230,17 @@ export class Snapshotter {
         const isBehind = image.pendingBytes > pendingBytesMax;
         member.hold(isBehind);
         // Only this member's clients can be delayed. Writes from the other members continue to add records.
-        writer.isUnthrottled = this.#isUnthrottled || isBehind;
-        await writer.write(chunk);
+        writer.isUnthrottled = this.#isUnthrottled || isBehind || pacer.isUrgent;
+        const written = writer.write(chunk);
+        serializeMs += elapsedMs(startMs);
+        await written;
+        startMs = clock.monotonicMs();
       }
+      serializeMs += elapsedMs(startMs);
       member.hold(image.pendingBytes > pendingBytesMax);
       await yieldToEventLoop(clock);
     }
+    return serializeMs;
   }
 
   #throwIfAborted(): void {
