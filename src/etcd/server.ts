@@ -72,6 +72,8 @@ export class EtcdServer implements CallHost {
    * address and none was announced.
    */
   address: Address | undefined;
+  /** Renders etcd's metrics. */
+  readonly metrics: () => string;
 
   readonly #server: ServerContext;
   readonly #store: Store;
@@ -124,7 +126,8 @@ export class EtcdServer implements CallHost {
     this.#firstRanges = new FirstRanges(server.replica.store, watches);
     for (const [path, { open, streamsResponses }] of this.#services.methods)
       this.stats.register(path, open ? "bidi_stream" : streamsResponses ? "server_stream" : "unary");
-    const pages = pagesOf(server, () => etcdMetricsOf(server, this.stats, traffic));
+    this.metrics = () => etcdMetricsOf(server, this.stats, traffic);
+    const pages = pagesOf(server, this.metrics);
     this.#gateway = new Gateway(this, pages, this.#gate);
     this.#pollTimer = server.clock.every(pollIntervalMs, () => this.#poll());
     this.#poll();

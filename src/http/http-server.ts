@@ -13,6 +13,7 @@ import { Consoles } from "./consoles.ts";
 import { dashboardFile, dashboardHeaders } from "./dashboard-files.ts";
 import { HttpError } from "./http-error.ts";
 import { metricsOf } from "./metrics.ts";
+import { allMetricsOf, type MetricsPort, usesEtcdAuthentication } from "./metrics-port.ts";
 import { Observer } from "./observer.ts";
 import { isAllowedOrigin } from "./origin.ts";
 
@@ -21,6 +22,11 @@ interface Answer {
   readonly type?: string;
   readonly text: string;
   readonly headers?: Readonly<Record<string, string>>;
+}
+
+interface Dashboard {
+  readonly observer: Observer;
+  readonly consoles: Consoles;
 }
 
 /** The HTTP server for health checks, metrics and the dashboard. */
@@ -32,15 +38,17 @@ export class HttpServer {
   address: Address | undefined;
   readonly #server: ServerContext;
   readonly #http: Server;
-  readonly #observer: Observer;
-  readonly #consoles: Consoles;
+  readonly #metricsPort: MetricsPort | undefined;
+  readonly #dashboard: Dashboard | undefined;
   readonly #streams = new Map<object, Stream>();
   #listener: Listener | undefined;
 
-  constructor(server: ServerContext) {
+  /** With `metricsPort`, the server has neither the dashboard nor its API. */
+  constructor(server: ServerContext, metricsPort?: MetricsPort) {
     this.#server = server;
-    this.#observer = new Observer(server);
-    this.#consoles = new Consoles(server);
+    this.#metricsPort = metricsPort;
+    if (metricsPort === undefined)
+      this.#dashboard = { observer: new Observer(server), consoles: new Consoles(server) };
     this.#http = createServer(
       {
         headersTimeout: limits.httpRequestMsMax,
@@ -62,7 +70,8 @@ export class HttpServer {
     this.#listener = await this.#server.parts.net.listen({
       host,
       port,
-      flag: "--http-listen",
+      flag: this.#metricsPort ? "--metrics-listen" : "--http-listen",
+      allowsPlain: this.#metricsPort?.allowsPlain === true,
       protocols: ["http/1.1", "http/1.0"],
       ...this.#server.settings.keepAliveOptions(),
       answerProbe: (first) => this.#answerProbe(first),
@@ -74,7 +83,7 @@ export class HttpServer {
   }
 
   async close(): Promise<void> {
-    this.#observer.close();
+    this.#dashboard?.observer.close();
     await this.#listener?.close();
     this.#http.close();
     for (const stream of this.#streams.values()) stream.destroy();
@@ -113,9 +122,10 @@ export class HttpServer {
     const path = (request.url ?? "").split("?", 1)[0]!;
     let answer: Answer | undefined;
     try {
-      answer = path.startsWith("/api/")
-        ? await this.#handleApiRequest(path, request, response)
-        : await this.#handleRequest(path, request);
+      answer =
+        this.#dashboard && path.startsWith("/api/")
+          ? await this.#handleApiRequest(this.#dashboard, path, request, response)
+          : await this.#handleRequest(path, request);
     } catch (error) {
       answer = errorResponse(error);
     }
@@ -138,15 +148,19 @@ export class HttpServer {
     if (probe !== undefined) return probe;
     switch (path) {
       case "/metrics": {
-        const denied = denials[await this.#accessOf(request)];
+        const port = this.#metricsPort;
+        const denied =
+          port && usesEtcdAuthentication(this.#server) ? undefined : denials[await this.#accessOf(request)];
         if (denied !== undefined) return denied;
         return {
           status: 200,
           type: "text/plain; version=0.0.4; charset=utf-8",
-          text: metricsOf(this.#server),
+          text: port ? allMetricsOf(this.#server, port) : metricsOf(this.#server),
         };
       }
       default: {
+        if (this.#metricsPort)
+          return { status: 404, text: "this port serves only /metrics, /health, /livez and /readyz\n" };
         const file = dashboardFile(path);
         if (file !== undefined) return { status: 200, ...file, headers: dashboardHeaders(this.#server) };
         return { status: 404, text: "there are /, /metrics, /healthz and /readyz\n" };
@@ -159,6 +173,7 @@ export class HttpServer {
    * has closed.
    */
   async #handleApiRequest(
+    { observer, consoles }: Dashboard,
     path: string,
     request: IncomingMessage,
     response: ServerResponse,
@@ -178,7 +193,7 @@ export class HttpServer {
         if (access !== "allowed")
           throw new HttpError(access === "unknown" ? 401 : 403, deniedTexts[access], true);
         const query = new URL(request.url!, "http://node").searchParams;
-        return json(this.#observer.overview(Number(query.get("since")), Number(query.get("event"))));
+        return json(observer.overview(Number(query.get("since")), Number(query.get("event"))));
       }
       case "POST /api/commands":
         return json(await executeCommands(this.#server, request, stream));
@@ -186,10 +201,10 @@ export class HttpServer {
         await follow(this.#server, request, response, stream);
         return undefined;
       case "POST /api/console":
-        await this.#consoles.open(request, response, stream);
+        await consoles.open(request, response, stream);
         return undefined;
       case "POST /api/console/input":
-        await this.#consoles.input(request, stream);
+        await consoles.input(request, stream);
         return json({});
       default:
         if (request.method === "OPTIONS") return { status: 204, text: "", headers: preflight };
@@ -210,7 +225,7 @@ export class HttpServer {
     return probe && finalHttpResponse(probe.status, probe.text);
   }
 
-  /** Returns the response if `path` is a health probe. /livez and /health are etcd's, for --listen-metrics-urls. */
+  /** Returns the response if `path` is a health probe. /livez and /health are etcd's. */
   #probe(path: string): Answer | undefined {
     if (path === "/healthz" || path === "/livez") return healthy;
     if (path === "/health") return { ...etcdHealth(this.#server), type: "application/json" };

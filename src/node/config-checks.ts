@@ -52,7 +52,12 @@ function shardRefusalsOf(config: NodeConfig): string[] {
   if (!place.wantsVote) return refusal("a read replica belongs to one shard; leave out shards or replica-of");
   if (!nodeIdPattern.test(`${id}.${limits.shardsMax - 1}`))
     return refusal(`the number of a shard is appended to the id, so ${id} is too long`);
-  const shifted = { listen: port, "peer-listen": peerListen.port, "http-listen": httpListen?.port };
+  const shifted = {
+    listen: port,
+    "peer-listen": peerListen.port,
+    "http-listen": httpListen?.port,
+    "metrics-listen": config.metricsListen?.port,
+  };
   const firsts = { ...shifted, "etcd-listen": etcdListen?.port, "sentinel-listen": sentinelListen?.port };
   const owners = new Map(Object.entries(firsts).map(([name, first]) => [first, name]));
   for (const [name, first] of Object.entries(shifted)) {

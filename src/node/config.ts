@@ -57,6 +57,7 @@ function toConfig(
     etcdListen: values.etcdListen || undefined,
     etcdAnnounce: announcedOf(values, "etcd"),
     httpListen: values.httpListen || undefined,
+    ...(values.metricsListen && { metricsListen: values.metricsListen }),
     httpAnnounce: announcedOf(values, "http"),
     sentinelListen: values.sentinelListen || undefined,
     sentinelAnnounce: announcedOf(values, "sentinel"),

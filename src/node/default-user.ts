@@ -25,6 +25,8 @@ export class DefaultUser {
    */
   async reset(): Promise<void> {
     const { access, settings, parts, replica } = this.#server;
+    settings.update({ requirepass: settings.initial.requirepass });
+    await access.requirepass.store("");
     const hasPassword = settings.requirepass !== "";
     const isAlone = replica.leads && (replica.status?.configuration.members.length ?? 1) === 1;
     // Without a password or other members, drop the stored ACL rules, so that each member uses its own

@@ -27,6 +27,8 @@ export interface NodeConfig {
   readonly etcdAnnounce: Address | undefined;
   /** The address for the dashboard, metrics and health checks; undefined disables the port. */
   readonly httpListen: Address | undefined;
+  /** The address for metrics and health checks without the dashboard. */
+  readonly metricsListen?: Address | undefined;
   readonly httpAnnounce: Address | undefined;
   /** The address for Redis Sentinel clients; undefined disables the port. */
   readonly sentinelListen: Address | undefined;

@@ -147,6 +147,7 @@ export async function startNode(
       nodeId: config.id,
       clusterId: storage.clusterId,
       ignoresEtcdDatabase: () => config.sources["etcd-database"] === "default" && storage.hasJoined(),
+      isJoining: () => storage.isNew && storage.hasJoined(),
       writeQuorum: config.writeQuorum,
       runId: platform.random.bytes(20).toString("hex"),
       process: platform.process,
@@ -181,6 +182,9 @@ export async function startNode(
       traffic: storage.network?.measureTraffic(),
     });
   const http = config.httpListen && new HttpServer(server);
+  const metrics =
+    config.metricsListen &&
+    new HttpServer(server, { allowsPlain: server.settings.metricsPlain, etcdMetrics: etcd?.metrics });
   const sentinel =
     config.sentinelListen &&
     new SentinelServer(server, {
@@ -191,6 +195,7 @@ export async function startNode(
   let ports: Ports;
   try {
     await server.listen(config.host, config.port);
+    await metrics?.listen(config.metricsListen!, undefined);
     ports = {
       client: server.port,
       http: await http?.listen(config.httpListen!, config.httpAnnounce),
@@ -204,6 +209,7 @@ export async function startNode(
     };
   } catch (error) {
     shards?.close();
+    await metrics?.close();
     await http?.close();
     await etcd?.close();
     await sentinel?.close();
@@ -237,6 +243,7 @@ export async function startNode(
       shards?.close();
       await storage.close(saves);
       // The HTTP port closes last, so that health checks report the shutdown until it is complete.
+      await metrics?.close();
       await http?.close();
       tls?.close();
     } finally {
@@ -283,6 +290,8 @@ interface Storage {
   readonly clusterId: () => string;
   /** Returns whether the node has joined an existing cluster, instead of founding one. */
   readonly hasJoined: () => boolean;
+  /** Whether the node had no data of a cluster when it started. */
+  readonly isNew: boolean;
   /** Opens the peer port and resolves with its number. Advertises the client addresses to the other members. */
   listen(clientPort: number, others: OtherPorts): Promise<number | undefined>;
   /** Tells the other members that the client port has moved. */
@@ -330,6 +339,7 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
     network,
     clusterId: () => network?.self.cluster ?? "",
     hasJoined: () => false,
+    isNew: true,
     listen: async () => network?.open(config.peerListen),
     advertise: () => {},
     reaches: () => true,
@@ -422,6 +432,7 @@ async function durable(
     replica: durable.replica,
     network: link.network,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
+    isNew: directory.identity.isUnbound === true,
     hasJoined: () => directory.identity.joinedAt !== undefined,
     listen: (clientPort, others) => listen(link, config, clientPort, others),
     advertise: (client) => link.moveClientAddress(client),

@@ -198,6 +198,7 @@ function withTls(net: Net, tls: TlsPortOptions): Net {
         tls: Object.assign(Object.create(tls) as TlsPortOptions, {
           protocols: options.protocols,
           answerProbe: options.answerProbe,
+          ...(options.allowsPlain && { plain: "yes" as const }),
         }),
       }),
   };

@@ -292,6 +292,11 @@ export class Raft {
     if (!this.outbox.hold(message, this.#isDirty())) this.#dispatch(message);
   }
 
+  /** Includes term and vote in the next write, although they have not changed. */
+  rewriteHardState(): void {
+    this.#isHardStateGiven = false;
+  }
+
   #isDirty(): boolean {
     return !this.#isHardStateGiven || this.log.isDirty;
   }

@@ -124,6 +124,11 @@ export class RawNode {
     this.#raft.campaign();
   }
 
+  /** Requests a write of the hard state. A candidate must not call this. */
+  rewriteHardState(): void {
+    this.#raft.rewriteHardState();
+  }
+
   /** Reports that messages to a member may be lost. */
   reportUnreachable(id: NodeId): void {
     this.#raft.leader?.peers.unreachable(id);

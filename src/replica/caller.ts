@@ -40,9 +40,9 @@ export function call(
  * Waits until this member has applied every write that any member acknowledged before the call, using a
  * linearizable read. Resolves with "" on success, or with that read's error message.
  */
-export async function catchUp(target: CallTarget): Promise<string> {
+export async function catchUp(target: CallTarget, options: CallOptions = {}): Promise<string> {
   // DBSIZE has no key, so it causes no keymiss event. Outside database 0, it is never time-sliced.
-  const reply = await call(target, ["DBSIZE"], { db: 1 });
+  const reply = await call(target, ["DBSIZE"], { ...options, db: 1 });
   return reply instanceof ReplyError ? reply.message : "";
 }
 

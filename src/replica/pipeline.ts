@@ -100,6 +100,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   #wantsRun = false;
   #isRunning = false;
   #isOpen = true;
+  /** The value of `Users.writes` when the commit index was last saved. */
+  #savedUserWrites: number;
   /** When the leader was lost, in monotonic ms; Infinity while one is known. */
   #leaderlessSinceMs: number;
   /** The monotonic time of the last tick, and the index of the entry that was partly applied then, or 0. */
@@ -120,6 +122,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.wake = wake;
     this.slotsFrozen = parts.onFrozen;
     this.#engine = engine;
+    this.#savedUserWrites = engine.users.writes;
     this.#clock = clock;
     this.#log = log;
     this.#settings = settings;
@@ -442,6 +445,11 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     if (this.#kept.hasReplies)
       this.#kept.release(this.#clock.monotonicMs() - consensus.pauses.extend(this.#settings.writeTimeoutMs));
     this.changes.applied(applied);
+    // A member that restarts without a quorum must not serve its data with older passwords.
+    if (this.#engine.users.writes !== this.#savedUserWrites && consensus.leaderId !== undefined) {
+      this.#savedUserWrites = this.#engine.users.writes;
+      consensus.saveCommitIndex();
+    }
     if (consensus.isWholeCluster) this.#log.evict(applied.index);
     reads.isAtOnce =
       consensus.isAlone && consensus.leads && applied.term === consensus.term && !this.#mayTrail;

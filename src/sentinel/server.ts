@@ -143,7 +143,8 @@ export class SentinelServer implements SentinelHost {
   /** Disconnects clients that have not authenticated in time, and those whose user was removed. */
   #enforce(): void {
     this.#guard.enforce();
-    const { users } = this.server.access;
+    const { users, early } = this.server.access;
+    for (const { state } of this.#connections) void early.review(state);
     if (users === this.#enforcedUsers) return;
     this.#enforcedUsers = users;
     for (const connection of this.#connections)

@@ -29,6 +29,7 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  *
  *     rule                                 result    RESP, text, HTTP   etcd   Sentinel
  *     configured users are loading         hold      x                  x
+ *     an early login is checked again      hold      x
  *     eviction is lagging                  hold      x                  (2)
  *     pending writes may fill maxmemory    hold      x                  (2)
  *     not authenticated                    refuse    x                  (1)    x
@@ -37,6 +38,7 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  *     MOVED, request too large             refuse    x
  *     over maxmemory                       refuse    x                  (2)
  *     not allowed while subscribed         refuse    x                         x
+ *     the users may be outdated            hold      x                  x
  *     etcd-database is not stored yet      hold                         x
  *     CLIENT PAUSE                         hold      x                  x
  *
@@ -59,7 +61,7 @@ export class Admission {
    */
   decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
     const { access, evictor, etcdDatabase, reservations } = this.#server;
-    if (access.configured.holds(waiter)) return HOLD;
+    if (access.configured.holds(waiter) || this.#awaitsLogin(waiter, client)) return HOLD;
     const transaction = client?.state.transaction;
     // As in Redis, a tracking client learns which keys a write has evicted before its next read is answered.
     const awaitsInvalidation =
@@ -74,8 +76,8 @@ export class Admission {
       reservations.hold(waiter);
       return HOLD;
     }
-    const refusal = this.#refusalOf(command, args, client);
-    if (refusal !== "") return refusal;
+    const refusal = this.#refusalOf(command, args, client) || access.early.decide(waiter, command, client);
+    if (refusal !== "") return refusal ?? HOLD;
     if (awaitsWrites) return earlierWritesFailed;
     if (etcdDatabase.isPending && isEtcdRequest(command)) {
       if (etcdDatabase.error !== "") return etcdDatabase.error;
@@ -90,9 +92,13 @@ export class Admission {
    * that executes it applies all rules, including those about its memory and disk.
    */
   decideForwarded(client: ClientContext & Waiter, command: Command, args: Arguments): Decision {
-    if (this.#server.access.configured.holds(client)) return HOLD;
-    const refusal = this.denialOf(client, command, args) || refusalOfSubscriber(client, command);
-    if (refusal !== "") return refusal;
+    const { access } = this.#server;
+    if (access.configured.holds(client) || this.#awaitsLogin(client, client)) return HOLD;
+    const refusal =
+      this.denialOf(client, command, args) ||
+      refusalOfSubscriber(client, command) ||
+      access.early.decideForwarded(client, command);
+    if (refusal !== "") return refusal ?? HOLD;
     return this.#isPaused(client, command, args, client.state.transaction) ? HOLD : ADMIT;
   }
 
@@ -145,6 +151,7 @@ export class Admission {
     const { access, pause, replica, settings } = this.#server;
     return (
       state.isAuthenticated &&
+      state.earlyLogin === undefined &&
       state.transaction === undefined &&
       state.subscriptions === undefined &&
       !pause.isOn &&
@@ -229,6 +236,13 @@ export class Admission {
     wrappedArgs.clear();
     if (refusal !== "" || command !== execCommand) return refusal;
     return client.state.transaction?.hasLocalCommands ? notOfKeys : "";
+  }
+
+  /** Whether the client's login is being checked against newer users. If so, `waiter` is notified afterwards. */
+  #awaitsLogin(waiter: Waiter, client: ClientContext | undefined): boolean {
+    const check = client && this.#server.access.early.review(client.state);
+    void check?.then(() => waiter.drain());
+    return check !== undefined;
   }
 
   #unauthenticated({ state }: ClientContext, { flags }: Command): string {

@@ -165,6 +165,8 @@ export interface ServerParts {
   readonly clusterId: () => string;
   /** Whether `etcd-database` is only the default for a new cluster, and this node has joined an existing one. */
   readonly ignoresEtcdDatabase?: () => boolean;
+  /** Whether this process has started without data, and has joined an existing cluster. */
+  readonly isJoining?: () => boolean;
   /**
    * The number of voters that must have a write before it is acknowledged, unless the client sets its own; 0
    * means a majority.

@@ -439,6 +439,7 @@ export class Server implements ServerContext {
     this.watches.tick();
     this.tracking.tick();
     this.access.configured.tick();
+    this.access.early.tick();
     this.access.enforce();
     this.budget.recentRevisions.sample(this.replica.store.revision, this.coarseMs);
     this.#history.trim();

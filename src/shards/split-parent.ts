@@ -80,7 +80,7 @@ export class SplitParent {
         server.replica.trouble?.everything !== undefined || server.replica.status?.leaderId === undefined;
       const late = pause(server.clock, caughtUpMs).then(() => "late");
       const isCaughtUp = !isLoading && (await Promise.race([catchUp(server.replica), late])) === "";
-      return { isCaughtUp, keys: own.info.keys };
+      return { isCaughtUp, keys: own.info.keys, tlsAuthClients: server.settings.tlsAuthClients };
     });
   }
 
@@ -201,6 +201,14 @@ export class SplitParent {
     const replies = await Promise.all(
       learners.map(({ peer }) => requests.ask([peer], undefined, "catch-up", {}).catch(() => undefined)),
     );
+    const { settings } = this.#parts.server;
+    const isRequiredAtRuntime =
+      settings.tlsAuthClients === "yes" && settings.initial.tlsAuthClients !== "yes";
+    if (isRequiredAtRuntime && replies.some((reply) => (reply?.tlsAuthClients ?? "yes") !== "yes"))
+      throw new KvorumError(
+        "ERR",
+        "the new shard would not require client certificates, because tls-auth-clients was set only with CONFIG SET: add it to the configuration of all machines, and restart them",
+      );
     const silent = learners.filter((_, at) => replies[at] === undefined).map(({ id }) => id);
     const keys = Math.min(...replies.map((reply) => Number(reply?.keys ?? 0)));
     const percent = Math.min(99, Math.floor((100 * keys) / Math.max(1, own.info.keys)));

@@ -67,6 +67,7 @@ function otherConfig(machine: NodeConfig, shard: number): NodeConfig {
     peerAnnounce: machine.peerAnnounce && shift(machine.peerAnnounce),
     httpListen: machine.httpListen && shift(machine.httpListen),
     httpAnnounce: machine.httpAnnounce && shift(machine.httpAnnounce),
+    metricsListen: machine.metricsListen && shift(machine.metricsListen),
     etcdListen: undefined,
     etcdAnnounce: undefined,
     sentinelListen: undefined,

@@ -13,6 +13,9 @@ export interface StoredSetting {
 /** The name of the row that holds `StoredSettings.etcdDatabase`. */
 export const etcdDatabaseRow = "etcd-database";
 
+/** The name of the row with the hashed password of the last CONFIG SET requirepass. */
+export const requirepassRow = "requirepass";
+
 /** The names of the rows in which KVORUM LOADUSERS records what was loaded from a member's configuration. */
 export const aclFileRows = {
   /** A hash of the users that were loaded last. */

@@ -68,7 +68,7 @@ export class RequestLane implements Origin {
   isGone = false;
   readonly #store: Store;
   readonly #memory: ConnectionMemory;
-  readonly #request: Request;
+  readonly request: Request;
   readonly #inFlight = new Fifo<ReplyReceiver>();
   readonly #held = new Fifo<QueuedRequest>();
   #heldBytes = 0;
@@ -82,7 +82,7 @@ export class RequestLane implements Origin {
     this.#store = store;
     this.#memory = memory;
     this.out = new LaneWriter(pool);
-    this.#request = {
+    this.request = {
       command: undefined as unknown as Command,
       args: undefined as unknown as Arguments,
       db: 0,
@@ -189,14 +189,14 @@ export class RequestLane implements Origin {
       receiver.refused(etcdError(decision));
       return true;
     }
-    this.#request.command = command;
-    this.#request.args = args;
-    this.#request.db = this.#store.replica.store.etcdDatabase;
-    const verdict = this.#store.replica.submit(this.#request);
+    this.request.command = command;
+    this.request.args = args;
+    this.request.db = this.#store.replica.store.etcdDatabase;
+    const verdict = this.#store.replica.submit(this.request);
     this.#isRetrying = verdict === FULL;
     if (verdict === FULL) return false;
     if (verdict === LATER) {
-      this.#store.admission.submitted(this.#request);
+      this.#store.admission.submitted(this.request);
       this.#inFlight.push(receiver);
     } else this.#deliver(receiver);
     return true;

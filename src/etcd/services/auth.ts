@@ -136,6 +136,7 @@ export class Auth {
 
   /** Returns the enabled user that the client certificate identifies, if any. */
   #certified({ stream }: Client): User | undefined {
+    if (this.#server.settings.tlsAuthClientsUser === "off") return undefined;
     const user = stream?.certifiedName === undefined ? undefined : this.#userNamed(stream.certifiedName);
     return user?.rules.isOn ? user : undefined;
   }

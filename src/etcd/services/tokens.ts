@@ -54,7 +54,9 @@ export class Tokens {
   #signaturesOf({ name, rules }: User, nonce: string): string[] {
     const { access, settings } = this.#server;
     const passwords =
-      name === defaultUser && !access.isDefaultChanged ? [settings.requirepass] : [...rules.passwords];
+      name === defaultUser && !access.isDefaultChanged
+        ? [access.requirepass.hash ?? settings.requirepass]
+        : [...rules.passwords];
     const text = JSON.stringify(["etcd token", name, passwords, nonce]);
     return [settings.previousClusterSecret, this.#secret]
       .filter((key) => key !== "")

@@ -75,6 +75,7 @@ async function listensOf(shared: NodeConfig, index: number, platform: Platform):
     "peer-listen": shared.peerListen,
     "etcd-listen": shared.etcdListen,
     "http-listen": shared.httpListen,
+    "metrics-listen": shared.metricsListen,
     "sentinel-listen": shared.sentinelListen,
   };
   const listens: Record<string, Address> = {};

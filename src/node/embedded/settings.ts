@@ -54,6 +54,15 @@ export interface NodeSettings {
    */
   readonly httpAnnounce?: OptionValue<"httpAnnounce">;
   /**
+   * `metrics-listen HOST:PORT`: address for /metrics, including etcd's, and the health checks, without access
+   * to keys; empty: disabled
+   */
+  readonly metricsListen?: OptionValue<"metricsListen">;
+  /**
+   * `metrics-plain`: accept connections without TLS on --metrics-listen, regardless of --tls-plain
+   */
+  readonly metricsPlain?: OptionValue<"metricsPlain">;
+  /**
    * `sentinel-listen HOST:PORT`: address for Redis Sentinel clients, such as 127.0.0.1:26379; empty: disabled
    */
   readonly sentinelListen?: OptionValue<"sentinelListen">;
@@ -183,10 +192,14 @@ export interface NodeSettings {
    */
   readonly tlsCaCertFile?: OptionValue<"tlsCaCertFile">;
   /**
-   * `tls-auth-clients MODE`: whether TLS clients must present a certificate: no, optional or yes; a
-   * certificate that names a user authenticates as that user
+   * `tls-auth-clients MODE`: whether TLS clients must present a certificate: no, optional or yes
    */
   readonly tlsAuthClients?: OptionValue<"tlsAuthClients">;
+  /**
+   * `tls-auth-clients-user MODE`: cn: a client certificate authenticates the user that its common name names;
+   * off: the password is still required
+   */
+  readonly tlsAuthClientsUser?: OptionValue<"tlsAuthClientsUser">;
   /**
    * `tls-plain MODE`: which clients may connect without TLS when a certificate is set: yes (all), local (on
    * this machine) or no

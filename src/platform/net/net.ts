@@ -69,6 +69,8 @@ export interface ListenOptions {
   readonly tls?: TlsPortOptions | undefined;
   /** ALPN protocol names in order of preference. If absent, no protocol is negotiated. */
   readonly protocols?: readonly string[];
+  /** Whether plaintext connections are accepted even if the other ports require TLS. */
+  readonly allowsPlain?: boolean;
   /** Replies to plaintext health checks on a port that requires TLS. */
   readonly answerProbe?: TlsPortOptions["answerProbe"];
   /** Returns the handler for a new stream. */

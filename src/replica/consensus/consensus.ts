@@ -191,6 +191,13 @@ export class Consensus {
     this.#input(() => this.#node.campaign());
   }
 
+  /** Saves the commit index with the hard state, so that a restart applies the entries up to it without a leader. */
+  saveCommitIndex(): void {
+    this.#input(() => {
+      if (this.leaderId !== undefined && !this.isAlone) this.#node.rewriteHardState();
+    });
+  }
+
   /** Resolves when no save of the hard state is in progress. After `stop`, none begins. */
   get settled(): Promise<void> {
     return this.#persister.prepared;

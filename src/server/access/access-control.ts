@@ -15,8 +15,10 @@ import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedEntry } from "./access-log.ts";
 import { ConfiguredUsers } from "./configured-users.ts";
+import { EarlyClients } from "./early-clients.ts";
 import { type Caller, Logins } from "./logins.ts";
 import { Passwords } from "./passwords.ts";
+import { StoredPassword } from "./stored-password.ts";
 import { UserStore } from "./user-store.ts";
 
 /**
@@ -29,6 +31,8 @@ export class AccessControl {
   readonly logins: Logins;
   readonly configured: ConfiguredUsers;
   readonly store: UserStore;
+  readonly early: EarlyClients;
+  readonly requirepass: StoredPassword;
   readonly #server: ServerContext;
   #users: Map<string, User> = new Map();
   #roles: Map<string, UserRules> = new Map();
@@ -42,6 +46,8 @@ export class AccessControl {
   #isOpen = true;
   /** Whether the users were reloaded since the last `enforce`, so clients may have lost permissions. */
   #mustEnforce = false;
+  /** Whether the users have ever been read from a completely loaded store. */
+  #hasServed = false;
   /** Restricted users whose permissions have changed since the last `enforce`. */
   readonly #restricted: Set<string> = new Set();
   /** The name in each client's TLS certificate. */
@@ -56,6 +62,8 @@ export class AccessControl {
     this.#server = server;
     this.logins = new Logins(server);
     this.store = new UserStore(server.replica);
+    this.early = new EarlyClients(server);
+    this.requirepass = new StoredPassword(server);
     this.configured = new ConfiguredUsers(server);
     server.replica.store.users.onDenied = ({ reason, object, user, out }) => {
       for (const client of server.clients.values())
@@ -80,9 +88,15 @@ export class AccessControl {
     return changes === this.#loadedChangeCount && this.configured.provisional === this.#unstored;
   }
 
+  /** Whether the leader's snapshot is being loaded. The store has no users then, so the previous ones stay in effect. */
+  get #isReplacingState(): boolean {
+    return this.#hasServed && this.#server.replica.trouble?.everything !== undefined;
+  }
+
   /** All users by name. */
   get users(): ReadonlyMap<string, User> {
-    if (!this.#isCurrent) {
+    if (!this.#isCurrent && !this.#isReplacingState) {
+      if (!this.early.isCaughtUp || this.store.isCopy) this.requirepass.adopt();
       const { users } = this.#server.replica.store;
       this.#loadedChangeCount = users.changes;
       this.#unstored = this.configured.provisional;
@@ -127,7 +141,7 @@ export class AccessControl {
   /** Whether a new client must authenticate before any other command. */
   get needsPassword(): boolean {
     const { rules } = this.users.get(defaultUser)!;
-    if (!this.#isDefaultChanged) return this.#server.settings.requirepass !== "";
+    if (!this.#isDefaultChanged) return this.requirepass.isRequired;
     return !rules.isOn || !rules.needsNoPassword;
   }
 
@@ -164,7 +178,7 @@ export class AccessControl {
   /** Returns the user that matches a certificate's name, even if that user is disabled. */
   userNamedBy(certifiedName: string | undefined): User | undefined {
     // User names are stored as latin1 strings of their UTF-8 bytes.
-    return certifiedName === undefined
+    return certifiedName === undefined || this.#server.settings.tlsAuthClientsUser === "off"
       ? undefined
       : this.users.get(Buffer.from(certifiedName).toString("latin1"));
   }
@@ -197,10 +211,18 @@ export class AccessControl {
     const isUnnamed = certifiedName !== undefined && this.userNamedBy(certifiedName) === undefined;
     if (isLoading || isUnnamed) this.#provisional.add(state);
     else this.#provisional.delete(state);
+    this.early.authenticated(state);
+  }
+
+  /** Revokes a client's login. `enforce` then disconnects it if it receives data that it may no longer see. */
+  logOut(state: ClientState): void {
+    this.assignInitialUser(state);
+    this.#mustEnforce = true;
   }
 
   /** Records that a client has authenticated as `user`. */
-  logIn(state: ClientState, user: string): void {
+  logIn(state: ClientState, user: string, password?: Buffer): void {
+    this.early.authenticated(state, password);
     state.user = user;
     state.isAuthenticated = true;
     if (user !== defaultUser || this.needsPassword) this.#provisional.delete(state);
@@ -298,6 +320,7 @@ export class AccessControl {
    */
   enforce(): void {
     const { users } = this;
+    this.#hasServed ||= this.#server.replica.trouble?.everything === undefined;
     if (!this.#mustEnforce) return;
     this.#mustEnforce = false;
     for (const client of this.#server.clients.values()) {

@@ -43,10 +43,10 @@ export class Logins {
    * so that timing does not reveal which names exist.
    */
   #needsHash(name: string): boolean {
-    const { users, isDefaultChanged } = this.#server.access;
+    const { users, isDefaultChanged, requirepass } = this.#server.access;
     const rules = users.get(name)?.rules;
     if (rules === undefined) return users.size > 1;
-    if (name === defaultUser && !isDefaultChanged) return false;
+    if (name === defaultUser && !isDefaultChanged) return requirepass.hash !== undefined;
     return !rules.isOn || !rules.needsNoPassword;
   }
 
@@ -55,15 +55,27 @@ export class Logins {
     if (password.length > limits.passwordBytesMax) return this.#recordResult(caller, name, false);
     if (!this.#needsHash(name))
       return this.#recordResult(caller, name, this.#checkUnhashed(caller, name, password));
-    const rules = access.users.get(name)?.rules;
-    const hashes = rules?.isOn ? [...rules.passwords] : [];
+    const hashes = this.#hashesOf(name);
     return access.passwords.isRight(name, password, hashes, hostOf(caller.remoteAddress)).then(
-      (isRight) => this.#recordResult(caller, name, isRight),
+      (isRight) => {
+        // The password may have been changed during the check.
+        if (hashes.join() !== this.#hashesOf(name).join()) return this.#checkNow(caller, name, password);
+        if (isRight && name === defaultUser && !access.isDefaultChanged) access.requirepass.reveal(password);
+        return this.#recordResult(caller, name, isRight);
+      },
       (error: unknown) => {
         stats.busyLogins++;
         throw error;
       },
     );
+  }
+
+  #hashesOf(name: string): string[] {
+    const { users, isDefaultChanged, requirepass } = this.#server.access;
+    if (name === defaultUser && !isDefaultChanged && requirepass.hash !== undefined)
+      return [requirepass.hash];
+    const rules = users.get(name)?.rules;
+    return rules?.isOn ? [...rules.passwords] : [];
   }
 
   /**

@@ -1,4 +1,4 @@
-import { createHash, createHmac, randomBytes, scrypt, timingSafeEqual } from "node:crypto";
+import { createHash, createHmac, randomBytes, scrypt, scryptSync, timingSafeEqual } from "node:crypto";
 import { limits } from "../../base/limits.ts";
 import { FairQueue } from "./fair-queue.ts";
 
@@ -74,6 +74,15 @@ export class Passwords {
     this.#inFlight.set(key, digest);
     return digest;
   }
+}
+
+/**
+ * Hashes a password with the salt of the hash `other`, so that the two can be compared, or with a random salt if
+ * that is empty. It blocks the thread, so unauthenticated clients must not be able to cause a call.
+ */
+export function hashWithSaltOf(other: string, password: string): string {
+  const salt = other.split("-")[1] ?? randomBytes(16).toString("hex");
+  return `scrypt-${salt}-${scryptSync(password, Buffer.from(salt, "hex"), 32).toString("hex")}`;
 }
 
 /** The queue key for hashes that the node itself requests, for example when a user is changed. */

@@ -80,12 +80,12 @@ function setUser(client: ClientContext, args: Arguments): void {
  * stored, because storing any rules for that user makes `requirepass` ineffective.
  */
 async function leavesDefaultUnchanged(client: ClientContext, rules: readonly string[]): Promise<boolean> {
-  const { access, settings } = client.server;
+  const { access } = client.server;
   await access.store.refresh();
   if (access.isDefaultChanged) return false;
   const trial = UserRules.from(defaultRules);
   // A dummy hash is enough here, because only the presence of a password matters.
-  if (settings.requirepass !== "") trial.apply(`#${"0".repeat(64)}`);
+  if (access.requirepass.isRequired) trial.apply(`#${"0".repeat(64)}`);
   const { text } = trial;
   if (!rules.every((rule) => trial.apply(rule) === "" && trial.text === text)) return false;
   // Catch up with the leader and check again: the user may just have been changed through another member.
@@ -155,8 +155,11 @@ async function userChangeCommand(
   );
   const changed: string[] = [];
   // The first change to "default" copies its password from `requirepass`.
-  if (name === defaultUser && !access.isDefaultChanged && settings.requirepass !== "")
-    changed.push("resetpass", `#${await passwords.hash(Buffer.from(settings.requirepass))}`);
+  if (name === defaultUser && !access.isDefaultChanged && access.requirepass.isRequired)
+    changed.push(
+      "resetpass",
+      `#${access.requirepass.hash ?? (await passwords.hash(Buffer.from(settings.requirepass)))}`,
+    );
   for (const rule of changed) trial.apply(rule);
   for (const rule of rules) {
     const isNew = rule.startsWith(">");

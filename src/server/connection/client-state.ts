@@ -9,6 +9,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
 import type { Subscriptions } from "../../pubsub/subscriptions.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
+import type { EarlyLogin } from "../access/early-clients.ts";
 import type { Forwarding } from "../shards.ts";
 import type { KeyWatches } from "./key-watches.ts";
 import { slotOf } from "./redirect.ts";
@@ -30,6 +31,8 @@ export class ClientState {
   libraryName = "";
   libraryVersion = "";
   isAuthenticated = false;
+  /** Set while the authentication rests on users that may be outdated. */
+  earlyLogin: EarlyLogin | undefined;
   /** The user whose permissions apply to the client. */
   user: string = defaultUser;
   /** Full name of the last command. */

@@ -94,7 +94,7 @@ export class ReplicatedSettings {
    * returns a promise that resolves when the client should get its reply.
    */
   set(changes: SettingChanges): Promise<void> | undefined {
-    const { settings: current, replica, clock } = this.#parts;
+    const { settings: current, replica } = this.#parts;
     const wasEvicting = this.#evicts;
     current.update(changes);
     if (replica.persistence === undefined) return undefined;
@@ -111,9 +111,20 @@ export class ReplicatedSettings {
         this.#replacedAtMs.set(setting, this.#writer.changedAtMs(setting.name));
     }
     const write = shared.length === 0 ? undefined : this.#replicate(shared);
-    if (write === undefined) return undefined;
+    return write && this.#awaitBriefly(write);
+  }
+
+  /** Writes a row that another module interprets. The result is as for `set`. */
+  store(name: string, value: string): Promise<void> | undefined {
+    const [rows, changedAtMs] = [{ [name]: value }, this.#timeAfter([name])];
+    if (this.#writer.canWrite) return this.#awaitBriefly(this.#writer.write(rows, changedAtMs));
+    this.#writer.defer(rows, changedAtMs);
+    return undefined;
+  }
+
+  #awaitBriefly(write: Promise<void>): Promise<void> {
     return new Promise((resolve) => {
-      const timer = clock.after(commitWaitMs, resolve);
+      const timer = this.#parts.clock.after(commitWaitMs, resolve);
       void write.then(() => {
         timer.cancel();
         resolve();

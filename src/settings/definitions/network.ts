@@ -85,6 +85,20 @@ export class NetworkSettings {
     scope: "start",
     help: "address to advertise for --http-listen; the dashboard fails over to it when another member is down",
   };
+  readonly metricsListen: Definition<Address | ""> = {
+    name: "metrics-listen",
+    type: types.optionalAddressOrPort,
+    default: "",
+    scope: "start",
+    help: "address for /metrics, including etcd's, and the health checks, without access to keys; empty: disabled",
+  };
+  readonly metricsPlain: Definition<boolean> = {
+    name: "metrics-plain",
+    type: types.boolean,
+    default: "false",
+    scope: "start",
+    help: "accept connections without TLS on --metrics-listen, regardless of --tls-plain",
+  };
   readonly sentinelListen: Definition<Address | ""> = {
     name: "sentinel-listen",
     type: types.optionalAddressOrPort,

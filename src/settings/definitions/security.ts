@@ -47,7 +47,14 @@ export class SecuritySettings {
     type: types.oneOf(["no", "optional", "yes"]),
     default: "no",
     scope: "node",
-    help: "whether TLS clients must present a certificate: no, optional or yes; a certificate that names a user authenticates as that user",
+    help: "whether TLS clients must present a certificate: no, optional or yes",
+  };
+  readonly tlsAuthClientsUser: Definition<"cn" | "off"> = {
+    name: "tls-auth-clients-user",
+    type: types.oneOf(["cn", "off"]),
+    default: "cn",
+    scope: "start",
+    help: "cn: a client certificate authenticates the user that its common name names; off: the password is still required",
   };
   readonly tlsPlain: Definition<"yes" | "local" | "no"> = {
     name: "tls-plain",

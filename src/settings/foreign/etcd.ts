@@ -22,7 +22,7 @@ export const etcdCounterparts: ReadonlyMap<string, string> = new Map([
   ["advertise-client-urls", "etcd-announce"],
   ["listen-peer-urls", "peer-listen"],
   ["initial-advertise-peer-urls", "peer-announce"],
-  ["listen-metrics-urls", "http-listen"],
+  ["listen-metrics-urls", "metrics-listen"],
   ["initial-cluster", "cluster"],
   ["initial-cluster-state", "join"],
   ["election-timeout", "election-timeout"],
@@ -73,10 +73,9 @@ export function translateEtcd(directives: readonly Directive[], given: GivenValu
   const metrics = applyUrls(t, "listen-metrics-urls");
   const members = translateCluster(t);
   translateTls(t, client, peer ?? members);
-  if (metrics !== undefined && /http:/i.test(metrics.value) && given.get("tls-plain")?.value === "no")
-    given.warnings.push(
-      `${metrics.name} (${metrics.source}): only the health probes are served without TLS; scrape /metrics with TLS, or set tls-plain to local`,
-    );
+  // Only one of several URLs is used, so a single https among them requires TLS.
+  if (metrics !== undefined && !/https:/i.test(metrics.value))
+    given.imply(metrics, "metrics-plain", "true", "according to the metrics URLs");
   translateStorage(t);
   translateLogging(t);
   for (const name of t.finish(etcdRules))
@@ -204,6 +203,8 @@ function translateTls(t: Translation, client: Option | undefined, peer: Option |
   // As in etcd, a CA file alone also makes client certificates mandatory.
   const verifies = auth?.value === "yes" ? auth : ca;
   t.apply(verifies, "tls-auth-clients", "yes");
+  if (verifies !== undefined && verifies !== auth)
+    t.given.imply(verifies, "tls-auth-clients-user", "off", "as in etcd without client-cert-auth");
   for (const other of [auth, peerAuth])
     if (other !== verifies) t.report(other, unneeded("certificates are verified if there is a CA file"));
   const names = ["peer-cert-allowed-cn", "peer-cert-allowed-hostname"].flatMap(

@@ -75,10 +75,6 @@ export const redisRules: Rules = [
   ],
   ["tls-ciphers tls-ciphersuites", unapplied("select the ciphers with NODE_OPTIONS=--tls-cipher-list=…")],
   [
-    "tls-auth-clients-user",
-    unless(/^cn$/, unapplied("a certificate whose CN names a user always authenticates as that user")),
-  ],
-  [
     "tls-dh-params-file tls-prefer-server-ciphers tls-session-* tls-auto-reload-interval",
     unneeded("Node.js manages TLS sessions, and changed certificates are reloaded automatically"),
   ],

@@ -82,7 +82,7 @@ function translatePorts(t: Translation): void {
   t.apply(t.take("bind", Number.POSITIVE_INFINITY), "bind");
   const [port, tlsPort] = [t.take("port"), t.take("tls-port")];
   const hasTlsPort = tlsPort !== undefined && tlsPort.value !== "0";
-  translateCertificates(t);
+  translateCertificates(t, hasTlsPort ? tlsPort : undefined);
   if (!hasTlsPort) {
     t.report(tlsPort, unneeded("TLS and plaintext share one port"));
     if (tlsPort !== undefined && t.given.isOn("tls-cert-file"))
@@ -107,8 +107,9 @@ function translatePorts(t: Translation): void {
   t.given.imply(tlsPort, "tls-auth-clients", "yes", "which is the default of Redis");
 }
 
-function translateCertificates(t: Translation): void {
-  t.apply(t.take("tls-cert-file"), "tls-cert-file");
+function translateCertificates(t: Translation, tlsPort: Option | undefined): void {
+  const certificate = t.take("tls-cert-file");
+  t.apply(certificate, "tls-cert-file");
   const options = allSettings.flatMap(({ name }) => (name.startsWith("tls-") ? (t.take(name) ?? []) : []));
   const replication = t.takeSwitch("tls-replication");
   const cluster = options.find(({ name }) => name === "tls-cluster");
@@ -117,10 +118,13 @@ function translateCertificates(t: Translation): void {
   t.report(other, unneeded("tls-cluster covers all connections between members"));
   for (const option of [...options.filter((each) => each !== cluster), ...(member ? [member] : [])]) {
     // Redis' default for tls-auth-clients is yes, even without TLS.
-    const isDefault = /^(?:no)?$/i.test(option.value) || option.name === "tls-auth-clients";
+    const isDefault = /^(?:no)?$/i.test(option.value) || option.name.startsWith("tls-auth-clients");
     if (isDefault && !t.given.isOn("tls-cert-file")) t.report(option, unneeded("TLS is not enabled"));
     else t.apply(option, option === member ? "tls-cluster" : option.name);
   }
+  const cause = tlsPort ?? certificate ?? options[0];
+  if (cause !== undefined && t.given.isOn("tls-cert-file"))
+    t.given.imply(cause, "tls-auth-clients-user", "off", "which is the default of Redis");
 }
 
 function translateAnnounce(t: Translation): void {

@@ -28,6 +28,8 @@ export interface DeniedToScript {
 export class Users {
   /** Incremented whenever users may have changed, so that the server knows when to reload them. */
   changes = 0;
+  /** The number of those changes that log entries have made, as opposed to reloads. Local to this member. */
+  writes = 0;
   /** Called when a script is denied access. Local to this member. */
   onDenied: (denied: DeniedToScript) => void = () => {};
   /**
@@ -79,14 +81,19 @@ export class Users {
     return users;
   }
 
+  recordWrite(): void {
+    this.changes++;
+    this.writes++;
+  }
+
   set(name: string, rules: string): void {
     const bytes = Buffer.from(rules, "latin1");
     this.#tables.set(tables.users, keyOf(name), value.set(bytes, 0, bytes.length));
-    this.changes++;
+    this.recordWrite();
   }
 
   remove(name: string): boolean {
-    this.changes++;
+    this.recordWrite();
     return this.#tables.delete(tables.users, keyOf(name));
   }
 }

@@ -93,7 +93,7 @@ function logIn(
     return "ERR log in outside of a transaction";
   const result = access.logins.check(caller, name, password);
   const applyResult = (isRight: boolean): string => {
-    if (isRight) access.logIn(client.state, name);
+    if (isRight) access.logIn(client.state, name, password);
     else access.logDenial(client, "auth", logObject ?? client.state.lastCommand.toUpperCase(), name);
     return isRight ? "" : wrongPassword;
   };

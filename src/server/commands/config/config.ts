@@ -70,11 +70,22 @@ function set(client: ClientContext, args: Arguments): void {
   const reply = (error?: Error): void => (error === undefined ? out.ok() : out.error(error.message));
   const steps = stepsFor(client, changes);
   if (steps.length === 0) {
-    const replicated = server.replicatedSettings.set(changes);
+    const replicated = apply(changes, server);
     if (replicated !== undefined && mayAnswerLater) late.when(replicated, reply);
     else reply();
   } else if (mayAnswerLater) late.when(runStepsAndSet(steps, changes, server), reply);
   else out.error(`ERR ${steps[0]!.name} cannot be set inside a transaction: send it alone`);
+}
+
+/** Applies the values. If some are being written to the log, returns a promise that resolves when the reply is due. */
+function apply(
+  changes: SettingChanges,
+  { access, replicatedSettings }: ServerContext,
+): Promise<void> | undefined {
+  const password =
+    changes.requirepass === undefined ? undefined : access.requirepass.store(changes.requirepass);
+  const others = replicatedSettings.set(changes);
+  return password?.then(() => others) ?? others;
 }
 
 async function runStepsAndSet(
@@ -88,7 +99,7 @@ async function runStepsAndSet(
       await step.run();
       done.unshift(step);
     }
-    await server.replicatedSettings.set(changes);
+    await apply(changes, server);
   } catch (error) {
     for (const step of done) await step.undo?.();
     throw error;
