@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
+import type { Users } from "../../src/engine/state/users/users.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
@@ -74,6 +75,18 @@ test("a client that connected while the users were loading needs the default use
   assert.equal(await admin.call("GET", "a"), null);
   // The connection was counted under its real address.
   Object.defineProperty(state, "remoteAddress", { value: remoteAddress });
+});
+
+test("the users stay in effect while a snapshot replaces the state", async () => {
+  await using node = await LiveServer.start({});
+  const { replica } = node.server;
+  using admin = await RawClient.connect(node.port);
+  await admin.call("ACL", "SETUSER", "default", ">secret");
+  Object.defineProperty(replica, "trouble", { value: { everything: "LOADING" } });
+  (replica.store.users as Users).remove("default");
+  using client = await RawClient.connect(node.port);
+  assert.match(String(await client.call("SUBSCRIBE", "news")), /^-NOAUTH/);
+  assert.equal(await client.call("AUTH", "secret"), "OK");
 });
 
 test("the slow log names ACL SETUSER, hides its rules, and leaves out the wait for the hash", async (t) => {

@@ -18,7 +18,7 @@ export interface EarlyLogin {
 const failureMs = 50;
 const usersChanged = "CLUSTERDOWN the users have changed: this was not applied, try again";
 /** Commands that the server executes itself, and that need the leader. */
-const localWithLeader = /^(?:acl\|(?:setuser|deluser|load|save)|lock\|acquire|exec|changes|watchkeys)$/;
+const localWithLeader = /^(?:acl\|(?:setuser|deluser|load|save)|lock\|acquire)$/;
 
 /**
  * A member that has just started may not know the current users: it is new, or they changed while it was down.
@@ -131,11 +131,14 @@ export class EarlyClients {
   #needsCurrentUsers(command: Command, { readMode }: CallOptions, state: ClientState | undefined): boolean {
     const { access, parts } = this.#server;
     if (state?.isLink) return false;
-    if (command.isWrite || localWithLeader.test(command.fullName)) return true;
+    const transaction = state?.transaction;
+    if (transaction !== undefined && command.name !== "exec" && command.wrappedCommandAt === undefined)
+      return false;
+    if (command.isWrite || transaction?.mayWrite || localWithLeader.test(command.fullName)) return true;
+    const isRead = command.route === "read" || /^(?:exec|changes|watchkeys)$/.test(command.name);
     // A member that is joining has no users of its own yet. Others serve their old data to their old users.
-    if (parts.isJoining?.() !== true) return command.route === "read" && readMode !== "stale";
-    if (command.route === "read" || /publish|subscribe|monitor|backup|config\|set/.test(command.fullName))
-      return true;
+    if (parts.isJoining?.() !== true) return isRead && readMode !== "stale";
+    if (isRead || /publish|subscribe|monitor|backup|config\|set/.test(command.fullName)) return true;
     return command.flags.includes("admin") && state?.isLocal === false && !access.needsPassword;
   }
 
