@@ -173,6 +173,7 @@ export class Server implements ServerContext {
     });
     this.etcdDatabase = new EtcdDatabase({ ...parts, configured: this.settings.etcdDatabase });
     this.replicatedSettings = new ReplicatedSettings({
+      onCaughtUp: () => this.access.early.caughtUp(),
       settings: this.settings,
       replica: this.replica,
       budget: this.budget,

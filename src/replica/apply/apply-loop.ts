@@ -42,6 +42,8 @@ export interface ApplyPacer {
   applied(index: LogIndex, ms: number): void;
   /** Whether the loop must apply nothing now. It asks again a moment later. */
   mustWait(): boolean;
+  /** Whether the wait may last beyond the next event loop iteration. */
+  readonly isWaitLong: boolean;
 }
 
 export interface ApplyLoopParts {
@@ -188,7 +190,7 @@ export class ApplyLoop {
       this.#runsSoon = false;
       this.run();
     };
-    if (pacer?.mustWait()) clock.after(1, run);
+    if (pacer?.isWaitLong) clock.after(1, run);
     else clock.nextTurn(run);
   }
 

@@ -16,6 +16,8 @@ export class SnapshotPacer implements ApplyPacer {
   readonly #cost: ReplayCost;
   readonly #clock: Clock;
   readonly #owner: { readonly member: Member };
+  /** Whether this event loop iteration has had a slow command. Each further message would otherwise start another. */
+  #isYielding = false;
   /** The current wait, in monotonic ms. */
   #wait: { readonly fromMs: number; readonly toMs: number } | undefined;
 
@@ -25,19 +27,29 @@ export class SnapshotPacer implements ApplyPacer {
     this.#owner = owner;
   }
 
+  get isWaitLong(): boolean {
+    return this.#wait !== undefined;
+  }
+
   /** Whether the snapshot must be written at full speed. */
   get isUrgent(): boolean {
-    return this.#wait !== undefined || this.#cost.isOverLimit;
+    return this.isWaitLong || this.#cost.isOverLimit;
   }
 
   applied(index: LogIndex, ms: number): void {
     this.#cost.add(index, ms);
-    if (ms < 2 * limits.applyMsPerTurn || !this.#isSnapshotRunning) return;
+    if (ms < 2 * limits.applyMsPerTurn) return;
+    this.#isYielding = true;
+    this.#clock.nextTurn(() => {
+      this.#isYielding = false;
+    });
+    if (!this.#isSnapshotRunning) return;
     const fromMs = this.#clock.monotonicMs();
     this.#wait = { fromMs, toMs: fromMs + ms };
   }
 
   mustWait(): boolean {
+    if (this.#isYielding) return true;
     if (this.#wait !== undefined) {
       const nowMs = this.#clock.monotonicMs();
       if (nowMs < this.#wait.toMs && this.#isSnapshotRunning) {

@@ -28,7 +28,6 @@ const localWithLeader = /^(?:acl\|(?:setuser|deluser|load|save)|lock\|acquire)$/
 export class EarlyClients {
   readonly #server: ServerContext;
   #isCaughtUp: boolean;
-  #isReading = false;
   /** Whether any client may still have an `EarlyLogin`. */
   #hasLogins = true;
   readonly #waiting = new Set<Waiter>();
@@ -48,7 +47,7 @@ export class EarlyClients {
 
   /** Records that a client was given a user. */
   authenticated(state: ClientState, password?: Buffer): void {
-    if (!this.#isCaughtUp) this.#checkSoleVoter();
+    this.#checkSoleVoter();
     state.earlyLogin = this.#isCaughtUp
       ? undefined
       : { users: this.#server.access.users, ...(password && { password }) };
@@ -110,17 +109,10 @@ export class EarlyClients {
     return this.decide(client, command, client);
   }
 
-  /** Catches up in the background, and reviews the logins of idle clients. The server calls this periodically. */
+  /** Reviews the logins of idle clients. The server calls this periodically. */
   tick(): void {
     if (!this.#hasLogins || this.#isLoading) return;
-    const { replica, clients } = this.#server;
-    this.#checkSoleVoter();
-    if (!this.#isCaughtUp && !this.#isReading && replica.status?.leaderId !== undefined) {
-      this.#isReading = true;
-      void this.#catchUp({}).then(() => {
-        this.#isReading = false;
-      });
-    }
+    const { clients } = this.#server;
     this.#hasLogins = !this.#isCaughtUp;
     for (const { state } of clients.values()) {
       void this.review(state);
@@ -147,7 +139,8 @@ export class EarlyClients {
     const { users } = access;
     this.#waiting.add(waiter);
     this.#failures.delete(waiter);
-    let error = await this.#catchUp(readMode === "quorum" ? { readMode, readQuorum } : {});
+    let error = await catchUp(this.#server.replica, readMode === "quorum" ? { readMode, readQuorum } : {});
+    if (error === "") this.caughtUp();
     // An etcd request is authorized only once, when it arrives.
     if (error === "" && isEtcd && users !== access.users) error = usersChanged;
     if (error !== "") this.#failures.set(waiter, { error });
@@ -157,21 +150,16 @@ export class EarlyClients {
     this.#isReleasing = false;
   }
 
-  async #catchUp(options: CallOptions): Promise<string> {
-    const error = await catchUp(this.#server.replica, options);
-    if (error === "") this.#caughtUp();
-    return error;
-  }
-
   /** The only voter has applied its whole log when it stops loading. */
   #checkSoleVoter(): void {
     const { replica, parts } = this.#server;
     if (this.#isCaughtUp || this.#isLoading || parts.isJoining?.()) return;
     const voters = replica.status?.configuration.members.filter(({ isVoter }) => isVoter);
-    if (voters === undefined || (voters.length === 1 && voters[0]!.id === parts.nodeId)) this.#caughtUp();
+    if (voters === undefined || (voters.length === 1 && voters[0]!.id === parts.nodeId)) this.caughtUp();
   }
 
-  #caughtUp(): void {
+  /** Must be called when a consistent read has succeeded. */
+  caughtUp(): void {
     if (this.#isCaughtUp) return;
     // Reading the users adopts the stored password, which a member does only until it has caught up.
     void this.#server.access.users;

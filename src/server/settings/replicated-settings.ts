@@ -22,6 +22,8 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
   readonly evictor: Pick<Evictor, "leaderEvicts" | "isCatchingUp" | "wasWithinDefault" | "reconfigure">;
   readonly etcdDatabase: Pick<EtcdDatabase, "refresh">;
   readonly clock: Clock;
+  /** Called when this member has caught up with the leader. */
+  readonly onCaughtUp: () => void;
 }
 
 /** The settings that this file replicates. `etcd-database` has stricter rules: see `EtcdDatabase`. */
@@ -181,6 +183,7 @@ export class ReplicatedSettings {
     this.#isReadInFlight = false;
     if (error !== "") return;
     this.#caughtUpAtLoad = snapshotLoads;
+    this.#parts.onCaughtUp();
     this.#applyStored();
   }
 
