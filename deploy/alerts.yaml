@@ -7,6 +7,10 @@ groups:
         for: 10s
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} has no leader: writes wait, then fail" }
+      - alert: KvorumMemberIsStalled
+        expr: kvorum_stalled_seconds > 30
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} completes no requests; cause: {{ $labels.cause }}" }
       - alert: KvorumMemberIsDown
         expr: up{job="kvorum"} == 0
         for: 1m
@@ -30,7 +34,7 @@ groups:
       - alert: KvorumDiskFailed
         expr: kvorum_disk_ok == 0
         labels: { severity: critical }
-        annotations: { summary: "the disk of {{ $labels.instance }} failed a write" }
+        annotations: { summary: "the disk of {{ $labels.instance }} failed a write, or hangs" }
       - alert: KvorumDiskIsFull
         expr: kvorum_disk_full == 1
         labels: { severity: critical }

@@ -43,6 +43,11 @@ program
     'with --shards, only these faults, such as "crash at freeze,pause at adopt"',
     aimsOf,
   )
+  .option(
+    "--stalls <number>",
+    "check readiness and timeouts under this many long faults; 10 has all kinds",
+    whole,
+  )
   .option("--voters <number>", "override the number that the seed draws", whole)
   .option("--learners <number>", "override the number that the seed draws", whole)
   .option("--clients <number>", "override the number that the seed draws", whole)
@@ -92,6 +97,7 @@ interface SeedOptions {
   readonly mutants?: true | readonly string[];
   readonly seconds?: number;
   readonly shards?: number;
+  readonly stalls?: number;
   readonly aims?: readonly string[];
   readonly voters?: number;
   readonly learners?: number;
@@ -115,6 +121,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
     run: {
       ...(seconds !== undefined && { seconds }),
       ...(shards !== undefined && { shards }),
+      ...(options.stalls !== undefined && { stalls: options.stalls }),
       ...(aims !== undefined && { aims }),
       ...(voters !== undefined && { voters }),
       ...(learners !== undefined && { learners }),

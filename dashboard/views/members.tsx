@@ -65,6 +65,12 @@ function Member({ member, info, colorIndex, choose }: MemberProps) {
         <span class="role">{roleText(member, leads, isUp, info.leader !== undefined)}</span>
       </header>
       <dl>
+        {overview?.trouble && (
+          <>
+            <dt>Not ready</dt>
+            <dd>{overview.trouble}</dd>
+          </>
+        )}
         <dt>Replication</dt>
         <dd>{progressText(member, info)}</dd>
         <dt>Clients</dt>
@@ -147,6 +153,7 @@ function dataText({ figures, role, trouble }: Overview, { leader }: ClusterInfo)
 
 function diskText(disk: string, logBytes: number): string {
   if (disk === "none") return "none (in-memory mode)";
+  if (disk === "stalled") return disk;
   return disk === "ok" ? `OK, log size ${bytes(logBytes)}` : `failed (${disk})`;
 }
 

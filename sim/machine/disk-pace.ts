@@ -18,6 +18,7 @@ export class DiskPace implements Turns {
   extraSyncMs = 0;
   /** Extra latency of every other call. */
   extraCallMs = 0;
+  #hang: { readonly affects: (call: DiskCall) => boolean; readonly calls: (() => void)[] } | undefined;
   readonly #random: Prng;
   readonly #options: DiskPaceOptions;
 
@@ -27,7 +28,18 @@ export class DiskPace implements Turns {
   }
 
   nextTurn(task: () => void, call: DiskCall): void {
-    this.#process.after(this.#drawMs(call), task);
+    if (this.#hang?.affects(call)) this.#hang.calls.push(() => this.nextTurn(task, call));
+    else this.#process.after(this.#drawMs(call), task);
+  }
+
+  /** Completes none of these calls until the returned function is called. The process must survive until then. */
+  hang(affects: (call: DiskCall) => boolean): () => void {
+    const calls: (() => void)[] = [];
+    this.#hang = { affects, calls };
+    return () => {
+      this.#hang = undefined;
+      for (const resume of calls) resume();
+    };
   }
 
   after(delayMs: number, task: () => void): void {

@@ -3,6 +3,7 @@ import { collections } from "./collections.ts";
 import { coordination } from "./coordination.ts";
 import { elections } from "./elections.ts";
 import { etcd } from "./etcd.ts";
+import { health } from "./health.ts";
 import { liveness } from "./liveness.ts";
 import { membership } from "./membership.ts";
 import type { Finder, Mutant } from "./mutant.ts";
@@ -18,6 +19,7 @@ import { time } from "./time.ts";
 export const mutants: readonly Mutant[] = [
   ...elections,
   ...liveness,
+  ...health,
   ...replication,
   ...storage,
   ...reads,

@@ -38,5 +38,5 @@ export interface Mutant extends Patch {
   /**
    * The shards, programs and faults that runs need in order to reach the bug, if ordinary runs rarely do.
    */
-  readonly run?: Pick<RunOptions, "shards" | "programs" | "applications" | "faults">;
+  readonly run?: Pick<RunOptions, "shards" | "stalls" | "programs" | "applications" | "faults">;
 }

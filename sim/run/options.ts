@@ -10,6 +10,8 @@ export interface RunOptions {
   readonly shards?: number;
   /** With `shards`, the only faults to inject, each once, such as "crash at freeze". Empty means random ones. */
   readonly aims?: readonly string[];
+  /** Selects a run of whole nodes that ends with this many long faults: see sim/health. */
+  readonly stalls?: number;
   readonly voters?: number;
   readonly learners?: number;
   readonly clients?: number;
@@ -58,6 +60,7 @@ export function argumentsOf(options: RunOptions): string {
   const { seconds, shards, voters, learners, clients, programs, applications, faults, isCalm } = options;
   const words = [
     shards === undefined ? "" : `--shards ${shards}`,
+    options.stalls ? `--stalls ${options.stalls}` : "",
     seconds === undefined ? "" : `--seconds ${seconds}`,
     options.aims?.length ? `--aims "${options.aims.join(",")}"` : "",
     voters === undefined ? "" : `--voters ${voters}`,

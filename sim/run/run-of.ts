@@ -8,5 +8,7 @@ export type Run = Pick<SimRun, "world" | "description" | "size" | "run">;
 
 /** Returns the kind of run that the options select. */
 export function runOf(seed: number, options: RunOptions, progress?: Progress): Run {
-  return isSharded(options) ? new ShardRun(seed, options, progress) : new SimRun(seed, options, progress);
+  return isSharded(options) || options.stalls
+    ? new ShardRun(seed, options, progress)
+    : new SimRun(seed, options, progress);
 }

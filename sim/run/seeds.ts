@@ -28,7 +28,7 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
   const startMs = performance.now();
   const untilMs = startMs + minutes * 60_000;
   const pool = new SeedPool(threads, { timeoutMs });
-  const totals = new Totals(isSharded(options.run) ? aimedFaultNames : undefined);
+  const totals = new Totals(options.run.stalls ? [] : isSharded(options.run) ? aimedFaultNames : undefined);
   const failures: RunResult[] = [];
   let next = first;
   let reportedMs = startMs;

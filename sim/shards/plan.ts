@@ -11,6 +11,8 @@ export interface Plan {
   /** The number of members of each shard. */
   readonly members: number;
   readonly clients: number;
+  /** The number of long faults after the shards have settled. */
+  readonly stalls: number;
   /** The simulated time after which faults end, even if splits remain. */
   readonly seconds: number;
   /** Whether connections break only when a process dies. */
@@ -21,13 +23,15 @@ export interface Plan {
 
 export function drawPlan(random: Prng, options: RunOptions): Plan {
   const drawn = { members: random.pick([1, 3, 3, 3]), isCalm: random.chance(0.5) };
-  const allowed: readonly string[] = options.faults ?? splitFaults;
+  const { stalls = 0, shards = stalls > 0 ? 1 : 2, voters: members = drawn.members } = options;
+  const allowed: readonly string[] = options.faults ?? (stalls > 0 ? [] : splitFaults);
   return {
-    shards: options.shards ?? 2,
-    members: options.voters ?? drawn.members,
-    clients: options.clients ?? 8,
+    shards,
+    members,
+    stalls,
+    clients: options.clients ?? (stalls > 0 ? 0 : 8),
     seconds: options.seconds ?? usualSeconds,
-    isCalm: options.isCalm ?? drawn.isCalm,
+    isCalm: options.isCalm ?? (drawn.isCalm || stalls > 0),
     faults: {
       kinds: splitFaults.filter((fault) => fault === "snapshot" || allowed.includes(fault)),
       aims: options.aims ?? [],
@@ -39,13 +43,18 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
       "read-mode": random.pick(["linearizable", "linearizable", "quorum"]),
       "election-timeout": random.pick(["200", "500"]),
       "write-timeout": random.pick(["1000", "5000"]),
+      ...(stalls > 0 && { redirect: "forward", "write-timeout": "5000" }),
+      ...(shards === 1 && random.chance(0.25) && { "write-quorum": String(members) }),
     },
   };
 }
 
 /** Draws the machines' parameters. Their disks sync fast enough for a learner to catch up with small segments. */
-export function drawMachines(random: Prng): Knobs {
+export function drawMachines(random: Prng, { stalls }: RunOptions): Knobs {
   const knobs = drawKnobs(random);
+  // Deadlines are checked against simulated time, and no member may stall by chance.
+  const quick = { minMs: 0.05, meanMs: 0.2 };
+  if (stalls) return { ...knobs, driftMax: 0, skewMsMax: 0, disk: { call: quick, sync: quick } };
   const sync = { ...knobs.disk.sync, meanMs: Math.min(knobs.disk.sync.meanMs, 5) };
   return { ...knobs, disk: { ...knobs.disk, sync } };
 }

@@ -3,6 +3,7 @@ import { Violations } from "../checkers/checker.ts";
 import { checkHistory } from "../checkers/history.ts";
 import { checkCounterOrder } from "../checkers/shards/counter-order.ts";
 import { SessionIds } from "../checkers/shards/session-ids.ts";
+import { StallPhase } from "../health/stall-phase.ts";
 import type { Operation } from "../history/history.ts";
 import { SimSockets } from "../network/sockets.ts";
 import { Prng } from "../prng.ts";
@@ -45,6 +46,7 @@ export class ShardRun {
   readonly #observer: ShardObserver;
   readonly #clients: readonly Client[];
   readonly #auditor: Auditor;
+  readonly #stallPhase: StallPhase | undefined;
   readonly #history: Operation[] = [];
   readonly #sessionIds = new SessionIds();
   readonly #elements = new ElementChecker();
@@ -53,7 +55,7 @@ export class ShardRun {
 
   constructor(seed: number, options: RunOptions, progress: Progress = new Progress()) {
     const random = new Prng(seed);
-    const world = new SimWorld(random, drawMachines(random));
+    const world = new SimWorld(random, drawMachines(random, options));
     const plan = drawPlan(world.fork(), options);
     this.world = world;
     this.#seed = seed;
@@ -84,6 +86,7 @@ export class ShardRun {
     const parts = { world, sockets, nodes, failed, workload: new Workload(), ...records };
     this.#auditor = new Auditor("auditor", parts);
     this.#clients = createClients(plan.clients, plan.flags.redirect === "forward", parts);
+    if (plan.stalls > 0) this.#stallPhase = new StallPhase({ ...nodeParts, shards });
   }
 
   get description(): string {
@@ -97,6 +100,7 @@ export class ShardRun {
     return {
       shards,
       voters: members,
+      stalls: this.#plan.stalls,
       clients,
       seconds,
       isCalm,
@@ -114,6 +118,7 @@ export class ShardRun {
       if (await this.#found()) {
         await this.#split();
         await this.#settle();
+        await this.#stall();
       }
     } catch (error) {
       if (error instanceof StandStill) this.#violations.add(error.message);
@@ -164,6 +169,17 @@ export class ShardRun {
     await this.#expect(() => (this.#auditor.isDone ? "" : "a key cannot be read"));
   }
 
+  async #stall(): Promise<void> {
+    for (let number = 0; number < this.#plan.stalls && this.#violations.all.length === 0; number++) {
+      let isDone = false;
+      this.world.scheduler.after(0, async () => {
+        await this.#stallPhase!.run(number);
+        isDone = true;
+      });
+      await this.#expect(() => (isDone ? "" : "a request gets no reply"));
+    }
+  }
+
   get #unsettled(): string {
     return this.#shards.every(isSettled) ? "" : "a shard does not settle";
   }
@@ -196,6 +212,7 @@ export class ShardRun {
       seed: this.#seed,
       violations: [
         ...this.#crashes.all,
+        ...(this.#stallPhase?.checker.finish() ?? []),
         ...[this.#observer, this.#sessionIds, this.#elements].flatMap((checker) => checker.finish()),
         ...judgements.flatMap(({ violations }) => violations),
         ...[...checkCounterOrder(history, isCounter), ...this.#violations.all],

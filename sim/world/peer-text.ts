@@ -27,6 +27,8 @@ export function peerText(message: PeerMessage): string {
       return `STATE_HASH round=${message.term}.${message.round} ${message.hash || "missed"}`;
     case "backlogReport":
       return `BACKLOG_REPORT index=${message.index} spent=${message.spentMs}`;
+    case "applied":
+      return `APPLIED index=${message.index}`;
     case "repairRequest":
       return `REPAIR_REQUEST index=${message.index}`;
     case "busy":

@@ -61,6 +61,8 @@ export const introducedIn = {
   scriptPageLimits: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. Release 0.3.0. */
   backlogReports: 9,
+  /** Members tell the leader how far they have applied the log. Release 0.3.0. */
+  appliedReports: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. Release 0.3.0. */
   confirmedDelivery: 9,
   /**

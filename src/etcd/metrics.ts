@@ -65,7 +65,7 @@ function aboutProposals(text: MetricsText, { replica }: ServerContext, stats: Et
       status?.commitIndex ?? store.revision,
     ])
     .gauge("etcd_server_proposals_applied_total", "Log entries applied on this member.", [
-      status?.applyIndex ?? store.revision,
+      replica.appliedIndex ?? store.revision,
     ])
     .gauge("etcd_server_proposals_pending", "Write calls that wait for their result.", [pending])
     .counter("etcd_server_proposals_failed_total", "Write calls that timed out or found no leader.", [

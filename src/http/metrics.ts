@@ -4,7 +4,7 @@ import { version } from "../base/version.ts";
 import { commands } from "../protocol/commands/table.ts";
 import { diskAlmostFull, diskFull } from "../replica/errors.ts";
 import { ownKeyspace } from "../replica/own-keys.ts";
-import { unreadiness } from "../server/cluster/readiness.ts";
+import { stallTexts, unreadiness } from "../server/cluster/readiness.ts";
 import { type Topology, topologyOf } from "../server/cluster/topology.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
@@ -28,10 +28,18 @@ export function metricsOf(server: ServerContext): string {
 
 function aboutProcess(text: MetricsText, server: ServerContext): void {
   const { parts, stats, loop, replica } = server;
+  const { stall } = replica;
   const { user, system } = parts.process.cpuSeconds();
   text
     .gauge("kvorum_info", "The running version and the node ID.", [1, { version, node: parts.nodeId }])
     .gauge("kvorum_ready", "Whether the node serves reads and writes.", [unreadiness(server) === ""])
+    .gauge(
+      "kvorum_stalled_seconds",
+      "For how long a stalled node has been unable to complete requests, by cause.",
+      ...Object.keys(stallTexts).map(
+        (cause): Sample => [cause === stall?.cause ? stall.ms / 1000 : 0, { cause }],
+      ),
+    )
     .gauge("process_start_time_seconds", "Start time of the process, in Unix seconds.", [
       stats.startedWallMs / 1000,
     ])
@@ -169,7 +177,8 @@ function aboutData(text: MetricsText, server: ServerContext): void {
 }
 
 function aboutCluster(text: MetricsText, server: ServerContext): void {
-  const { status, leads } = server.replica;
+  const { status, leads, appliedIndex = 0, administration } = server.replica;
+  const lags = administration?.lags;
   const topology = topologyOf(server);
   const { leader, members = [], term = 0, self } = topology ?? {};
   text
@@ -187,11 +196,11 @@ function aboutCluster(text: MetricsText, server: ServerContext): void {
   text
     .gauge("kvorum_log_last_index", "Index of the last entry in this node's log.", [status.lastIndex])
     .gauge("kvorum_log_commit_index", "Index of the last committed entry.", [status.commitIndex])
-    .gauge("kvorum_log_applied_index", "Index of the last entry applied on this node.", [status.applyIndex])
+    .gauge("kvorum_log_applied_index", "Index of the last entry applied on this node.", [appliedIndex])
     .gauge(
       "kvorum_member_lag_entries",
-      "Replication lag of each member in log entries. Reported by the leader.",
-      ...(leads ? lagsOf(topology, ({ index }) => Math.max(0, status.lastIndex - index)) : []),
+      "Log entries that each member has not applied. Reported by the leader.",
+      ...(leads ? lagsOf(topology, ({ id }) => lags?.get(id)?.entries ?? status.lastIndex) : []),
     )
     .gauge(
       "kvorum_member_silent_seconds",

@@ -104,7 +104,7 @@ function nodeMetricsOf(server: ServerContext): NodeMetrics {
   const { status, store, persistence } = replica;
   return {
     commitIndex: status?.commitIndex ?? store.revision,
-    appliedIndex: status?.applyIndex ?? store.revision,
+    appliedIndex: replica.appliedIndex ?? store.revision,
     lastIndex: status?.lastIndex ?? store.revision,
     keys: ownKeyCount(replica),
     dataBytes: store.residentBytes,

@@ -2,6 +2,7 @@ import { type Alarm, refusalAlarm } from "../base/health.ts";
 import { limits } from "../base/limits.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import { corrupt } from "../replica/errors.ts";
+import { stallTexts } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
 
 /** Memory counts as nearly full above this fraction of maxmemory. */
@@ -38,6 +39,7 @@ export class LocalAlarms {
     return [
       stateAlarm(server),
       unavailabilityAlarm(server),
+      stallAlarm(server),
       lostEntriesAlarm(server),
       shardAlarm(server),
       backupAlarm(server),
@@ -129,6 +131,13 @@ function unavailabilityAlarm({ replica: { trouble } }: ServerContext): Alarm | u
   if (trouble === corrupt) return undefined;
   const error = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
   return error === undefined ? undefined : refusalAlarm(error);
+}
+
+function stallAlarm({ replica: { stall, trouble } }: ServerContext): Alarm | undefined {
+  if (stall === undefined || (trouble?.everything ?? trouble?.everyWrite) !== undefined) return undefined;
+  const { reason, advice } = stallTexts[stall.cause];
+  const detail = `The member cannot complete requests, and is not ready. ${advice}`;
+  return { severity: "critical", summary: reason, detail };
 }
 
 function lostEntriesAlarm({ replica }: ServerContext): Alarm | undefined {

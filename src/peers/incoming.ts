@@ -7,7 +7,7 @@ import { PeerDecoder } from "./decoder.ts";
 import { frameFormatWith, type Hello } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
 import type { PeerMessage } from "./message.ts";
-import { isProbe, type PeerTraffic } from "./traffic.ts";
+import type { PeerTraffic } from "./traffic.ts";
 
 /** Input of up to this size is decoded quickly, unless it completes a larger frame. */
 const routineBytesMax = 256;
@@ -85,5 +85,6 @@ export class Incoming implements StreamHandler {
 
 /** Whether idle members exchange this message too. */
 function isRoutine(message: PeerMessage): boolean {
-  return message.type === "consensus" ? isHeartbeatOrReply(message.message) : isProbe(message);
+  if (message.type === "consensus") return isHeartbeatOrReply(message.message);
+  return message.type === "logEndRequest" || message.type === "logEnd" || message.type === "applied";
 }

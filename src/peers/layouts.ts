@@ -304,6 +304,12 @@ export const hostLayouts: HostLayouts = {
     },
     read: (from, ends) => ({ type: "backlogReport", ...ends, index: from.u48(), spentMs: from.u48() }),
   },
+  applied: {
+    kind: 57,
+    ...fixed(6),
+    write: (out, { index }) => out.u48(index),
+    read: (from, ends) => ({ type: "applied", ...ends, index: from.u48() }),
+  },
   relayed: {
     kind: 39,
     bytesMin: 0,

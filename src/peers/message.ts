@@ -10,6 +10,7 @@ export type PeerMessage =
   | ForwardReply
   | LogEndRequest
   | LogEnd
+  | Applied
   | StateCheckRequest
   | StateHashReport
   | RepairRequest
@@ -109,6 +110,12 @@ export interface LogEnd extends Envelope {
   readonly heldIndex: LogIndex;
   /** Index of the last configuration in the sender's log, committed or not. */
   readonly configurationIndex: LogIndex;
+}
+
+/** Tells the leader the last entry that the sender has applied. Only sent to members that support engine version 9. */
+export interface Applied extends Envelope {
+  readonly type: "applied";
+  readonly index: LogIndex;
 }
 
 /**

@@ -27,11 +27,6 @@ export function probeOf(ends: Ends, nowMs: number): PeerMessage {
   return { type: "logEndRequest", ...ends, boot: probeBoot, round: Math.floor(nowMs * ticksPerMs) };
 }
 
-/** Whether a message is a probe or the reply to one. */
-export function isProbe(message: PeerMessage): boolean {
-  return (message.type === "logEndRequest" || message.type === "logEnd") && message.boot === probeBoot;
-}
-
 /** A boot counter that no node reaches, which marks a probe. */
 export const probeBoot: number = 2 ** 48 - 1;
 /** Times are sent in units of 10 µs, so that the 48-bit field `round` lasts for 89 years. */

@@ -57,6 +57,21 @@ export interface Replica {
   /** Which commands are currently rejected, and why; undefined if none are. */
   readonly trouble: Unavailability | undefined;
 
+  /** Set while this node has been unable to complete reads or writes for several seconds, whatever the cause. */
+  readonly stall?: Stall | undefined;
+
+  /** Whether this node has yet to apply what the cluster committed before the node started. */
+  readonly isCatchingUp?: boolean;
+
+  /** The last log entry that the data contains; undefined with --memory and during recovery. */
+  readonly appliedIndex?: number | undefined;
+
+  /**
+   * Applies the write timeout to a request that the caller cannot submit yet. Returns its error if it has timed
+   * out. Otherwise `client.drain` is called soon, so that the caller asks again.
+   */
+  timeoutOfHeld?(client: HeldClient): string | undefined;
+
   /** The state of the log and snapshots; undefined without a data directory. */
   readonly persistence: Persistence | undefined;
 
@@ -84,6 +99,16 @@ export interface Replica {
   /** Answers all accepted commands, then rejects new ones. */
   close(): Promise<void>;
 }
+
+export interface Stall {
+  /** For how long the node has tried in vain. */
+  readonly ms: number;
+  /** What the node is waiting for. */
+  readonly cause: "disk" | "leader" | "snapshot" | "quorum" | "apply" | "replication" | "requests";
+}
+
+/** A client whose next request has to wait. */
+export type HeldClient = Pick<Origin, "drain"> & Partial<Pick<Origin, "isGone" | "isWaiting">>;
 
 /** The periods in which a node was blocked, or waited for a long command. */
 export interface PauseStats {
@@ -228,7 +253,7 @@ export interface Persistence {
   /** Latency of the log's disk writes; undefined until the log is open. */
   readonly logWriteTimes: Histogram | undefined;
   readonly fsync: "always" | "interval";
-  /** "ok", "ENOSPC" while the disk is almost full, or the code of the disk error that stopped all writing. */
+  /** "ok", "ENOSPC" (almost full), "stalled" (completes no writes), or the code of the error that stopped all writing. */
   readonly diskState: string;
   readonly stateCheck: StateCheckView;
   /** Progress of loading, 0 to 1. */

@@ -169,7 +169,8 @@ export class DurableMember implements Persistence, FailureHandler {
   }
 
   get diskState(): string {
-    return this.#condition.diskFailure ?? (this.#isShortOfSpace ? "ENOSPC" : "ok");
+    const state = this.replica.stall?.cause === "disk" ? "stalled" : "ok";
+    return this.#condition.diskFailure ?? (this.#isShortOfSpace ? "ENOSPC" : state);
   }
 
   get stateCheck(): StateCheckView {

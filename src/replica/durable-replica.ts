@@ -6,10 +6,12 @@ import {
   type Administration,
   type Count,
   DONE,
+  type HeldClient,
   type PauseStats,
   type Persistence,
   type Replica,
   type Request,
+  type Stall,
   type Store,
   type Unavailability,
   type Verdict,
@@ -76,6 +78,22 @@ export class DurableReplica implements Replica {
 
   get trouble(): Unavailability | undefined {
     return this.#condition.trouble;
+  }
+
+  get stall(): Stall | undefined {
+    return this.member?.stall;
+  }
+
+  get isCatchingUp(): boolean {
+    return this.member?.isCatchingUp ?? true;
+  }
+
+  get appliedIndex(): number | undefined {
+    return this.member?.appliedIndex;
+  }
+
+  timeoutOfHeld(client: HeldClient): string | undefined {
+    return this.member?.timeoutOfHeld(client);
   }
 
   get status(): NodeStatus | undefined {

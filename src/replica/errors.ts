@@ -86,6 +86,9 @@ export const unknownSinceOutdated =
 /** The error for writes that had not been proposed when the leader's snapshot replaced the state. */
 export const notApplied = "CLUSTERDOWN the leader has changed: this was not applied, try again";
 export const noLeader = "CLUSTERDOWN no leader is known: this was not applied, try again";
+/** The error for a command that timed out while it waited for earlier ones, or for the disk. */
+export const notStarted =
+  "CLUSTERDOWN this node could not start the command within the write timeout: this was not applied, try again or use another member";
 /** The error for a quorum read that did not get replies from enough voters (R) in time. */
 export const tooFewAnswers =
   "CLUSTERDOWN too few voters have answered for this quorum read: nothing was read, try again";

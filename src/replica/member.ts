@@ -15,16 +15,21 @@ import type { Consensus } from "./consensus/consensus.ts";
 import {
   type Administration,
   type Count,
+  DONE,
   FULL,
+  type HeldClient,
   LATER,
+  type Origin,
   type PauseStats,
   type Persistence,
   type Replica,
   type Request,
+  type Stall,
   type Unavailability,
   type Verdict,
   type WriteTracer,
 } from "./contract.ts";
+import { notStarted } from "./errors.ts";
 import { type Lag, LagHistory } from "./members/lag.ts";
 import { Pipeline, type PipelineParts } from "./pipeline.ts";
 import type { Reads } from "./read/reads.ts";
@@ -113,14 +118,21 @@ export class Member implements Replica, Administration {
     const { args, origin } = request;
     request.command = routedScript(this.#engine, request.command, args);
     const { command } = request;
-    if (this.#reads.isBusyWith(origin) || this.#writes.refuses(origin)) return FULL;
+    if (this.#reads.isBusyWith(origin)) return FULL;
+    if (this.#writes.refuses(origin)) return this.#holdOrTimeOut(origin);
     const isWrite = command.isLogged || mayWait(command, args);
+    const { held } = this.#pipeline;
+    const wasHeld = held.has(origin);
+    if (wasHeld && held.followsFailure(origin) && (isWrite || !this.#reads.isLocal(request)))
+      return this.#holdOrTimeOut(origin);
     activity.begin();
     try {
       const verdict = isWrite ? this.#writes.submit(request) : this.#reads.submit(request);
       // A queued command causes Raft input, which shows the liveness thread that this thread is not blocked.
       // Other commands need ticks for that.
       if (verdict !== LATER) this.#ticker.wake();
+      if (verdict === FULL) return this.#holdOrTimeOut(origin);
+      if (wasHeld) held.accepted(origin);
       return verdict;
     } finally {
       activity.end();
@@ -129,6 +141,25 @@ export class Member implements Replica, Administration {
 
   afterPendingWrites(onEnd: (areApplied: boolean) => void): boolean {
     return this.#writes.afterPending(onEnd);
+  }
+
+  #holdOrTimeOut(origin: Origin): Verdict {
+    // The error must not overtake the replies to earlier commands.
+    if (this.#pipeline.held.hold(origin) || origin.isWaiting) return FULL;
+    origin.out.error(notStarted);
+    return DONE;
+  }
+
+  timeoutOfHeld(client: HeldClient): string | undefined {
+    return this.#pipeline.held.hold(client) ? undefined : notStarted;
+  }
+
+  get stall(): Stall | undefined {
+    return this.#pipeline.check.stall;
+  }
+
+  get isCatchingUp(): boolean {
+    return !this.#reads.isAtOnce && !this.#pipeline.check.hasCaughtUp;
   }
 
   get trouble(): Unavailability | undefined {
@@ -193,8 +224,14 @@ export class Member implements Replica, Administration {
   get lags(): ReadonlyMap<NodeId, Lag> {
     const { peers, lastIndex } = this.status;
     const nowMs = this.#clock.monotonicMs();
+    const { reports } = this.#pipeline;
     const matched = peers.filter(({ match }) => match > 0);
-    return new Map(matched.map(({ id, match }) => [id, this.#lagHistory.lagAt(match, lastIndex, nowMs)]));
+    return new Map(
+      matched.map(({ id, match }) => [
+        id,
+        this.#lagHistory.lagAt(reports.indexOf(id, match), lastIndex, nowMs),
+      ]),
+    );
   }
 
   get writeQuorum(): number {

@@ -15,14 +15,17 @@ import type { Condition } from "./condition.ts";
 import { Consensus, type ConsensusParts } from "./consensus/consensus.ts";
 import type { ConsensusHost } from "./consensus/host.ts";
 import { notApplied, unknownInTime } from "./errors.ts";
+import { AppliedReports } from "./members/applied-reports.ts";
 import { MembershipChanges } from "./members/changes.ts";
 import { Holders, noRound } from "./members/holders.ts";
+import { ProgressCheck } from "./progress-check.ts";
 import { Quorums } from "./read/quorums.ts";
 import { Reads } from "./read/reads.ts";
 import { hasDeadline, sleepMsMax } from "./tick.ts";
 import { KeptReplies } from "./waiting/kept-replies.ts";
 import { pagesPerWait, WaitingClients } from "./waiting/waiting-clients.ts";
 import type { Batch } from "./write/batch.ts";
+import { HeldRequests } from "./write/held-requests.ts";
 import { Numbering } from "./write/numbering.ts";
 import { Proposer, type ProposerHost } from "./write/proposer.ts";
 import { VersionGate } from "./write/version-gate.ts";
@@ -79,6 +82,9 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   readonly loop: ApplyLoop;
   readonly holders: Holders;
   readonly changes: MembershipChanges;
+  readonly check: ProgressCheck;
+  readonly held: HeldRequests;
+  readonly reports: AppliedReports;
   readonly wake: () => void;
   readonly slotsFrozen: () => boolean;
   /** Whether the node is shutting down. Commands then do not wait for a quorum that has exited. */
@@ -186,7 +192,26 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       pacer: parts.pacer,
     });
     this.reads = new Reads({ engine, clock, time, queue, progress });
-    this.writes = new Writes({ engine, queue, quorums, condition, waiting, versionGate, label });
+    this.writes = new Writes({ engine, clock, queue, quorums, condition, waiting, versionGate, label });
+    this.held = new HeldRequests({
+      clock,
+      queue,
+      pauses: consensus.pauses,
+      timeoutMs: () => this.#timeoutMs,
+    });
+    this.check = new ProgressCheck({
+      id,
+      boot,
+      clock,
+      log,
+      condition,
+      consensus,
+      progress,
+      queue,
+      quorums,
+      numbering,
+    });
+    this.reports = new AppliedReports({ id, clock, consensus, progress });
     this.holders = new Holders({ id, boot, consensus, condition, progress });
     this.changes = new MembershipChanges({ id, clock, writeQuorum, consensus, condition });
   }
@@ -268,9 +293,13 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   tick(): boolean {
     const engine = this.#engine;
     const { pauses } = this.consensus;
-    if (!this.#isOpen || this.#condition.hasFailed || this.#condition.isLoading) return false;
+    if (!this.#isOpen) return false;
+    this.held.tick();
+    if (!this.isStopping && this.#onIdle === undefined) this.check.tick();
+    if (this.#condition.hasFailed || this.#condition.isLoading) return false;
+    this.reports.send();
     this.#observeLongEntry();
-    const writeTimeoutMs = pauses.extend(this.#settings.writeTimeoutMs);
+    const writeTimeoutMs = this.#timeoutMs;
     const isMaintaining = this.#engine.maintain();
     this.changes.tick(writeTimeoutMs);
     this.holders.tick();
@@ -278,9 +307,9 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     const leaderlessMs = this.#clock.monotonicMs() - this.#leaderlessSinceMs;
     const isLeaderless = leaderlessMs > 0 && leaderlessMs > pauses.extend(this.#settings.leaderWaitMs);
     const isHopeless = this.isStopping && leaderlessMs > 0 && this.consensus.roster.hasQuorumExited;
-    const isLate = this.queue.expire(isHopeless ? 0 : writeTimeoutMs, isLeaderless);
+    const isLate = this.queue.expire(isHopeless ? 0 : writeTimeoutMs, isLeaderless, leaderlessMs < 0);
     if (this.#quorums.tick(this.#kept.hasReplies) || isLate) this.#wantsRun = true;
-    this.writes.tick();
+    this.writes.tick(this.#tickedMs - writeTimeoutMs);
     this.waiting.tick();
     const timeMs = this.time.estimate();
     this.waiting.expire(timeMs - writeTimeoutMs);
@@ -289,6 +318,13 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.turned();
     const isOverdue = (this.queue.oldest?.sinceMs ?? this.#tickedMs) < this.#tickedMs - overdueMs;
     return !isOverdue && !isMaintaining && !this.holders.isCounting && !this.#leavesWork(timeMs);
+  }
+
+  /** The age at which a request times out. Long commands extend it, unless the request waits for a hung disk. */
+  get #timeoutMs(): number {
+    const { writeTimeoutMs } = this.#settings;
+    const { diskWaitMs, pauses } = this.consensus;
+    return diskWaitMs >= writeTimeoutMs ? writeTimeoutMs : pauses.extend(writeTimeoutMs);
   }
 
   /** Whether the applied entries leave work that ticks must complete, such as a key that expires soon. */
@@ -330,6 +366,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
 
   statusChanged({ role, leaderId }: Status): void {
     this.wake();
+    this.reports.send();
     this.time.leads = role === "leader";
     if (leaderId !== undefined) this.#leaderlessSinceMs = Number.POSITIVE_INFINITY;
     else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#clock.monotonicMs());
@@ -370,10 +407,14 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       case "logEnd":
         if (message.round === noRound) {
           this.holders.answered(message);
+          this.check.answered(message);
           break;
         }
         this.#quorums.answered(message);
         this.#wantsRun = true;
+        break;
+      case "applied":
+        this.reports.received(message);
         break;
       case "forward":
         this.#forwarded(message);
@@ -442,14 +483,14 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     if (!this.#isOpen) return;
     const { consensus, reads } = this;
     const { applied } = this.progress;
-    if (this.#kept.hasReplies)
-      this.#kept.release(this.#clock.monotonicMs() - consensus.pauses.extend(this.#settings.writeTimeoutMs));
+    if (this.#kept.hasReplies) this.#kept.release(this.#clock.monotonicMs() - this.#timeoutMs);
     this.changes.applied(applied);
     // A member that restarts without a quorum must not serve its data with older passwords.
     if (this.#engine.users.writes !== this.#savedUserWrites && consensus.leaderId !== undefined) {
       this.#savedUserWrites = this.#engine.users.writes;
       consensus.saveCommitIndex();
     }
+    this.reports.send();
     if (consensus.isWholeCluster) this.#log.evict(applied.index);
     reads.isAtOnce =
       consensus.isAlone && consensus.leads && applied.term === consensus.term && !this.#mayTrail;

@@ -69,7 +69,7 @@ export class Admission {
     const mayAllocate = mayAllocateMemory(command, transaction) && !this.#usesEtcdQuota(command);
     if (awaitsInvalidation || (mayAllocate && this.#awaitsEviction(command))) {
       evictor.hold(waiter);
-      return HOLD;
+      return this.#server.replica.timeoutOfHeld?.(waiter) ?? HOLD;
     }
     const awaitsWrites = mayAllocate && reservations.areExhausted();
     if (awaitsWrites && !reservations.hasFailed) {
@@ -82,7 +82,7 @@ export class Admission {
     if (etcdDatabase.isPending && isEtcdRequest(command)) {
       if (etcdDatabase.error !== "") return etcdDatabase.error;
       etcdDatabase.hold(waiter);
-      return HOLD;
+      return this.#server.replica.timeoutOfHeld?.(waiter) ?? HOLD;
     }
     return this.#isPaused(waiter, command, args, transaction) ? HOLD : ADMIT;
   }

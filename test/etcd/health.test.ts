@@ -59,6 +59,19 @@ test("a member that loads a snapshot is NOT_SERVING, and answers its calls after
   await stopped;
 });
 
+test("a stalled member fails every readiness check with the reason, and stays alive", async () => {
+  await using front = await Front.start();
+  await using client = await GrpcClient.connect(front.port);
+  const get = (path: string) => fetch(`http://127.0.0.1:${front.port}${path}`);
+  Object.assign(front.redis.server.replica, { stall: { ms: 7_000, cause: "disk" } });
+  deepEqual(await check(client), { status: notServing });
+  deepEqual(await (await get("/health")).json(), {
+    health: "false",
+    reason: "the disk does not complete writes",
+  });
+  deepEqual([(await get("/readyz")).status, (await get("/livez")).status], [503, 200]);
+});
+
 test("each call ends at its own grpc-timeout", async () => {
   await using front = await Front.start();
   await using client = await GrpcClient.connect(front.port);

@@ -127,7 +127,7 @@ test("checks wait until all members run this release, and write nothing to the l
   };
   for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
   await until(() => heartbeats > 40);
-  assert.deepEqual([...types], ["consensus"]);
+  assert.deepEqual([...types], ["consensus", "logEndRequest", "logEnd"]);
 
   cluster.engineVersions.clear();
   const { durable } = cluster.nodes.get(await cluster.leader())!;

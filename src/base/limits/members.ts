@@ -204,6 +204,13 @@ export const memberLimits = {
    * writes, and short enough that a dead target does not delay a restart.
    */
   transferCatchUpMs: 1_000,
+  /** Time without a completed write after which a member checks that it could complete one. Each check costs an fsync. */
+  progressCheckMs: 3_000,
+  /**
+   * Time after which a member whose check has not passed is no longer ready. It exceeds an election and the
+   * default time limit of a script, and lets a member report a fault within 10 s.
+   */
+  stallMs: 6_000,
   /** Number of (log index, time) samples kept to compute replication lag. They are enough to cover days. */
   lagMarks: 512,
   /** Maximum length of the error message with which a member rejects a forwarded batch of writes. */

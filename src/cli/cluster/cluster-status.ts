@@ -20,6 +20,8 @@ export interface NodeReport {
   readonly role: string;
   /** "ok", or why the member refuses some commands. */
   readonly state: string;
+  /** Why the member is not ready; absent if it is, or if its release does not report that. */
+  readonly notReady?: string;
   readonly version: string;
   readonly term: number;
   readonly commit: number;
@@ -224,6 +226,7 @@ function answerOf(fields: Fields): StatusReply {
     leader: text("leader"),
     role: text("role"),
     state: text("state"),
+    notReady: text("not_ready"),
     version: text("version"),
     disk: text("disk"),
     fsync: text("fsync"),
@@ -246,8 +249,22 @@ function answerOf(fields: Fields): StatusReply {
 }
 
 function reportOf(answer: StatusReply): NodeReport {
-  const { role, state, version, term, commit, applied, last, disk, fsync, logBytes, dataBytes } = answer;
-  return { role, state, version, term, commit, applied, last, disk, fsync, logBytes, dataBytes };
+  const { role, state, version, term, commit, applied, last, disk, fsync, logBytes, dataBytes, notReady } =
+    answer;
+  return {
+    role,
+    state,
+    version,
+    term,
+    commit,
+    applied,
+    last,
+    disk,
+    fsync,
+    logBytes,
+    dataBytes,
+    ...(notReady && { notReady }),
+  };
 }
 
 /** Converts a reply to plain JavaScript data: maps become objects, Buffers strings, and bigints numbers. */

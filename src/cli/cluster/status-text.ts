@@ -83,7 +83,8 @@ function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
       lag === undefined ? "-" : lagText(lag),
       problemOf(member),
     ];
-  const { role, term, commit, applied, logBytes, dataBytes, disk, version, state } = report;
+  const { role, term, commit, applied, logBytes, dataBytes, disk, version, state, notReady } = report;
+  const remark = state === "ok" ? notReady && `not ready: ${notReady}` : state;
   const lagCell = id === leader || lag === undefined ? "-" : lagText(lag);
   const row = [
     id,
@@ -94,14 +95,7 @@ function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
     String(applied),
     lagCell,
   ];
-  return [
-    ...row,
-    bytesText(logBytes),
-    bytesText(dataBytes),
-    disk,
-    version,
-    ...(state === "ok" ? [] : [state]),
-  ];
+  return [...row, bytesText(logBytes), bytesText(dataBytes), disk, version, ...(remark ? [remark] : [])];
 }
 
 /**

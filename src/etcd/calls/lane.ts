@@ -176,12 +176,11 @@ export class RequestLane implements Origin {
   }
 
   #admitAndSubmit(command: Command, args: Arguments, receiver: ReplyReceiver): boolean {
-    const { gate } = this.#store;
-    if (!gate.isOpen) {
-      gate.whenOpen(this.#onGateOpen);
-      return false;
-    }
-    const decision = this.#store.admission.decide(this, command, args);
+    const { gate, admission, replica } = this.#store;
+    if (!gate.isOpen) gate.whenOpen(this.#onGateOpen);
+    const decision = gate.isOpen
+      ? admission.decide(this, command, args)
+      : (replica.timeoutOfHeld?.(this) ?? HOLD);
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;
       // If the replica is waiting for this read to be resubmitted, the error count tells it to stop waiting.

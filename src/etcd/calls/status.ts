@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { ProtobufError } from "../../base/protobuf.ts";
+import { notStarted } from "../../replica/errors.ts";
 
 /** The gRPC status codes that etcd uses. */
 export const codes = {
@@ -60,6 +61,7 @@ const errors: Readonly<Record<string, EtcdError>> = {
 export function etcdError(text: string): EtcdError {
   const own = /^ETCD (\d+) (.*)$/s.exec(text);
   if (own !== null) return new EtcdError(Number(own[1]), own[2]!);
+  if (text === notStarted) return timedOut;
   const word = text.split(" ", 1)[0]!;
   if (word === "LOADING") return new EtcdError(codes.unavailable, `etcdserver: ${text}`);
   if (/^\w+ too many (?:leases|sessions)/.test(text))

@@ -10,8 +10,8 @@ const notServing = 2;
 const serviceUnknown = 3;
 
 /**
- * gRPC's standard health service. As in etcd, it knows only the server as a whole (the empty service name), and
- * a member without a leader is SERVING, so that a liveness probe does not restart it.
+ * gRPC's standard health service. As in etcd, it knows only the server as a whole (the empty service name).
+ * A member stays SERVING during an election, and becomes NOT_SERVING once it is stalled.
  */
 export class HealthService {
   readonly methods: Readonly<Record<string, Method>> = {
@@ -32,12 +32,12 @@ export class HealthService {
       },
     },
   };
-  readonly #replica: Pick<Replica, "trouble">;
+  readonly #replica: Pick<Replica, "trouble" | "stall">;
   /** The open Watch calls, each with the status that it was last sent. */
   readonly #watchers = new Map<Call, number>();
   #isStopping = false;
 
-  constructor(replica: Pick<Replica, "trouble">) {
+  constructor(replica: Pick<Replica, "trouble" | "stall">) {
     this.#replica = replica;
   }
 
@@ -58,7 +58,8 @@ export class HealthService {
   }
 
   get #status(): number {
-    return this.#isStopping || this.#replica.trouble?.everything !== undefined ? notServing : serving;
+    const { trouble, stall } = this.#replica;
+    return this.#isStopping || (trouble?.everything ?? stall) !== undefined ? notServing : serving;
   }
 
   #watch(call: Call): void {

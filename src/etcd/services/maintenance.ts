@@ -1,3 +1,4 @@
+import { stallTexts } from "../../server/cluster/readiness.ts";
 import { topologyOf } from "../../server/cluster/topology.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";
@@ -64,11 +65,15 @@ export function maintenanceService(
 }
 
 function statusOf(server: ServerContext): Draft<"StatusResponse"> {
-  const { store, status, trouble } = server.replica;
+  const { store, status, trouble, stall, appliedIndex } = server.replica;
   const { bytes, usedBytes } = server.budget.etcdSize;
   const topology = topologyOf(server);
-  const applied = BigInt(status?.applyIndex ?? store.revision);
-  const problem = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
+  const applied = BigInt(appliedIndex ?? store.revision);
+  const problem =
+    trouble?.everything ??
+    trouble?.everyWrite ??
+    trouble?.growth ??
+    (stall && stallTexts[stall.cause].reason);
   return {
     version: etcdVersion,
     dbSize: BigInt(bytes),

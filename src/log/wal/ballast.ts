@@ -4,6 +4,9 @@ import { reached } from "../../base/reached.ts";
 import { type Disk, DiskError, type DiskFile } from "../../platform/disk/disk.ts";
 import { isOutOfSpace, openOrCreate, syncFile, withFile, writeTo } from "../file-helpers.ts";
 
+/** One page, so that the file system need not read it first. */
+const rewrittenBytes = 4_096;
+
 /**
  * A file that reserves disk space for when the volume is full, at which point it becomes the next WAL
  * segment. On a copy-on-write volume it is truncated instead, by only as much as a write needs, so that
@@ -63,6 +66,21 @@ export class Ballast {
       await this.#disk.rename(this.#path, path);
       reached("ballast-used");
       return true;
+    });
+  }
+
+  /** Writes the first bytes of the file again and syncs them, to test the disk. Resolves with false if that fails. */
+  rewrite(): Promise<boolean> {
+    if (this.#fileBytes === 0) return Promise.resolve(true);
+    return this.#change(async () => {
+      const file = await openOrCreate(this.#disk, this.#path);
+      try {
+        await writeTo(file, [randomBytes(Math.min(rewrittenBytes, this.#fileBytes))], 0);
+        await syncFile(file);
+        return true;
+      } finally {
+        await file.close();
+      }
     });
   }
 

@@ -145,6 +145,11 @@ export class Spare {
     await this.#ballast.release(bytes, false);
   }
 
+  /** See `Wal.probeDisk`. A full disk is not probed, because that could take space from the log. */
+  async probeDisk(): Promise<boolean> {
+    return this.#isShort || this.#isClosed || this.#ballast.rewrite();
+  }
+
   endLoan(): void {
     this.#ballast.isLent = false;
     this.#wake();

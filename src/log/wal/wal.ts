@@ -289,6 +289,11 @@ export class Wal {
     return this.#writer.releaseReserve(bytes);
   }
 
+  /** Writes and syncs a page next to the log, without changing the log. Resolves with false if that fails. */
+  probeDisk(): Promise<boolean> {
+    return this.#writer.probeDisk();
+  }
+
   /** Retries allocating the next segment after `onSpace(false)`. */
   retrySpare(): void {
     this.#writer.retrySpare();

@@ -182,6 +182,10 @@ export class Writer {
     return this.#spare.releaseReserve(bytes, false);
   }
 
+  probeDisk(): Promise<boolean> {
+    return this.#spare.probeDisk();
+  }
+
   /** Retries the work that ran out of disk space. */
   retrySpare(): void {
     this.#resumeWrite?.();

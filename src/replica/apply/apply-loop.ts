@@ -166,6 +166,7 @@ export class ApplyLoop {
   /** Applies entries and answers commands for one time slice. */
   run(): void {
     if (this.#isPaused) return;
+    this.#answerFailed();
     const { clock, pacer } = this.#parts;
     const startMs = this.#applier.beginTurn();
     const hasEntries = this.isBehind;
@@ -235,6 +236,7 @@ export class ApplyLoop {
   #applyOurs(batch: Batch): boolean {
     const { queue } = this.#parts;
     this.#begun = batch;
+    batch.isReached = true;
     this.#parts.engine.changes.isOwn = true;
     if (batch.isDone) {
       // The clients already got a disk failure error. The entry must still be applied completely, exactly
@@ -346,6 +348,12 @@ export class ApplyLoop {
       },
       (error) => this.#parts.failures.failed(error),
     );
+  }
+
+  /** Answers the failed batches at the head of the queue. They must not wait for a backlog of entries. */
+  #answerFailed(): void {
+    const { queue } = this.#parts;
+    for (this.#deliver(); queue.oldest?.error !== undefined; this.#deliver()) queue.fail(queue.oldest.error);
   }
 
   /**

@@ -24,6 +24,7 @@ import type {
   Restored,
 } from "../../raft/types.ts";
 import type { ClusterTime } from "../apply/cluster-time.ts";
+import { noRound } from "../members/holders.ts";
 import { tickMs } from "../tick.ts";
 import { CommitNotices } from "./commit-notices.ts";
 import { ConsensusLog } from "./consensus-log.ts";
@@ -88,6 +89,8 @@ export class Consensus {
   readonly #margin: TimeoutMargin;
   /** When the log was last idle or completed a write, by `Roster.nowMs`. */
   #diskSeenMs: number;
+  /** When the persister last began to wait for the disk or completed a write, by `Roster.nowMs`. */
+  #persistedMs = 0;
   readonly #persister: Persister;
   readonly #snapshots: SnapshotExchange;
   /** The configuration that was last passed to the peer transport. */
@@ -142,6 +145,7 @@ export class Consensus {
       onPersisted: (write) => {
         this.#margin.observe(this.roster.nowMs - this.#diskSeenMs);
         this.#diskSeenMs = this.roster.nowMs;
+        this.#persistedMs = this.roster.nowMs;
         this.#node.persisted(write);
         if (this.otherVoters.length > 0) this.#deferReady();
         else this.#processReady();
@@ -366,6 +370,11 @@ export class Consensus {
     return this.#node.configuration.members.length === 1;
   }
 
+  /** For how long the disk has completed none of the pending writes, not counting this member's own pauses. */
+  get diskWaitMs(): number {
+    return this.#persister.isIdle || this.isLoadingSnapshot ? 0 : this.roster.nowMs - this.#persistedMs;
+  }
+
   /** Whether all appended entries are durable. */
   get isLogIdle(): boolean {
     const { lastIndex, stableIndex } = this.#parts.log;
@@ -473,6 +482,7 @@ export class Consensus {
     const host = this.#host;
     for (const message of messages) this.#send(message);
     if (write?.snapshot !== undefined) this.#snapshots.receiver.hold();
+    if (this.#persister.isIdle) this.#persistedMs = this.roster.nowMs;
     if (write !== undefined) this.#persister.begin(write);
     for (const load of loads) this.#load(load);
     if (status !== undefined) this.#statusChanged(status);
@@ -606,10 +616,12 @@ const routineTypes: ReadonlySet<(PeerMessage | Message)["type"]> = new Set([
   "forward",
   "forwardReply",
   "logEndRequest",
+  "applied",
 ]);
 
 /** Whether a message may start something that is driven by timeouts, such as an election. */
 function needsTicks(message: PeerMessage): boolean {
+  if (message.type === "logEnd") return message.round !== noRound;
   return !routineTypes.has(message.type === "consensus" ? message.message.type : message.type);
 }
 

@@ -73,6 +73,15 @@ test("no series of pauses suspends a timeout forever", () => {
   assert.equal(pauses.extend(5_000), 125_000);
 });
 
+test("a series of short blocks, as during a catch-up, extends a timeout by only four of them", () => {
+  const { pauses, block } = setUp();
+  for (let i = 0; i < 200; i++) {
+    block(450);
+    pauses.awakeMs();
+  }
+  assert.equal(pauses.extend(5_000), 6_600);
+});
+
 test("an announced sleep is no pause, but a block that follows it or cuts it short is", () => {
   const { pauses, block } = setUp();
   pauses.sleep(100);

@@ -23,7 +23,10 @@ interface Period {
  * Maximum number of remembered pauses. Timeouts reach back a few seconds, in which far fewer pauses fit.
  */
 const periodsMax = 1_024;
-/** A timeout grows by at most this many times `commandMsMax`, so that no client waits forever. */
+/**
+ * A timeout grows by at most this many times the longest pause, and this many times `commandMsMax`. So a request
+ * outlasts a few long commands, but an endless series of them does not suspend its timeout.
+ */
 const awaitedCommandsMax = 4;
 const recentServiceMs = 1_000;
 
@@ -84,18 +87,26 @@ export class Pauses implements PauseStats {
   }
 
   extend(timeoutMs: number): number {
+    return this.#extend(timeoutMs, awaitedCommandsMax);
+  }
+
+  /** Adds the pauses that fall within the timeout, up to `pausesMax` times the longest one. */
+  #extend(timeoutMs: number, pausesMax: number): number {
     this.awakeMs();
     let ageMs = timeoutMs;
+    let [pausedMs, longestMs] = [0, 0];
     for (let i = this.#periods.length - 1; i >= 0; i--) {
       const { fromMs, toMs } = this.#periods[i]!;
       if (toMs < this.#observedMs - ageMs) break;
-      ageMs += toMs - fromMs;
+      pausedMs += toMs - fromMs;
+      longestMs = Math.max(longestMs, toMs - fromMs);
+      ageMs = timeoutMs + Math.min(pausedMs, pausesMax * longestMs);
     }
     return Math.min(ageMs, timeoutMs + awaitedCommandsMax * this.#parts.commandMsMax());
   }
 
   get recentMs(): number {
-    return this.extend(recentServiceMs) - recentServiceMs;
+    return this.#extend(recentServiceMs, periodsMax) - recentServiceMs;
   }
 
   /**

@@ -47,6 +47,10 @@ export class Persister {
     this.#parts = parts;
   }
 
+  get isIdle(): boolean {
+    return this.#pending.length === 0;
+  }
+
   begin(write: Write): void {
     this.#pending.push({ write, sequence: Number.POSITIVE_INFINITY });
     this.#advance();

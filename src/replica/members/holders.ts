@@ -21,8 +21,8 @@ interface Waiting {
 }
 
 /**
- * The round number that marks a poll of the members' log positions as one for WAIT. Polls for quorum reads
- * and writes are numbered from 1.
+ * The round number that marks a poll of the members' log positions as one for WAIT or the progress check. Polls
+ * for quorum reads and writes are numbered from 1.
  */
 export const noRound = 0;
 const pollIntervalTicks = 2;

@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { LogIndex } from "../../raft/types.ts";
 
-/** Replication lag: the part of the leader's log that a member does not have yet. */
+/** Replication lag: the part of the leader's log that a member has not applied yet. */
 export interface Lag {
   readonly entries: number;
   /** Total payload bytes of the missing entries. */
@@ -44,7 +44,7 @@ export class LagHistory {
     this.#sampledMs = nowMs;
   }
 
-  /** Returns the lag of a member whose log ends at `index`, when the leader's ends at `last`. */
+  /** Returns the lag of a member that has applied entry `index`, when the leader's log ends at `last`. */
   lagAt(index: LogIndex, last: LogIndex, nowMs: number): Lag {
     const entries = Math.max(0, last - index);
     const at = this.#markAfter(index);

@@ -60,6 +60,11 @@ export class Reads {
     return this.#longReads.has(origin);
   }
 
+  /** Whether a read needs no reply from another member. */
+  isLocal(request: Request): boolean {
+    return this.isAtOnce || this.#modeOf(request) === "stale";
+  }
+
   submit(request: Request): Verdict {
     const { command, args, db, origin } = request;
     if (!this.#isTimeFresh) this.refreshTime();

@@ -70,6 +70,8 @@ export class Batch {
   isApplied = false;
   /** Whether the batch has left the queue. */
   isDone = false;
+  /** Whether the apply loop has reached the batch's entry, so that the batch can no longer time out. */
+  isReached = false;
   /** Whether applying has begun. */
   isBegun = false;
   /** Index of the next item to apply. A large batch takes several event loop iterations. */

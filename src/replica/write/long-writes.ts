@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { introducedIn } from "../../engine/version.ts";
+import type { Clock } from "../../platform/clock.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -16,6 +17,7 @@ import type { WriteQueue } from "./write-queue.ts";
 
 export interface LongWritesParts {
   readonly engine: Engine;
+  readonly clock: Clock;
   readonly queue: WriteQueue;
   readonly condition: Condition;
   /** Identifies this node and process. It prefixes the IDs of split writes to make them unique. */
@@ -74,6 +76,15 @@ export class LongWrites {
     return LATER;
   }
 
+  /** Fails the writes that were accepted before `beforeMs`, if this member has completed no write since then. */
+  expire(beforeMs: number): void {
+    const { queue } = this.#parts;
+    if (this.#writes.size === 0 || queue.writtenMs > beforeMs) return;
+    // The error must not overtake the replies to earlier commands.
+    for (const write of this.#writes.values())
+      if (write.sinceMs < Math.min(beforeMs, queue.oldestMs)) write.fail(partLost);
+  }
+
   #startNext(): void {
     // A write may end as soon as it starts. The loop below then continues with the next one.
     if (this.#isStarting) return;
@@ -96,6 +107,8 @@ interface Upload extends Split {
 class LongWrite implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isGone = false;
+  /** When the write was accepted, in monotonic ms. */
+  readonly sinceMs: number;
   isStarted = false;
   /** Whether the client has submitted another command meanwhile, and so needs `drain`. */
   hasRefused = false;
@@ -119,6 +132,7 @@ class LongWrite implements Origin {
     onEnd: () => void,
   ) {
     this.#parts = parts;
+    this.sinceMs = parts.clock.monotonicMs();
     this.#command = command;
     this.#args.takeRest(args, 0);
     this.#db = db;
@@ -139,7 +153,7 @@ class LongWrite implements Origin {
   /** Submits the next parts, and after the last one the command itself. */
   #advance(): void {
     if (this.#origin.isGone || this.#parts.condition.hasFailed) {
-      this.#fail(partLost);
+      this.fail(partLost);
       return;
     }
     while (this.#sent < this.#upload.bytes.length) if (!this.#offerPart()) return;
@@ -174,7 +188,7 @@ class LongWrite implements Origin {
     const { id, index, quorum } = this.#upload;
     // Other writes have allocated pages since this one was admitted.
     if (!engine.executor.hasRoomFor(this.#command, this.#args, queue.pages)) {
-      if (queue.isIdle) this.#fail(outOfMemory);
+      if (queue.isIdle) this.fail(outOfMemory);
       else queue.later(this);
       return;
     }
@@ -190,7 +204,7 @@ class LongWrite implements Origin {
     if (this.hasRefused) this.#origin.drain();
   }
 
-  #fail(error: string): void {
+  fail(error: string): void {
     const origin = this.#origin;
     this.#phase = "aborting";
     this.#offerAbort();
@@ -219,7 +233,7 @@ class LongWrite implements Origin {
     this.#pending--;
     if (this.#phase !== "sending") return;
     if (this.out.errors > 0) {
-      this.#fail(partLost);
+      this.fail(partLost);
       return;
     }
     this.out.truncate(0);

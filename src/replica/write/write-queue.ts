@@ -9,6 +9,7 @@ import { FULL, LATER, type Origin, type ReadMode, type Verdict, type WriteTracer
 import {
   noLeader,
   notCaughtUp,
+  notStarted,
   readAbandoned,
   tooFewAnswers,
   underReplicated,
@@ -34,6 +35,9 @@ export class WriteQueue {
    * data.
    */
   isHeld = false;
+  /** When a write was last completed, and when a request last failed, in monotonic ms. */
+  writtenMs: number = Number.NEGATIVE_INFINITY;
+  failedMs: number = Number.NEGATIVE_INFINITY;
   /** Receives the timings of sampled batches; undefined if tracing is off. */
   tracer: WriteTracer | undefined;
   /** The error for batches that time out before they are proposed, if the proposer knows the cause. */
@@ -115,6 +119,21 @@ export class WriteQueue {
     return this.#sealed.length === 0 && this.open.isEmpty;
   }
 
+  /** Whether a request has failed, and no write has been completed since. */
+  get isFailing(): boolean {
+    return this.failedMs > this.writtenMs;
+  }
+
+  /** Whether any batch waits for its log entry. */
+  get hasWrites(): boolean {
+    return !this.open.isReadOnly || this.oldestWrite !== undefined;
+  }
+
+  /** When the oldest unanswered command was accepted, in monotonic ms; Infinity if there is none. */
+  get oldestMs(): number {
+    return this.isIdle ? Number.POSITIVE_INFINITY : (this.oldest ?? this.open).sinceMs;
+  }
+
   /** The oldest sealed batch. */
   get oldest(): Batch | undefined {
     return this.#sealed[0];
@@ -177,8 +196,13 @@ export class WriteQueue {
     this.#sealedBytes -= batch.sealedBytes;
     this.#sealedPages -= batch.pages;
     assert(this.#sealedBytes >= 0 && this.#sealedPages >= 0, "a batch releases what it has reserved");
-    if (batch.writes === 0) return;
+    if (batch.isReadOnly && batch.error === undefined) return;
     const endMs = this.#clock.monotonicMs();
+    // Empty entries bypass `isHeld`, and a quorum that one client has chosen says nothing about other clients.
+    if (batch.error === undefined || batch.error === underReplicated) {
+      if (batch.writes > 0 || !this.isHeld) this.writtenMs = endMs;
+    } else if (batch.error !== tooFewAnswers) this.failedMs = endMs;
+    if (batch.writes === 0) return;
     this.times.add(endMs - batch.sinceMs, batch.writes);
     if (batch.tracedMs > 0) this.#trace(batch, endMs);
   }
@@ -215,19 +239,21 @@ export class WriteQueue {
 
   /**
    * Marks batches older than `timeoutMs` as failed. With `isLeaderless`, also marks those that need a leader.
-   * Returns whether any were marked, so that the apply loop answers them.
+   * `knowsLeader` selects the error. Returns whether any were marked, so that the apply loop answers them.
    */
-  expire(timeoutMs: number, isLeaderless: boolean): boolean {
+  expire(timeoutMs: number, isLeaderless: boolean, knowsLeader: boolean = false): boolean {
     const before = this.#clock.monotonicMs() - timeoutMs;
+    // The proposer leaves a batch open while the disk is busy, which may be forever.
+    if (!this.open.isEmpty && this.open.sinceMs <= before) this.seal(0);
     let isLate = false;
     for (const batch of this.#sealed) {
       if (batch.sinceMs > before && !(isLeaderless && needsLeader(batch))) continue;
       // The batch is being applied, so its replies are imminent.
-      if ((batch.isBegun || batch.isAdmitted) && !batch.isApplied) continue;
+      if ((batch.isBegun || batch.isReached) && !batch.isApplied) continue;
       // The batch itself is complete, and only waits for an earlier batch that is late.
       if (batch.isApplied && batch.writeQuorum === 0) continue;
       if (!batch.isReadOnly && !batch.isProposed) batch.error ??= this.unproposedError;
-      batch.error ??= lateError(batch);
+      batch.error ??= lateError(batch, knowsLeader);
       isLate = true;
     }
     return isLate;
@@ -263,7 +289,10 @@ function needsLeader({ isProposed, isReadOnly, readMode, readIndex }: Batch): bo
   return isReadOnly ? readMode === "linearizable" && !Number.isFinite(readIndex) : !isProposed;
 }
 
-function lateError({ isApplied, isProposed, isReadOnly, readMode, readIndex }: Batch): string {
+function lateError(
+  { isApplied, isProposed, isReadOnly, readMode, readIndex }: Batch,
+  knowsLeader: boolean,
+): string {
   if (isApplied) {
     reached("under-replicated");
     return underReplicated;
@@ -271,6 +300,7 @@ function lateError({ isApplied, isProposed, isReadOnly, readMode, readIndex }: B
   if (isReadOnly && Number.isFinite(readIndex)) return notCaughtUp;
   if (isReadOnly && readMode === "quorum") return tooFewAnswers;
   reached(isProposed ? "outcome-unknown-in-time" : "no-leader-in-time");
+  if (knowsLeader && !isProposed) return notStarted;
   return isProposed ? unknownInTime : noLeader;
 }
 

@@ -3,6 +3,7 @@ import type { Engine } from "../../engine/engine.ts";
 import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
 import { tooMuchWork } from "../../engine/executor/apply-transaction.ts";
 import { engineVersionMax } from "../../engine/version.ts";
+import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { mayWait } from "../../protocol/commands/table.ts";
@@ -20,6 +21,7 @@ import type { WriteQueue } from "./write-queue.ts";
 
 export interface WritesParts {
   readonly engine: Engine;
+  readonly clock: Clock;
   readonly queue: WriteQueue;
   readonly quorums: Quorums;
   readonly condition: Condition;
@@ -120,8 +122,9 @@ export class Writes {
     return true;
   }
 
-  /** Retries the commands that are waiting for a higher engine version. */
-  tick(): void {
+  /** Times out large writes that have waited since `beforeMs`, and retries commands that need a higher engine version. */
+  tick(beforeMs: number): void {
+    this.#longWrites.expire(beforeMs);
     if (!this.#versionGate.isAwaited) return;
     this.#versionGate.isAwaited = false;
     this.#queue.drain();

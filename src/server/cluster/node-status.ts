@@ -31,8 +31,8 @@ export function statusLine(server: ServerContext): string {
       return `id=${id} role=leader term=1 leader=${id} commit=${revision} applied=${revision}`;
     return `id=${id} role=${role}`;
   }
-  const { term, leaderId = "none", commitIndex, applyIndex } = status;
-  return `id=${id} role=${role} term=${term} leader=${leaderId} commit=${commitIndex} applied=${applyIndex}`;
+  const { term, leaderId = "none", commitIndex } = status;
+  return `id=${id} role=${role} term=${term} leader=${leaderId} commit=${commitIndex} applied=${replica.appliedIndex}`;
 }
 
 /** This node's role: "leader", "follower", "candidate", "learner", or "loading". */

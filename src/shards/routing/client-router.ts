@@ -150,6 +150,7 @@ export class ShardRouter implements ClientRouter {
     const forwarder = this.#forwarderOf(connection);
     // The replica writes its replies directly, so they must all be written before the first forwarded one.
     if (connection.isWaiting && !forwarder.isBusy) return false;
+    if (forwarder.isFull) forwarder.hold();
     const decision = forwarder.isFull
       ? HOLD
       : this.#parts.server.admission.decideForwarded(connection, command, args);

@@ -1,5 +1,6 @@
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
+import { pause } from "../../platform/clock.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { Invalidation } from "../../pubsub/invalidation.ts";
 import type { Connection } from "../../server/connection/connection.ts";
@@ -15,6 +16,10 @@ const jobBytes = 512;
 /** The delay before a retry grows by this step with each one that brings no reply, up to a limit. */
 const retryStepMs = 5;
 const retryMsMax = 100;
+/** A retry waits at most this long for a new map, because the members that are asked may not respond. */
+const refreshMsMax = 400;
+/** A held client's commands within this time after a failure have been waiting in the same pipeline. */
+const pipelineGapMs = 200;
 
 /**
  * Sends the commands of one client to their shards, and writes the replies in command order.
@@ -40,9 +45,10 @@ export class Forwarder implements Forwarding, LaneOwner {
   #mustRetry = false;
   /** The shards that have refused a command since the last retry. Undefined stands for a gap in the map. */
   readonly #doubted = new Set<number | undefined>();
-  /** The number of retries since the last reply, and their total delay. */
+  /** The number of retries since the last reply. */
   #retries = 0;
-  #delayedMs = 0;
+  /** When the client's next command first had to wait, and when an earlier one last failed since then (or 0). */
+  #held: { readonly sinceMs: number; failedMs: number } | undefined;
   #hasLeft = false;
 
   constructor(parts: ShardParts, links: Links, connection: Connection) {
@@ -65,6 +71,12 @@ export class Forwarder implements Forwarding, LaneOwner {
     let bytes = this.#requestBytes + this.#replyBytes + this.#jobs.size * jobBytes;
     for (const { link } of this.#lanes.values()) bytes += link?.partialBytes ?? 0;
     return bytes;
+  }
+
+  /** Records that the client's next command waits because of `isFull`. That counts toward its timeout. */
+  hold(): void {
+    const nowMs = this.#parts.server.clock.monotonicMs();
+    this.#held ??= { sinceMs: nowMs, failedMs: 0 };
   }
 
   add(job: Job): void {
@@ -117,6 +129,7 @@ export class Forwarder implements Forwarding, LaneOwner {
   finished(job: Job, shard: number, isRefused: boolean): void {
     if (--job.outstanding === 0) this.#settle(job);
     if (isRefused || (job.outstanding === 0 && job.reply === undefined)) {
+      if (job.mayBlock && this.#retries === 0) job.startMs = this.#parts.server.clock.monotonicMs();
       this.#mustRetry = true;
       this.#doubted.add(isRefused ? shard : undefined);
       // The retry waits for all outstanding parts, including those on a paused link.
@@ -139,6 +152,9 @@ export class Forwarder implements Forwarding, LaneOwner {
   }
 
   #enqueue(job: Job): void {
+    const nowMs = this.#parts.server.coarseMs;
+    if (this.#held !== undefined && nowMs - this.#held.failedMs > pipelineGapMs) this.#held = undefined;
+    job.startMs = this.#held?.sinceMs ?? nowMs;
     this.#jobs.push(job);
     this.#requestBytes += job.requestBytes;
   }
@@ -171,7 +187,8 @@ export class Forwarder implements Forwarding, LaneOwner {
       this.#requestBytes -= job.requestBytes;
       this.#replyBytes -= job.reply.length;
       this.#retries = 0;
-      this.#delayedMs = 0;
+      if (this.#held !== undefined && isUnavailable(job.reply))
+        this.#held.failedMs = this.#parts.server.coarseMs;
       if (!connection.isGone) this.#answer(job, job.reply);
     }
     if (!this.isFull) connection.drain();
@@ -198,19 +215,24 @@ export class Forwarder implements Forwarding, LaneOwner {
       return;
     }
     const delayMs = Math.min((retries - 1) * retryStepMs, retryMsMax);
-    this.#delayedMs += delayMs;
     const refreshed = Promise.all(doubted.map((shard) => directory.refresh(shard)));
-    void refreshed.then(() => server.clock.after(delayMs, () => this.#retry()));
+    void Promise.race([refreshed, pause(server.clock, refreshMsMax)]).then(() =>
+      server.clock.after(delayMs, () => this.#retry()),
+    );
   }
 
   #retry(): void {
     const { server, directory } = this.#parts;
-    const isOver = this.#hasLeft || this.#delayedMs > server.settings.writeTimeoutMs;
+    const { writeTimeoutMs } = server.settings;
+    const lateMs =
+      server.clock.monotonicMs() - (server.replica.pauses?.extend(writeTimeoutMs) ?? writeTimeoutMs);
+    // A command may have spent its time at a member that has failed since, so the first retry is always made.
+    const mayTimeOut = this.#retries > 1;
     this.#map = directory.map;
     this.#mustRetry = false;
     for (const job of [...this.#jobs]) {
       if (job.reply !== undefined) continue;
-      if (isOver)
+      if (this.#hasLeft || (mayTimeOut && job.startMs < lateMs))
         job.fail("CLUSTERDOWN no shard serves these slots at the moment: this was not applied, try again");
       else this.#send(job);
       if (job.outstanding > 0) continue;
@@ -220,4 +242,8 @@ export class Forwarder implements Forwarding, LaneOwner {
     this.#deliver();
     if (this.#mustRetry && this.#outstanding === 0) this.#retrySoon();
   }
+}
+
+function isUnavailable(reply: Buffer): boolean {
+  return isError(reply) && /^(CLUSTERDOWN|UNKNOWN_OUTCOME) /.test(errorOf(reply));
 }

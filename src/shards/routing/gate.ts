@@ -31,11 +31,12 @@ export class Gate implements ShardTask {
     });
   }
 
-  /** Whether other shards should forward to another member, because this follower is cut off, loading or cannot write. */
+  /** Whether other shards should forward to another member, because this follower is cut off, loading, stalled or read-only. */
   get isUnfit(): boolean {
     const { own, server } = this.#parts;
     const isCutOff = server.coarseMs - (this.#leaderlessSinceMs ?? server.coarseMs) > leaderlessMsMax;
-    return (isCutOff || server.replica.trouble !== undefined) && !own.leads && own.info.members.length > 1;
+    const { trouble, stall } = server.replica;
+    return (isCutOff || (trouble ?? stall) !== undefined) && !own.leads && own.info.members.length > 1;
   }
 
   /** Holds a connection's command, and returns false. After the write timeout it returns an error instead. */

@@ -43,7 +43,7 @@ export class Lane implements LinkUser {
   send(job: Job, part: Part): void {
     this.#sent.push({ job, part });
     if (this.link !== undefined) write(this.link, job, part);
-    else if (this.#sent.size === 1) this.#links.lease(this.shard, (link) => this.#leased(link));
+    else if (this.#sent.size === 1) this.#links.lease(this.shard, job.startMs, (link) => this.#leased(link));
   }
 
   /** Cancels a blocking command. */

@@ -14,7 +14,7 @@ interface ShardLinks {
   readonly shard: number;
   /** By peer address. */
   readonly members: Map<string, MemberLinks>;
-  readonly waiting: Fifo<{ readonly take: Taker; readonly sinceMs: number }>;
+  readonly waiting: Fifo<{ readonly take: Taker; readonly deadlineMs: number }>;
   dials: number;
   /** The members in order of preference, and the map from which they were taken. */
   candidates: readonly MemberLinks[];
@@ -22,6 +22,8 @@ interface ShardLinks {
 }
 
 const tickMs = 100;
+/** The fraction of the write timeout that a retry gets to open a link, even if its timeout has passed. */
+const dialFractionMin = 1 / 5;
 /** The time before a member that has just failed is tried again, if all others have failed too. */
 const redialMs = 50;
 /** The number of links to a new shard that can be opened before the freeze. Further clients share them at first. */
@@ -41,9 +43,9 @@ export class Links implements ShardTask {
     this.#acceptLocal = acceptLocal;
   }
 
-  /** Passes a link to `take`, immediately if one is idle. A failure is always reported later. */
-  lease(shard: number, take: Taker): void {
-    const { clock } = this.#parts.server;
+  /** Passes a link to `take`, immediately if one is idle. A failure is always reported later. The timeout began at `startMs`. */
+  lease(shard: number, startMs: number, take: Taker): void {
+    const { clock, settings } = this.#parts.server;
     if (!this.#isOpen) {
       clock.nextTurn(() => take(undefined));
       return;
@@ -54,7 +56,11 @@ export class Links implements ShardTask {
       take(idle);
       return;
     }
-    links.waiting.push({ take, sinceMs: clock.monotonicMs() });
+    const deadlineMs = Math.max(
+      startMs + settings.writeTimeoutMs,
+      clock.monotonicMs() + settings.writeTimeoutMs * dialFractionMin,
+    );
+    links.waiting.push({ take, deadlineMs });
     this.#dial(links);
   }
 
@@ -71,16 +77,14 @@ export class Links implements ShardTask {
 
   tick(): void {
     if (this.#shards.size === 0) return;
-    const { clock, settings } = this.#parts.server;
-    const nowMs = clock.monotonicMs();
+    const nowMs = this.#parts.server.clock.monotonicMs();
     // Changes of the shard's state cause additional ticks.
     const isRegular = nowMs - this.#tickedMs >= tickMs * 0.9;
     if (isRegular) this.#tickedMs = nowMs;
     this.#connectToLearners();
     for (const links of this.#shards.values()) {
       if (isRegular) for (const member of links.members.values()) member.tick(tickMs);
-      while (nowMs - (links.waiting.peek()?.sinceMs ?? nowMs) > settings.writeTimeoutMs - tickMs / 2)
-        links.waiting.shift()!.take(undefined);
+      expire(links, nowMs + tickMs / 2);
       this.#dial(links);
     }
   }
@@ -178,4 +182,15 @@ export class Links implements ShardTask {
       });
     }
   }
+}
+
+/** Fails the clients that have waited for a link until their deadline. */
+function expire({ waiting }: ShardLinks, nowMs: number): void {
+  const late: Taker[] = [];
+  for (let left = waiting.size; left > 0; left--) {
+    const client = waiting.shift()!;
+    if (client.deadlineMs < nowMs) late.push(client.take);
+    else waiting.push(client);
+  }
+  for (const take of late) take(undefined);
 }

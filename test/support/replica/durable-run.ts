@@ -134,8 +134,10 @@ export class TestClient implements Origin {
   }
 
   drain(): void {
-    const verdict = this.#answering.member.submit(this.#request!);
+    if (this.#request === undefined) return;
+    const verdict = this.#answering.member.submit(this.#request);
     if (verdict === FULL) return;
+    this.#request = undefined;
     if (verdict === DONE) this.#answer();
     else this.isWaiting = true;
   }

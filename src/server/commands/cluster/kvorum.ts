@@ -10,6 +10,7 @@ import type { Member } from "../../../raft/configuration.ts";
 import type { NodeStatus } from "../../../raft/raw-node.ts";
 import type { Administration, Unavailability } from "../../../replica/contract.ts";
 import { leaderAddress, roleOf } from "../../cluster/node-status.ts";
+import { unreadiness } from "../../cluster/readiness.ts";
 import type { ClientContext, HealthView, LocalHandler } from "../../context.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
 
@@ -134,7 +135,7 @@ function status({ out, server }: ClientContext): void {
     ["term", state?.term ?? 0],
     ["leader", state === undefined ? "" : (state.leaderId ?? "")],
     ["commit", state?.commitIndex ?? 0],
-    ["applied", state?.applyIndex ?? 0],
+    ["applied", replica.appliedIndex ?? 0],
     ["last", state?.lastIndex ?? 0],
     ["write_quorum", administration?.writeQuorum ?? 1],
     ["disk", persistence?.diskState ?? "none"],
@@ -145,6 +146,7 @@ function status({ out, server }: ClientContext): void {
     ["state_check_index", persistence?.stateCheck.passedIndex ?? 0],
     ["state_repairs", persistence?.stateCheck.repairs ?? 0],
     ["paused_ms", Math.round(replica.pauses?.recentMs ?? 0)],
+    ["not_ready", unreadiness(server)],
   ];
   const { isSharded, ownership } = replica.store.shard;
   if (isSharded)

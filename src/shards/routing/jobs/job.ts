@@ -18,6 +18,8 @@ export interface Part {
 export abstract class Job {
   /** The client's state when it sent the command, as `settingsOf` returns it. */
   settings = "";
+  /** When the timeout for finding a member that executes the command began, in monotonic ms. */
+  startMs = 0;
   /** The memory of the command. */
   requestBytes = 0;
   /** The number of parts whose result is outstanding. */

@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { testSize } from "../../test/support/test-size.ts";
+import type { RunOptions } from "../run/options.ts";
+import { SeedPool } from "../run/pool.ts";
+import { describeFailure } from "../run/seeds.ts";
+
+const pool = new SeedPool(1);
+after(() => pool.close());
+
+const clusters: Readonly<Record<string, RunOptions>> = {
+  "a single node": { stalls: 4, voters: 1 },
+  "three members": { stalls: 10, voters: 3 },
+  "two shards": { stalls: 10, voters: 3, shards: 2 },
+};
+
+for (const [name, options] of Object.entries(clusters))
+  test(`health reports are true and requests time out under long faults, with ${name}`, async () => {
+    for (let seed = 1; seed <= testSize(1, 20); seed++) {
+      const result = await pool.run(seed, options);
+      assert.equal(result.violations.length, 0, describeFailure(result, options));
+    }
+  });

@@ -1,0 +1,95 @@
+import type { Mutant } from "./mutant.ts";
+
+const rules = {
+  unready: "A member that has been unable to complete a request for 10 s is not ready.",
+  ready: "A member that can serve becomes ready, even without clients.",
+  applied: "APPLIED and LAG show what the data contains.",
+  timeout: "A request that does not block by design is answered within its timeout.",
+};
+const underStalls = { foundBy: ["simulator"], run: { stalls: 10 } } as const;
+
+/** Bugs in health reports and timeouts. */
+export const health: readonly Mutant[] = [
+  {
+    name: "stalled-member-ready",
+    bug: "A member is ready as long as it knows a leader.",
+    rule: rules.unready,
+    ...underStalls,
+    file: "server/cluster/readiness.js",
+    right: "if (stall !== undefined)",
+    wrong: "if (false)",
+  },
+  {
+    name: "idle-disk-unchecked",
+    bug: "A member without clients does not notice that its disk hangs.",
+    rule: rules.unready,
+    ...underStalls,
+    file: "replica/progress-check.js",
+    right: "await this.#parts.log.probeDisk()",
+    wrong: "true",
+  },
+  {
+    name: "never-ready-again",
+    bug: "After a failed request, only a client's write makes a member ready again.",
+    rule: rules.ready,
+    ...underStalls,
+    file: "replica/progress-check.js",
+    right: "queue.addTick()",
+    wrong: "void 0",
+  },
+  {
+    name: "stored-shown-as-applied",
+    bug: "The status shows entries as applied once they are committed and stored.",
+    rule: rules.applied,
+    ...underStalls,
+    file: "server/commands/cluster/kvorum.js",
+    right: "replica.appliedIndex",
+    wrong: "state?.applyIndex",
+  },
+  {
+    name: "lag-ignores-unapplied",
+    bug: "The lag counts only the entries that a member has not stored.",
+    rule: rules.applied,
+    ...underStalls,
+    file: "replica/member.js",
+    right: "reports.indexOf(id, match)",
+    wrong: "match",
+  },
+  {
+    name: "open-batch-never-expires",
+    bug: "Writes that wait for a busy disk have no timeout.",
+    rule: rules.timeout,
+    ...underStalls,
+    file: "replica/write/write-queue.js",
+    right: "this.open.sinceMs <= before",
+    wrong: "false",
+  },
+  {
+    name: "held-requests-never-expire",
+    bug: "Requests under backpressure have no timeout.",
+    rule: rules.timeout,
+    ...underStalls,
+    file: "replica/member.js",
+    right: "this.#pipeline.held.hold(origin) ||",
+    wrong: "true ||",
+  },
+  {
+    name: "timeouts-wait-for-backlog",
+    bug: "A member reports timeouts only after it has applied all committed entries.",
+    rule: rules.timeout,
+    ...underStalls,
+    file: "replica/apply/apply-loop.js",
+    right: "this.#answerFailed();",
+    wrong: "",
+  },
+  {
+    name: "forwarded-forever",
+    bug: "A command for a shard without a majority is retried beyond its timeout.",
+    rule: rules.timeout,
+    ...underStalls,
+    run: { stalls: 10, shards: 2 },
+    file: "shards/routing/forwarder.js",
+    right: "job.startMs < lateMs",
+    wrong: "false",
+  },
+];

@@ -1,0 +1,55 @@
+import { introducedIn } from "../../engine/version.ts";
+import type { Applied } from "../../peers/message.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { LogIndex, NodeId } from "../../raft/types.ts";
+import type { ApplyProgress } from "../apply/progress.ts";
+import type { Consensus } from "../consensus/consensus.ts";
+
+export interface AppliedReportsParts {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly consensus: Consensus;
+  readonly progress: ApplyProgress;
+}
+
+/** The shortest interval between two reports, which makes their cost independent of the write rate. */
+const intervalMs = 50;
+/** An unchanged index is reported again after this time, because a message may be lost. */
+const repeatMs = 3_000;
+
+/** Tells the leader how far this member has applied the log. Raft itself only tracks what is stored. */
+export class AppliedReports {
+  readonly #parts: AppliedReportsParts;
+  readonly #received = new Map<NodeId, LogIndex>();
+  #sent = { term: 0, index: 0, atMs: 0 };
+
+  constructor(parts: AppliedReportsParts) {
+    this.#parts = parts;
+  }
+
+  /** Sends a report if one is due. */
+  send(): void {
+    const { id, clock, consensus, progress } = this.#parts;
+    const { leaderId: to, term } = consensus;
+    if (to === undefined || to === id) return;
+    const { index } = progress.applied;
+    const [sent, atMs] = [this.#sent, clock.monotonicMs()];
+    if (term === sent.term && atMs - sent.atMs < (index === sent.index ? repeatMs : intervalMs)) return;
+    if (!this.#isSupportedBy(to)) return;
+    this.#sent = { term, index, atMs };
+    consensus.send({ type: "applied", from: id, to, index });
+  }
+
+  received({ from, index }: Applied): void {
+    this.#received.set(from, index);
+  }
+
+  /** Returns the last entry that a member has applied. Without a report, that is taken to be the last one it stores. */
+  indexOf(id: NodeId, stored: LogIndex): LogIndex {
+    return this.#isSupportedBy(id) ? Math.min(stored, this.#received.get(id) ?? stored) : stored;
+  }
+
+  #isSupportedBy(id: NodeId): boolean {
+    return (this.#parts.consensus.roster.engineVersionOf(id) ?? 0) >= introducedIn.appliedReports;
+  }
+}
