@@ -1,3 +1,5 @@
+import { allocateBuffer } from "./memory/allocations.ts";
+
 /**
  * The Protocol Buffers wire format, for messages that are read and written field by field.
  *
@@ -156,7 +158,7 @@ export class ProtobufWriter {
   length = 0;
 
   constructor(bytes: number = 1024) {
-    this.buffer = Buffer.allocUnsafeSlow(bytes);
+    this.buffer = allocateBuffer(bytes);
   }
 
   clear(): void {
@@ -250,7 +252,7 @@ export class ProtobufWriter {
   #reserve(bytes: number): void {
     const wanted = this.length + bytes;
     if (wanted <= this.buffer.length) return;
-    const grown = Buffer.allocUnsafeSlow(Math.max(wanted, this.buffer.length * 2));
+    const grown = allocateBuffer(Math.max(wanted, this.buffer.length * 2));
     this.buffer.copy(grown, 0, 0, this.length);
     this.buffer = grown;
   }

@@ -1,3 +1,4 @@
+import { budgetedBytesMin, heapDivisors, memoryDivisors } from "../base/limits/budgets.ts";
 import { limits } from "../base/limits.ts";
 import { introducedIn } from "./version.ts";
 
@@ -60,21 +61,61 @@ const removedLimits = {
   trimmedReferencesMax: 10_000,
 };
 
-/**
- * The limits that depend on the engine version (the version of the rules for applying log entries). `limits`
- * documents each one and has its current value.
- */
-export type ReplicatedLimits = Readonly<typeof originalLimits & typeof removedLimits>;
+/** Limits that apply only if a member has a memory limit. Otherwise the limits on work bound this memory. */
+const budgetOnlyLimits = {
+  /** Estimated memory for the result of one command, or for the writes of one script or transaction. */
+  workingBytesMax: Number.POSITIVE_INFINITY,
+  /** Changed keys and published messages of one script or transaction. */
+  transactionChangesMax: Number.POSITIVE_INFINITY,
+};
 
-const earlierLimits: ReplicatedLimits = { ...originalLimits, ...removedLimits };
+type BudgetName = keyof typeof memoryDivisors | keyof typeof heapDivisors;
+
+/**
+ * The limits that depend on the engine version (the version of the rules for applying log entries), or on the
+ * memory of the smallest member. `limits` documents each one and has its highest value.
+ */
+export type ReplicatedLimits = Readonly<
+  typeof originalLimits & typeof removedLimits & Record<BudgetName, number>
+>;
+
+/** The memory limit of a member's process and of its JavaScript heap, in bytes. Infinity lowers no limit. */
+export interface MemberMemory {
+  readonly processBytes: number;
+  readonly heapBytes: number;
+}
 
 /** Inherits from `limits`, so that a test can lower a limit there. */
 const currentLimits: ReplicatedLimits = Object.assign(
-  Object.create(limits satisfies typeof originalLimits),
+  Object.create(
+    limits satisfies Omit<ReplicatedLimits, keyof (typeof removedLimits & typeof budgetOnlyLimits)>,
+  ),
+  budgetOnlyLimits,
   Object.fromEntries(Object.keys(removedLimits).map((name) => [name, Number.POSITIVE_INFINITY])),
 );
 
-/** Returns the limits under which an engine version applies log entries. */
+const earlierLimits: ReplicatedLimits = Object.assign(
+  Object.create(currentLimits),
+  originalLimits,
+  removedLimits,
+);
+
+/** Returns the limits under which an engine version applies log entries if no member has a memory limit. */
 export function limitsOf(version: number): ReplicatedLimits {
   return version >= introducedIn.productionSizes ? currentLimits : earlierLimits;
+}
+
+/** Returns the limits of `introducedIn.memoryBudgets` for a cluster whose smallest member has this memory. */
+export function limitsWithin({ processBytes, heapBytes }: MemberMemory): ReplicatedLimits {
+  const bytes = Math.max(processBytes, budgetedBytesMin);
+  const heap = Math.max(Math.min(heapBytes, bytes / 2), budgetedBytesMin / 2);
+  if (heap === Number.POSITIVE_INFINITY) return currentLimits;
+  const lowered = Object.create(currentLimits);
+  for (const [divisors, total] of [
+    [memoryDivisors, bytes],
+    [heapDivisors, heap],
+  ] as const)
+    for (const [name, divisor] of Object.entries(divisors))
+      lowered[name] = Math.min(lowered[name], Math.floor(total / divisor));
+  return lowered;
 }

@@ -70,6 +70,8 @@ export const introducedIn = {
    * of other clients. Release 0.3.0.
    */
   isolatedLimits: 9,
+  /** Limits on memory follow the smallest member (replicated-limits.ts). Release 0.3.0. */
+  memoryBudgets: 9,
 } as const;
 
 /** The highest engine version that this release supports. */

@@ -1,3 +1,4 @@
+import { noteAllocation } from "../base/memory/allocations.ts";
 import { currentRules, type Rules } from "./rules.ts";
 
 /**
@@ -35,6 +36,13 @@ interface Budget {
   /** Estimated bytes of the script's values, including garbage that memory.ts has not refunded yet. */
   bytes: number;
   bytesMax: number;
+  /** The value of `bytesMax` at the start of the script. */
+  initialBytesMax: number;
+  /**
+   * The gap between measurements (memory.ts): bytes that a call may allocate before the first, and at least
+   * between two. The name must have one letter, because the length of generated code decides step counts.
+   */
+  g: number;
   /**
    * Threshold of the write barrier (`touch` in memory.ts). An object that was created while `bytes` was below
    * this may be older than the running call, so writes to it are recorded.
@@ -65,6 +73,8 @@ const idleBytes = -(2 ** 30);
  */
 const nativeCallWords = 12_000;
 
+const measurementBytesMax = 32 * 2 ** 20;
+
 export const budget: Budget = {
   rules: currentRules,
   steps: idleSteps,
@@ -75,12 +85,18 @@ export const budget: Budget = {
   initialSteps: idleSteps,
   bytes: idleBytes,
   bytesMax: 0,
+  initialBytesMax: 0,
+  g: measurementBytesMax,
   oldBelow: idleBytes,
   keepsGarbage: false,
 };
 
 /** Resets the budget for a script that may use `steps`, or for code outside a script if that is undefined. */
-export function resetBudget(rules: Rules = currentRules, steps?: number): void {
+export function resetBudget(
+  rules: Rules = currentRules,
+  steps?: number,
+  memoryBytes: number = rules.memoryBytes,
+): void {
   budget.rules = rules;
   budget.steps = steps ?? idleSteps;
   budget.initialSteps = budget.steps;
@@ -89,7 +105,9 @@ export function resetBudget(rules: Rules = currentRules, steps?: number): void {
   budget.stack = rules.stackWords;
   budget.heapBelow = rules.stackWords - nativeCallWords;
   budget.bytes = steps === undefined ? idleBytes : 0;
-  budget.bytesMax = steps === undefined ? 0 : rules.memoryBytes;
+  budget.bytesMax = steps === undefined ? 0 : memoryBytes;
+  budget.initialBytesMax = memoryBytes;
+  budget.g = Math.min(measurementBytesMax, memoryBytes >> 3);
   budget.oldBelow = idleBytes;
   budget.keepsGarbage = false;
 }
@@ -154,7 +172,15 @@ export function spendBytes(bytes: number): void {
 export function allocate(bytes: number): void {
   budget.bytes += bytes;
   if (budget.bytes > budget.bytesMax)
-    throw new OutOfMemory(`${budget.rules.memoryBytes / 2 ** 20} MiB of memory`);
+    throw new OutOfMemory(`${Math.floor(budget.initialBytesMax / 2 ** 20)} MiB of memory`);
+}
+
+/**
+ * Charges for memory other than Lua values, or refunds it if `bytes` is negative. It counts only if the budget
+ * was lowered for a small member.
+ */
+export function allocateExternal(bytes: number): void {
+  if (budget.initialBytesMax < budget.rules.memoryBytes) allocate(bytes);
 }
 
 /** Charges memory that is never refunded, because the reachability scan in memory.ts cannot see it. */
@@ -168,4 +194,5 @@ export const stringHeaderBytes = 32;
 
 export function allocateString(length: number): void {
   allocate(stringHeaderBytes + length);
+  if (length > 65_536) noteAllocation(length);
 }

@@ -1,3 +1,4 @@
+import { noteAllocation } from "../base/memory/allocations.ts";
 import { outsideBudget } from "./budget.ts";
 import type { Globals } from "./code/function-writer.ts";
 import { noScope } from "./code/roots.ts";
@@ -27,6 +28,9 @@ export interface Chunk {
 const wordsPerLevel = 400;
 const freeLevels = 64;
 
+/** Estimated memory that compiling dense code takes briefly. */
+export const compilerBytesPerCharacter = 256;
+
 /** Maximum length of the generated code. Typical code is five times as long as its source. */
 const codeLengthMax = 48 * 2 ** 20;
 
@@ -38,6 +42,7 @@ const codeLengthMax = 48 * 2 ** 20;
  */
 export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => {}): LuaFunction {
   const { text, source, globals, rules } = chunk;
+  noteAllocation(compilerBytesPerCharacter * text.length);
   const { main, levels, mentionsCoroutine } = parse(text, source, rules);
   const checkLength = (length: number): void => {
     if (length <= codeLengthMax || rules.isLegacy) return;

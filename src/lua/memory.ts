@@ -1,3 +1,4 @@
+import { noteAllocation } from "../base/memory/allocations.ts";
 import { allocate, budget, spend, stringHeaderBytes } from "./budget.ts";
 import type { LuaFunction } from "./value.ts";
 
@@ -26,9 +27,6 @@ export const sizes = {
   scope: 160,
   capturedVariable: 32,
 } as const;
-
-/** Bytes that a call may allocate before its first measurement, and the minimum between two measurements. */
-export const measurementBytesMin: number = 32 * 2 ** 20;
 
 const stepsPerValue = 12;
 const stepsPerContainer = 100;
@@ -88,6 +86,7 @@ export function retain(value: unknown): void {
  * running function. Returns the value of `budget.bytes` at which to measure again.
  */
 export function refundGarbage(base: number, roots: readonly unknown[]): number {
+  noteAllocation(budget.g);
   if (budget.keepsGarbage) return budget.bytesMax;
   const measurement = new Measurement(base);
   // Old containers stay recorded, since they may still reference young objects the next time.
@@ -102,7 +101,7 @@ export function refundGarbage(base: number, roots: readonly unknown[]): number {
   for (const [container] of old) container.born = recorded;
   budget.bytes = bytes;
   budget.oldBelow = base;
-  return bytes + Math.max(measurementBytesMin, Math.min(bytes - base, (budget.bytesMax - bytes) >> 1));
+  return bytes + Math.max(budget.g, Math.min(bytes - base, (budget.bytesMax - bytes) >> 1));
 }
 
 /** One traversal of the objects that are not older than `base`. */

@@ -34,7 +34,7 @@ import type { Removal } from "./membership.ts";
 import { becomeMemoryShard } from "./memory-shard.ts";
 import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
 import { type PublicReplica, publicReplica } from "./public-replica.ts";
-import { checkHeap, checkStack } from "./runtime-checks.ts";
+import { checkStack } from "./runtime-checks.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { logScripts } from "./script-log.ts";
 import { checkTlsSettings, NodeTls } from "./tls.ts";
@@ -109,7 +109,6 @@ export async function startNode(
 ): Promise<RunningNode> {
   const logger = nonThrowing(givenLogger);
   checkStack(logger);
-  checkHeap(logger);
   const stopped = withResolvers<Ending | undefined>();
   // The memory of an embedding application does not count toward maxmemory.
   const emptyProcessBytes = embedding === undefined ? platform.process.residentBytes() : 0;

@@ -1,4 +1,3 @@
-import { getHeapStatistics } from "node:v8";
 import { limits } from "../base/limits.ts";
 import type { Logger } from "../platform/logger.ts";
 
@@ -23,18 +22,4 @@ export function checkStack(logger: Logger): void {
       `the JavaScript stack is smaller than ${needed}, so an extreme Lua script can stop this node: start Node.js without --stack-size`,
     );
   }
-}
-
-/**
- * Logs an error if the JavaScript heap is smaller than Lua scripts may need. Their memory limit is the same
- * on all members, so it cannot adapt to a small heap.
- */
-export function checkHeap(logger: Logger): void {
-  const [actual, needed] = [getHeapStatistics().heap_size_limit, limits.heapBytesMin].map((bytes) =>
-    Math.floor(bytes / 2 ** 20),
-  );
-  if (actual! >= needed!) return;
-  logger.error(
-    `the JavaScript heap is limited to ${actual} MiB, so a Lua script that holds hundreds of MiB can stop this node: set NODE_OPTIONS=--max-old-space-size=${needed}`,
-  );
 }

@@ -1,4 +1,5 @@
 import { assert } from "../base/assert.ts";
+import { allocateBuffer } from "../base/memory/allocations.ts";
 import { readU32, readU48, u48Max, writeU32, writeU48 } from "../base/numbers.ts";
 import type { EntryId } from "../raft/types.ts";
 
@@ -9,14 +10,14 @@ export class CorruptFrameError extends Error {
 
 /** Serializes the fields of a frame body in order. One instance is reused for many frames. */
 export class FieldWriter {
-  #bytes: Buffer = Buffer.allocUnsafeSlow(1024);
+  #bytes: Buffer = allocateBuffer(1024);
   #at = 0;
   #payloads: Buffer[] = [];
   #payloadBytes = 0;
 
   /** Starts a new body, reserving `headBytes` bytes for the frame header. */
   begin(headBytes: number): void {
-    if (this.#bytes.length > keptBytesMax) this.#bytes = Buffer.allocUnsafeSlow(1024);
+    if (this.#bytes.length > keptBytesMax) this.#bytes = allocateBuffer(1024);
     this.#at = headBytes;
     this.#payloads = [];
     this.#payloadBytes = 0;
@@ -82,7 +83,7 @@ export class FieldWriter {
 
   #reserve(count: number): void {
     if (this.#at + count <= this.#bytes.length) return;
-    const larger = Buffer.allocUnsafeSlow(2 * (this.#at + count));
+    const larger = allocateBuffer(2 * (this.#at + count));
     this.#bytes.copy(larger, 0, 0, this.#at);
     this.#bytes = larger;
   }

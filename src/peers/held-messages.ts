@@ -1,5 +1,6 @@
 import { Fifo } from "../base/fifo.ts";
 import { limits } from "../base/limits.ts";
+import { allocateBuffer } from "../base/memory/allocations.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { Held } from "./message.ts";
 
@@ -29,7 +30,7 @@ export class HeldMessages {
   /** Buffers a copy of the payload for all members except those in `sentTo`. */
   hold(payload: Buffer, sentTo: readonly NodeId[], nowMs: number): void {
     // Copy it, because a small Buffer is a slice of a shared pool and would keep the whole pool in memory.
-    const copy = Buffer.allocUnsafeSlow(payload.length);
+    const copy = allocateBuffer(payload.length);
     copy.set(payload);
     this.#messages.push({ number: ++this.#lastNumber, payload: copy, heldAtMs: nowMs, sentTo });
     this.#bytes += copy.length + overheadBytes;

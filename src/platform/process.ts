@@ -17,6 +17,8 @@ export interface HostProcess {
    * Memory available to the process: the container's limit if there is one, otherwise the machine's total.
    */
   readonly memoryBytes: number;
+  /** Maximum size of the JavaScript heap; absent if it is unknown. */
+  readonly heapBytesMax?: number;
   /** Maximum number of open files and connections (`ulimit -n`); absent if there is no limit. */
   readonly openFilesMax?: number;
   /** Resident set size (RSS) of the process. */
@@ -60,6 +62,9 @@ export const systemProcess: HostProcess = {
     memoryBytes ??= Math.min(containerLimit(process.constrainedMemory()), totalmem());
     return memoryBytes;
   },
+  get heapBytesMax() {
+    return getHeapStatistics().heap_size_limit;
+  },
   get openFilesMax() {
     return readOpenFilesMax();
   },
@@ -79,7 +84,7 @@ export const systemProcess: HostProcess = {
   watchLoop,
 };
 
-let gc: (() => void) | undefined = globalThis.gc;
+let gc: ((isMinor?: boolean) => void) | undefined = globalThis.gc;
 
 function collect(): void {
   if (gc === undefined) {
@@ -89,6 +94,8 @@ function collect(): void {
     setFlagsFromString("--no-expose-gc");
   }
   gc();
+  // Another thread frees the buffers. A minor collection waits for it.
+  gc(true);
 }
 
 /** Reads the open files limit. Node.js raises it to the hard limit at startup. */

@@ -1,3 +1,5 @@
+import { allocateBuffer } from "../base/memory/allocations.ts";
+
 /** A reply buffer and its DataView. */
 interface Output {
   readonly buffer: Buffer;
@@ -5,7 +7,7 @@ interface Output {
 }
 
 function makeOutput(size: number): Output {
-  const buffer = Buffer.allocUnsafeSlow(size);
+  const buffer = allocateBuffer(size);
   return { buffer, view: new DataView(buffer.buffer, buffer.byteOffset, size) };
 }
 

@@ -35,6 +35,8 @@ export class ReplyWriter {
    * closed.
    */
   overflowed = false;
+  /** The value of `bytesMax`, unless a subclass computes it. */
+  limitBytes: number = limits.outputBytesMax;
   /** Number of pending bytes, which are buffer[0, length). */
   length = 0;
   /**
@@ -79,8 +81,9 @@ export class ReplyWriter {
     const waiting = this.length === buffer.length ? buffer : buffer.subarray(0, this.length);
     this.buffer = none;
     this.length = 0;
+    const view = this.#takeView();
     if (!send(waiting)) return buffer.length;
-    this.#pool.give({ buffer, view: this.#view });
+    this.#pool.give({ buffer, view });
     return 0;
   }
 
@@ -92,9 +95,17 @@ export class ReplyWriter {
     this.#finishedChunks = [];
     this.truncate(0);
     this.lentBytes = 0;
+    const view = this.#takeView();
     if (!isDone) return buffer.length + lentBytes;
-    this.#pool.give({ buffer, view: this.#view });
+    this.#pool.give({ buffer, view });
     return 0;
+  }
+
+  /** Drops the view of a flushed buffer, which would keep its memory allocated while the writer is idle. */
+  #takeView(): DataView {
+    const view = this.#view;
+    this.#view = noView;
+    return view;
   }
 
   /**
@@ -279,7 +290,7 @@ export class ReplyWriter {
 
   /** The size at which the buffer overflows. */
   protected get bytesMax(): number {
-    return limits.outputBytesMax;
+    return this.limitBytes;
   }
 
   /** Whether `lend` may reference the caller's memory instead of copying it. */
@@ -471,7 +482,10 @@ export class ReplyWriter {
       this.overflowed = true;
       return false;
     }
-    const grown = this.#pool.take(Math.max(wanted, Math.min(this.buffer.length * 2, bytesMax), minBytes));
+    const doubled = this.buffer.length * 2;
+    // Growing from just below the limit briefly needs twice the limit, which a small member cannot afford.
+    const isLast = doubled > (bytesMax < limits.outputBytesMax / 4 ? 0.75 * bytesMax : bytesMax);
+    const grown = this.#pool.take(Math.max(wanted, isLast ? Math.floor(bytesMax) : doubled, minBytes));
     if (this.buffer !== none) {
       this.buffer.copy(grown.buffer, 0, 0, this.length);
       this.#pool.give({ buffer: this.buffer, view: this.#view });

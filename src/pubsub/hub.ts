@@ -1,4 +1,4 @@
-import { limits } from "../base/limits.ts";
+import { noteAllocation } from "../base/memory/allocations.ts";
 import type { Changes } from "../engine/state/changes.ts";
 import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -11,6 +11,7 @@ import type { SettingRelay } from "./relay-records.ts";
 import { type Topic, Topics } from "./topic.ts";
 
 export interface PubSubHubParts {
+  readonly limits: Readonly<Record<"subscriptionsMax" | "subscribedBytesMax", number>>;
   readonly clock: Clock;
   /** The transport to the other members; undefined for a standalone node. */
   readonly relay: Relay | undefined;
@@ -20,11 +21,15 @@ export interface PubSubHubParts {
   readonly isLoading: () => boolean;
 }
 
+/** Estimated size of the temporary objects for one keyspace notification. A transaction can cause millions. */
+const garbageBytesPerNotification = 512;
+
 /**
  * The Pub/Sub broker: tracks subscriptions, and delivers each message to its subscribers on this and all
  * other members.
  */
 export class PubSubHub {
+  readonly limits: PubSubHubParts["limits"];
   readonly topics: Readonly<Record<TopicKind, Topics>>;
   /** The hubs of the other shards; undefined in a cluster that was never split. */
   otherShards: OtherShards<Topic> | undefined;
@@ -41,7 +46,8 @@ export class PubSubHub {
   /** Publishes keyspace notifications. */
   readonly notices: KeyspaceNotifications;
 
-  constructor({ clock, relay, events, isLoading }: PubSubHubParts) {
+  constructor({ clock, relay, events, isLoading, limits }: PubSubHubParts) {
+    this.limits = limits;
     this.#clock = clock;
     this.#patterns = new Patterns(clock);
     const isOld = (): boolean => events.isRepeated || isLoading();
@@ -54,6 +60,7 @@ export class PubSubHub {
       events,
       isOld,
       publish: (channel, message, isShared) => {
+        noteAllocation(garbageBytesPerNotification + channel.length + message.length);
         const receivers = this.#deliver("channel", channel, message);
         if (!isShared && receivers > 0) this.#others?.publish("channel", channel, message);
       },
@@ -83,8 +90,8 @@ export class PubSubHub {
   /** Whether adding `more` subscriptions, whose names have `nameBytes` bytes in total, would exceed a limit. */
   isFull(more: number, nameBytes: number): boolean {
     return (
-      this.#subscriptions + more > limits.subscriptionsMax ||
-      this.#nameBytes + nameBytes > limits.subscribedBytesMax
+      this.#subscriptions + more > this.limits.subscriptionsMax ||
+      this.#nameBytes + nameBytes > this.limits.subscribedBytesMax
     );
   }
 

@@ -1,4 +1,3 @@
-import { limits } from "../base/limits.ts";
 import type { Change, Changes } from "../engine/state/changes.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
@@ -11,6 +10,7 @@ import { Prefixes } from "./prefixes.ts";
 import type { Tracker } from "./tracker.ts";
 
 export interface TrackingParts {
+  readonly limits: { readonly trackedBytesMax: number };
   readonly events: Changes;
   readonly clock: Clock;
   /** Whether this member is the leader or is following one, and therefore receives all changes. */
@@ -132,7 +132,7 @@ export class Tracking {
 
   #defer(read: DeferredRead): void {
     this.#deferredBytes += read.key.length + readerBytes;
-    if (this.#deferredBytes <= limits.trackedBytesMax) this.#deferred.push(read);
+    if (this.#deferredBytes <= this.#parts.limits.trackedBytesMax) this.#deferred.push(read);
     else read.tracker.sendInvalidation(new Invalidation([read.key]));
   }
 
@@ -219,7 +219,7 @@ export class Tracking {
 
   /** Evicts keys above the memory limit, and above `tracking-table-max-keys` in batches, in case it was lowered. */
   #evictExcess(): void {
-    while (this.#readersBytes > limits.trackedBytesMax) this.#evictOne();
+    while (this.#readersBytes > this.#parts.limits.trackedBytesMax) this.#evictOne();
     const maxKeys = this.#parts.keysMax();
     if (maxKeys === 0) return;
     for (let i = 0; i < evictionBatchSize && this.#readers.size > maxKeys; i++) this.#evictOne();

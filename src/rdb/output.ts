@@ -1,11 +1,12 @@
 import { parseInt64 } from "../base/int64.ts";
 import { limits } from "../base/limits.ts";
+import { allocateBuffer } from "../base/memory/allocations.ts";
 import { copyRange, viewOf } from "../base/words.ts";
 import { packLzf } from "./lzf.ts";
 
 /** Writes RDB primitives (the counterpart of RdbInput) to a growing buffer. */
 export class Output {
-  bytes: Buffer = Buffer.allocUnsafeSlow(startBytes);
+  bytes: Buffer = allocateBuffer(startBytes);
   end = 0;
   #view: DataView = viewOf(this.bytes);
   /** Offset of the length placeholder written by `openLength`, or -1 if there is none. */
@@ -14,7 +15,7 @@ export class Output {
   /** Ensures capacity for `count` more bytes. */
   reserve(count: number): void {
     if (this.end + count <= this.bytes.length) return;
-    const grown = Buffer.allocUnsafeSlow(Math.max(this.end + count, this.bytes.length * 2));
+    const grown = allocateBuffer(Math.max(this.end + count, this.bytes.length * 2));
     this.bytes.copy(grown, 0, 0, this.end);
     this.bytes = grown;
     this.#view = new DataView(grown.buffer);
@@ -91,9 +92,7 @@ export class Output {
     if (end === 0) return noBytes;
     const taken = this.bytes.subarray(0, end);
     const left = this.bytes.subarray(end, this.end);
-    this.bytes = Buffer.allocUnsafeSlow(
-      Math.max(left.length, Math.min(taken.length, keptBytesMax), startBytes),
-    );
+    this.bytes = allocateBuffer(Math.max(left.length, Math.min(taken.length, keptBytesMax), startBytes));
     this.#view = new DataView(this.bytes.buffer);
     left.copy(this.bytes);
     this.end = left.length;

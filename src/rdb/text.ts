@@ -1,4 +1,5 @@
 import { parseInt64 } from "../base/int64.ts";
+import { allocateBuffer } from "../base/memory/allocations.ts";
 import { unpackLzf } from "./lzf.ts";
 
 /**
@@ -77,7 +78,7 @@ export class Text {
   }
 
   #ownBuffer(size: number): Buffer {
-    if (this.#own.length < size) this.#own = Buffer.allocUnsafeSlow(Math.max(size, digitsMax));
+    if (this.#own.length < size) this.#own = allocateBuffer(Math.max(size, digitsMax));
     return this.#own;
   }
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TurnClock } from "../../test/support/server/turn-clock.ts";
 import type { Address } from "../base/address.ts";
+import { limits } from "../base/limits.ts";
 import { Changes } from "../engine/state/changes.ts";
 import { PubSubHub } from "../pubsub/hub.ts";
 import { EventPublisher } from "./event-publisher.ts";
@@ -15,6 +16,7 @@ class Sentinel {
   confirmed: number | undefined;
   readonly #clock = new TurnClock();
   readonly #hub = new PubSubHub({
+    limits,
     clock: this.#clock,
     relay: undefined,
     events: new Changes(),

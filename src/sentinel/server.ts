@@ -1,4 +1,5 @@
 import { type Address, isWildcardHost } from "../base/address.ts";
+import { limits } from "../base/limits.ts";
 import { Changes } from "../engine/state/changes.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Listener, Stream } from "../platform/net/net.ts";
@@ -57,6 +58,7 @@ export class SentinelServer implements SentinelHost {
     this.leadership = new Leadership(server);
     // Sentinel events are local to this member, and there are no keyspace notifications.
     this.hub = new PubSubHub({
+      limits,
       clock: server.clock,
       relay: undefined,
       events: new Changes(),

@@ -1,4 +1,5 @@
 import { commandsById } from "../engine/commands/index.ts";
+import { addsData } from "../engine/executor/write-memory.ts";
 import { overMaxmemory } from "../engine/scripts/script-client.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
@@ -79,6 +80,7 @@ export class Admission {
     const refusal = this.#refusalOf(command, args, client) || access.early.decide(waiter, command, client);
     if (refusal !== "") return refusal ?? HOLD;
     if (awaitsWrites) return earlierWritesFailed;
+    if (command.route !== "local") this.#server.memoryReport.submit();
     if (etcdDatabase.isPending && isEtcdRequest(command)) {
       if (etcdDatabase.error !== "") return etcdDatabase.error;
       etcdDatabase.hold(waiter);
@@ -155,6 +157,7 @@ export class Admission {
       state.transaction === undefined &&
       state.subscriptions === undefined &&
       !pause.isOn &&
+      !this.#server.budget.wasExhausted &&
       !access.configured.isStarting &&
       replica.trouble === undefined &&
       (settings.redirect !== "moved" || replica.leads || state.isLink)
@@ -215,7 +218,7 @@ export class Admission {
     return (
       redirection(client, command, args) ||
       refusalWithoutCluster(client, command) ||
-      oversizedRequest(command, args, this.#server.replica.store.elementBytesMax) ||
+      oversizedRequest(command, args, this.#server.replica.store) ||
       this.#outOfMemory(command, args, transaction) ||
       refusalOfSubscriber(client, command)
     );
@@ -273,7 +276,7 @@ export class Admission {
 
   #outOfMemory(command: Command, args: Arguments, transaction: Transaction | undefined): string {
     const mayGrow = transaction === undefined ? command.denyOom : !isAllowedOverMemory(transaction, command);
-    if (!mayGrow) return "";
+    if (!mayGrow && !(command.isWrite && addsData(command) && this.#server.budget.isExhausted)) return "";
     const { replica, budget, etcdDatabase } = this.#server;
     // The request is held, and checked again when it is known which limit applies.
     if (etcdDatabase.isPending && isEtcdRequest(command)) return "";

@@ -1,4 +1,5 @@
 import type { Alarm } from "../base/health.ts";
+import type { ReplicatedLimits } from "../engine/replicated-limits.ts";
 import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -32,6 +33,7 @@ import type { WatchMemory } from "./memory/watch-memory.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
+import type { MemoryReport } from "./settings/memory-report.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import type { Shards } from "./shards.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
@@ -93,6 +95,9 @@ export interface ServerContext {
   readonly parts: ServerParts;
   readonly settings: Settings;
   readonly replicatedSettings: ReplicatedSettings;
+  readonly memoryReport: MemoryReport;
+  /** The limits that follow from this node's own memory, for what it does not replicate. */
+  readonly ownLimits: ReplicatedLimits;
   readonly etcdDatabase: EtcdDatabase;
   readonly stats: Stats;
   readonly budget: MemoryBudget;

@@ -2,6 +2,7 @@ import { formatAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { isQuick } from "../engine/commands/index.ts";
+import { limitsWithin, type ReplicatedLimits } from "../engine/replicated-limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Listener, Stream } from "../platform/net/net.ts";
@@ -32,7 +33,7 @@ import { LeaseHolders } from "./lease-holders.ts";
 import { MemoryBudget } from "./memory/budget.ts";
 import { ClientMemory } from "./memory/client-memory.ts";
 import { Collector } from "./memory/collector.ts";
-import { containerBytesOf, containerWarning } from "./memory/container.ts";
+import { containerBytesOf, containerWarning, memberMemoryOf } from "./memory/container.ts";
 import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
 import { Releaser } from "./memory/releaser.ts";
@@ -41,6 +42,7 @@ import { WatchMemory } from "./memory/watch-memory.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
 import { EtcdDatabase } from "./settings/etcd-database.ts";
+import { MemoryReport } from "./settings/memory-report.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import type { Shards } from "./shards.ts";
 import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
@@ -59,6 +61,8 @@ export class Server implements ServerContext {
   readonly parts: ServerParts;
   readonly settings: Settings;
   readonly replicatedSettings: ReplicatedSettings;
+  readonly memoryReport: MemoryReport;
+  readonly ownLimits: ReplicatedLimits;
   readonly stats: Stats;
   readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;
@@ -122,6 +126,9 @@ export class Server implements ServerContext {
     const containerBytes = containerBytesOf(settings, parts.process);
     this.settings = new Settings(settings, Math.min(memoryBytes, containerBytes), openFilesMax);
     this.#collector = new Collector(parts.process, parts.clock, containerBytes);
+    const memory = memberMemoryOf(containerBytes, parts.process);
+    this.ownLimits = limitsWithin(memory);
+    this.memoryReport = new MemoryReport(this.replica, parts.nodeId, memory);
     const warning = containerWarning(containerBytes, settings.maxmemoryBytes);
     if (warning !== undefined) this.logger.error(warning);
     this.replica.store.forms = this.settings;
@@ -155,10 +162,12 @@ export class Server implements ServerContext {
     });
     this.messages = new PubSubHub({
       ...parts,
+      limits: this.ownLimits,
       events: this.replica.store.events,
       isLoading: () => this.replica.trouble?.everything !== undefined,
     });
     this.tracking = new Tracking({
+      limits: this.ownLimits,
       events: this.replica.store.events,
       clock: parts.clock,
       hasLeader,
@@ -413,6 +422,7 @@ export class Server implements ServerContext {
   }
 
   #flushAll(): void {
+    this.clientMemory.newReplyBytes = 0;
     this.#memoryLimit.forget();
     this.reservations.forgetShare();
     this.evictor.beforeReplies();
@@ -432,6 +442,8 @@ export class Server implements ServerContext {
     this.stats.sample(this.coarseMs, this.usedBytes());
     this.clientMemory.enforce();
     for (const connection of this.slowClients) connection.checkOutput();
+    this.budget.wasExhausted = this.budget.isExhausted;
+    this.memoryReport.tick();
     this.replicatedSettings.tick();
     this.etcdDatabase.tick();
     this.evictor.tick();

@@ -158,7 +158,7 @@ function number(random: Prng): number {
   return random.pick([0, 1, 1, 2, -1, size(random, 200), size(random, 2 ** 53 - 1), -(2 ** 53)]);
 }
 
-function message(fields: readonly Field[]): string {
+export function message(fields: readonly Field[]): string {
   const writer = new ProtobufWriter(64);
   for (const [field, value] of fields) {
     if (typeof value === "number") writer.number(field, value);

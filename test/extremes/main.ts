@@ -1,7 +1,9 @@
 import { Command, Option } from "commander";
 import { positive } from "../support/positive-option.ts";
 import { Comparison, defaults } from "./comparison.ts";
-import { type Kind, kinds, scenarioOf } from "./scenario.ts";
+import { runInContainers } from "./container.ts";
+import { memoryLoads } from "./memory-loads.ts";
+import { clientLoadOf, type Kind, kinds, scenarioOf } from "./scenario.ts";
 
 /** `npm run extremes`: runs generated scenarios, continues after findings, and prints how to repeat each. */
 const program = new Command("npm run extremes --")
@@ -23,39 +25,62 @@ const program = new Command("npm run extremes --")
     defaults.blockedMsMax,
   )
   .option("--memory <MiB>", "memory that a command may add to the process", positive, defaults.grownMiBMax)
+  .option(
+    "--container <MiB,...>",
+    "instead of comparing engines, check that real members stay within these memory limits",
+    (list) => list.split(",").map(positive),
+  )
+  .addOption(
+    new Option("--load <names...>", "with --container, run only these loads").choices(
+      Object.keys(memoryLoads),
+    ),
+  )
   .option("--trace", "print each step, and compare state hashes after each")
   .parse();
 const options = program.opts();
+const trace = options.trace ? console.log : undefined;
+const containers = options.container && { limitsMiB: options.container, trace };
 const comparison = new Comparison({
   blockedMsMax: options.cpuMs,
   grownMiBMax: options.memory,
   node: options.node,
   smallStackKiB: options.smallStack,
-  trace: options.trace ? console.log : undefined,
+  trace,
 });
 const sameOptions = program.options
   .filter(
     (option) =>
-      /node|stack|cpu|memory/.test(option.name()) &&
+      /node|stack|cpu|memory|container/.test(option.name()) &&
       program.getOptionValueSource(option.attributeName()) === "cli",
   )
   .map((option) => ` ${option.long} ${options[option.attributeName()]}`)
   .join("");
 
-const endMs = performance.now() + (options.minutes ?? 0) * 60_000;
-let seed: number = options.seed;
+let runs = 0;
 let findings = 0;
-do {
+function report(finding: string | undefined, selection: string): void {
+  runs++;
+  if (finding === undefined) return;
+  findings++;
+  console.log(`${finding}\n  repeat: npm run extremes -- ${selection}${sameOptions} --trace\n`);
+}
+
+if (containers && options.kind === undefined) {
+  const scale = Math.ceil(Math.min(...options.container) / 512);
+  for (const name of options.load ?? Object.keys(memoryLoads))
+    report(await runInContainers(memoryLoads[name]!(scale), containers), `--load ${name}`);
+}
+const endMs = performance.now() + (options.minutes ?? 0) * 60_000;
+for (let { seed } = options; options.load === undefined; seed++) {
   for (const kind of options.kind === undefined ? kinds : [options.kind as Kind]) {
-    const finding = await comparison.run(scenarioOf(kind, seed), seed);
-    if (finding === undefined) continue;
-    findings++;
-    console.log(
-      `${finding}\n  repeat: npm run extremes -- --kind ${kind} --seed ${seed}${sameOptions} --trace\n`,
-    );
+    const scenario = scenarioOf(kind, seed);
+    const run = containers
+      ? runInContainers(clientLoadOf(scenario), containers)
+      : comparison.run(scenario, seed);
+    report(await run, `--kind ${kind} --seed ${seed}`);
   }
-  seed++;
-} while (performance.now() < endMs);
+  if (performance.now() >= endMs) break;
+}
 comparison.stop();
-console.log(`seeds ${options.seed} to ${seed - 1}: ${comparison.steps} steps, ${findings} findings`);
+console.log(`${runs} scenarios, ${findings} findings`);
 process.exitCode = findings > 0 ? 1 : 0;

@@ -48,6 +48,7 @@ export class Member {
   #engine = newEngine();
   #blockedMs = 0;
   #work = 0;
+  #bytesLeft = 0;
 
   /** Wraps the engine's handlers to observe the work that they count, so a process may have only one Member. */
   constructor() {
@@ -56,7 +57,9 @@ export class Member {
       if (handler === undefined) continue;
       handlers[id] = (x) => {
         handler(x);
-        if (x.state.isInTransaction) this.#work += x.work;
+        if (!x.state.isInTransaction) return;
+        this.#work += x.work;
+        if (!x.maySlice) this.#bytesLeft = x.state.budget.bytesLeft;
       };
     }
   }
@@ -71,11 +74,12 @@ export class Member {
     out.protocol = task.isMuted ? 3 : 2;
     this.#blockedMs = 0;
     this.#work = 0;
+    this.#bytesLeft = 0;
     const [rss, peak] = [process.memoryUsage.rss(), peakBytes()];
     const isComparable = args !== undefined && this.#run(task, args, out);
     const grownMiB = peakBytes() > peak ? (peakBytes() - rss) / 2 ** 20 : 0;
     // Members that count different work would stop a longer transaction or script at different places.
-    const steps = isComparable ? `, work ${this.#work}` : "";
+    const steps = isComparable ? `, work ${this.#work}, memory left ${this.#bytesLeft}` : "";
     return {
       reply: isComparable && !task.isMuted ? summarize(out) : undefined,
       state: `revision ${this.#engine.revision}${steps}${task.wantsHash ? `, hash ${stateHash(this.#engine)}` : ""}`,

@@ -1,6 +1,9 @@
 import { Prng } from "../../sim/prng.ts";
+import { memoryRowPrefix } from "../../src/engine/state/stored-settings.ts";
 import type { Command } from "../../src/protocol/commands/definition.ts";
+import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { commandStep, engineCommands } from "./commands.ts";
+import type { Load } from "./container.ts";
 import { dataGroups, dataset, keysOf } from "./datasets.ts";
 import { etcdDataset, etcdRead, etcdStep } from "./etcd.ts";
 import { allocation, libraryCall } from "./lua-calls.ts";
@@ -23,9 +26,21 @@ export type Kind = (typeof kinds)[number];
 
 const generators: Readonly<Record<Kind, (random: Prng) => Scenario>> = { lua, commands, etcd };
 
-/** Generates the scenario of a seed. */
+/** Generates the scenario of a seed. Even seeds use the budgets of a member with 512 MiB. */
 export function scenarioOf(kind: Kind, seed: number): Scenario {
-  return generators[kind](new Prng(Math.imul(seed, 0x2c1b3c6d)));
+  const scenario = generators[kind](new Prng(Math.imul(seed, 0x2c1b3c6d)));
+  if (seed % 2 === 1) return scenario;
+  const small = single("KVORUM", "SETTINGS", "ALWAYS", 0, `${memoryRowPrefix}n1`, `${2 ** 29} Infinity`);
+  return { ...scenario, steps: [small, ...scenario.steps] };
+}
+
+/** Returns the steps of a scenario that a client can send, and that do not block it. */
+export function clientLoadOf({ steps }: Scenario): Load {
+  const sent = steps.filter(({ commands: [words] }) => {
+    const name = words![0]!.toLowerCase();
+    return name !== "kvorum" && !commandNamed(name)?.waits;
+  });
+  return { steps: sent };
 }
 
 function lua(random: Prng): Scenario {

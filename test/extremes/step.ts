@@ -23,7 +23,7 @@ export function describe({ commands, isMulti }: Step): string {
     const more = words.length > 16 ? ` … (${words.length} arguments)` : "";
     return words.slice(0, 16).map(abbreviate).join(" ") + more;
   });
-  return isMulti ? `MULTI (${commands.length} commands) ${shown.join("; ")}` : shown.join("");
+  return isMulti ? `MULTI (${commands.length} commands) ${shown.join("; ")}` : shown.join("; ");
 }
 
 function abbreviate(word: string): string {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
 import { Changes } from "../../src/engine/state/changes.ts";
 import type { Relay, RelayListener } from "../../src/peers/contract.ts";
 import type { PushMessage } from "../../src/protocol/push-message.ts";
@@ -90,7 +91,8 @@ class Setting {
   constructor(seed: number) {
     this.chance = new Chance(seed);
     this.hubs = this.relays.map(
-      (relay) => new PubSubHub({ clock: this.clock, relay, events: new Changes(), isLoading: () => false }),
+      (relay) =>
+        new PubSubHub({ limits, clock: this.clock, relay, events: new Changes(), isLoading: () => false }),
     );
     this.connectAll();
   }

@@ -30,6 +30,8 @@ export class Cluster {
    * checkout.
    */
   program: string | undefined;
+  /** Options of Node.js itself, for nodes that are started from now on. */
+  nodeOptions: readonly string[] = [];
   /** The offset that `move` has added to the last byte of every node's address. */
   #moved = 0;
 
@@ -92,7 +94,11 @@ export class Cluster {
     const place = options.length > 0 ? options : ["--cluster", this.list];
     const own = ["--id", id, "--listen", this.clientsOf(id), "--data", this.directoryOf(id)];
     const release = this.program === undefined ? {} : { program: this.program };
-    const running = startKvorum(["start", ...own, "--loglevel", "debug", ...place], { runMsMax, ...release });
+    const running = startKvorum(["start", ...own, "--loglevel", "debug", ...place], {
+      runMsMax,
+      nodeOptions: this.nodeOptions,
+      ...release,
+    });
     this.#nodes.set(id, running);
     return running;
   }

@@ -32,10 +32,12 @@ export const scriptLimits = {
    */
   scriptMemoryBytesMax: 805_306_368, // 768 MiB
   /**
-   * Minimum size of the JavaScript heap that a node needs for scripts. It is twice `scriptMemoryBytesMax`,
+   * The smallest JavaScript heap that lowers no limits (budgets.ts). It is twice `scriptMemoryBytesMax`,
    * because the memory usage of a script is only estimated.
    */
   heapBytesMin: 1_610_612_736, // 1.5 GiB
+  /** Maximum length of the source and generated code in a cache of compiled scripts. Applications need far less. */
+  compiledBytesMax: 67_108_864, // 64 MiB
   /** Maximum length of a string that a script can create. It equals the maximum size of a value. */
   scriptStringLengthMax: 67_108_864, // 64 MiB
   /**

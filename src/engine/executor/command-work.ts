@@ -57,5 +57,19 @@ function wouldTakeLonger({ command }: Execution, workMax: number): string {
  */
 export function isBatchFull(x: Execution, bytes: number): boolean {
   if (isOutOfWork(x)) return true;
-  return hasProductionSizes(x) && (bytes >= limits.listingBytesMax / 2 || x.work > workMaxOf(x));
+  return hasProductionSizes(x) && (bytes >= x.state.limits.listingBytesMax / 2 || x.work > workMaxOf(x));
+}
+
+/**
+ * Replies with an error and returns true if a command needs more than the memory budget, or than its transaction
+ * has left of it. Call it before the command's first change or reply.
+ */
+export function refusesMemory({ state, command, out, maySlice }: Execution, bytes: number): boolean {
+  const isNested = !maySlice && state.isInTransaction;
+  const bytesMax = isNested ? state.budget.bytesLeft : state.limits.workingBytesMax;
+  if (bytes <= bytesMax) return false;
+  out.error(
+    `TOO_LARGE ${command.name.toUpperCase()} needs more than the ${Math.floor(bytesMax / 2 ** 20)} MiB that the memory of the smallest member allows: split its work, or give the members more memory`,
+  );
+  return true;
 }

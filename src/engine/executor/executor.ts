@@ -19,6 +19,7 @@ import { serveWaiters } from "./serving.ts";
 import { slotRefusal } from "./slot-check.ts";
 import { forEachWithin } from "./within.ts";
 import { heldWork, requestWork } from "./work.ts";
+import { WriteMemory } from "./write-memory.ts";
 
 /** Executes one command of a transaction. Returns false once the transaction is over its work limit. */
 export type TransactionStep = (command: Command, args: Arguments, db: number) => boolean;
@@ -32,6 +33,7 @@ export class Executor implements NestedExecutor {
   readonly #context: ApplyContext;
   readonly #execution: ReusedExecution;
   readonly #demand = new Demand();
+  readonly #writeMemory = new WriteMemory();
   /** The time limit of the running transaction if it is a dry run, which is always undone. See `finishesWithin`. */
   #dryRunMs: number | undefined;
   /** Receives the replies of a dry run. */
@@ -140,6 +142,7 @@ export class Executor implements NestedExecutor {
       changedDbs.push(db);
       return hasTime && (isScript || this.#hold(command, args, steps));
     });
+    this.#writeMemory.clear();
     x.draws = savedDraws;
     x.workLeft = limits.transactionWorkMax;
     const isDone = budget.error === "";
@@ -340,7 +343,9 @@ export class Executor implements NestedExecutor {
   #hold(command: Command, args: Arguments, steps: number): boolean {
     const { state } = this;
     if (!state.isInTransaction) return true;
-    return state.budget.hold(heldWork(command, args, steps, this.table.commandsById[command.id]!.allocates));
+    const { allocates } = this.table.commandsById[command.id]!;
+    if (!state.budget.hold(heldWork(command, args, steps, allocates))) return false;
+    return !state.budget.limitsMemory || this.#writeMemory.charge(this.#execution, steps, allocates);
   }
 
   /** Executes a command of a script whose pages are limited. If it needs too many, its work counts as infinite. */

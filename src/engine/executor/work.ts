@@ -32,7 +32,11 @@ export function heldWork(command: Command, args: Arguments, steps: number, alloc
   return Math.max(isLargeString ? 2 * steps : steps, heldStepsPerKey * keysOf(command, args));
 }
 
-function keysOf({ firstKey, lastKey, keyStep, keyCount, keysAfter }: Command, args: Arguments): number {
+/** Returns the number of keys that a request names. */
+export function keysOf(
+  { firstKey, lastKey, keyStep, keyCount, keysAfter }: Command,
+  args: Arguments,
+): number {
   // Release 0.1.0 finds no keys after CLAIM, and old log entries must count the same steps.
   if (keysAfter !== undefined) return hasClaimOption(args) ? 0 : keysWithIds(args)[1];
   const counted = keyCount === undefined ? 0 : parseKeyCount(args, keyCount);

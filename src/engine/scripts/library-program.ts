@@ -31,17 +31,22 @@ const cache = newProgramCache<LibraryProgram, symbol>();
  * Returns the compiled library, compiling it first if it is not cached for these `rules`. A cache miss does not
  * change a command's result.
  */
-export function programOfLibrary(functions: Functions, library: Library, rules: Rules): LibraryProgram {
+export function programOfLibrary(
+  functions: Functions,
+  library: Library,
+  rules: Rules,
+  cachedBytesMax?: number,
+): LibraryProgram {
   const cached = cache.get(library.id);
   if (cached?.rules === rules) return cached;
   const program = new LibraryProgram(functions.codeOf(library), rules);
-  cacheProgram(library, program);
+  cacheProgram(library, program, cachedBytesMax);
   return program;
 }
 
 /** Caches a compiled library, which may evict others. */
-export function cacheProgram(library: Library, program: LibraryProgram): void {
-  cache.set(library.id, program, program.keptBytes);
+export function cacheProgram(library: Library, program: LibraryProgram, cachedBytesMax?: number): void {
+  cache.set(library.id, program, program.keptBytes, cachedBytesMax);
 }
 
 /** A library of functions that is ready to run. */

@@ -38,7 +38,9 @@ export function answerOwn(client: ScriptClient, command: Command): void {
  */
 function publish({ state, args, out }: ScriptClient, kind: "channel" | "shard"): void {
   spend(stepsPerMessage);
-  if (!state.budget.hold(stepsPerMessage + 2 * args.to)) throw new Exhausted();
+  // A queued message has three times as many objects as a changed key.
+  if (!state.budget.hold(stepsPerMessage + 2 * args.to) || !state.budget.holdMemory(2 * args.to, 3))
+    throw new Exhausted();
   state.changes.messages.add({ kind, channel: args.copyOf(1), message: args.copyOf(2) });
   out.integer(0);
 }

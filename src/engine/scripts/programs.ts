@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { outsideBudget } from "../../lua/budget.ts";
 import type { Globals } from "../../lua/code/function-writer.ts";
 import { compile } from "../../lua/compile.ts";
@@ -29,16 +30,12 @@ export interface Program {
   readonly hasFlags: boolean;
 }
 
-/**
- * Maximum number of cached scripts and their total bytes, including generated code. Both exceed what an
- * application needs.
- */
+/** Maximum number of cached scripts. It exceeds what an application needs. */
 const cachedMax = 2_000;
-const cachedBytesMax = 67_108_864;
 
 /** Creates a cache of compiled code, limited by entry count and by the bytes of source plus generated code. */
 export function newProgramCache<T, Key = string>(): TextCache<T, Key> {
-  return new TextCache(cachedMax, cachedBytesMax);
+  return new TextCache(cachedMax, limits.compiledBytesMax);
 }
 
 /** Returns the size for which compilation is charged. See `Program.bytes`. */
@@ -73,7 +70,13 @@ export class Programs {
    * Compiles and caches a script. Throws a LuaError if it is invalid. `onCode` gets the length of the generated
    * code, even if that is too long.
    */
-  make(name: string, script: string, rules: Rules, onCode?: (length: number) => void): Program {
+  make(
+    name: string,
+    script: string,
+    rules: Rules,
+    cachedBytesMax?: number,
+    onCode?: (length: number) => void,
+  ): Program {
     const flags = flagsOf(script);
     const text = flags === undefined ? script : script.slice(script.indexOf("\n"));
     let keptBytes = script.length;
@@ -91,7 +94,7 @@ export class Programs {
       flags: flags ?? noFlags,
       hasFlags: flags !== undefined,
     };
-    this.#cache.set(name, program, keptBytes);
+    this.#cache.set(name, program, keptBytes, cachedBytesMax);
     return program;
   }
 }

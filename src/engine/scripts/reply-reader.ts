@@ -6,17 +6,21 @@ import { readText } from "../../protocol/text-bytes.ts";
 import { stepsPerConvertedElement } from "../costs.ts";
 
 const CR = 13;
+const none = Buffer.alloc(0);
 
 /** Converts the reply to a command into a Lua value, as Redis documents under "Data type conversion". */
 export class ReplyReader {
-  #bytes: Buffer = Buffer.alloc(0);
+  #bytes: Buffer = none;
   #at = 0;
 
   /** Converts the single reply in the writer's buffer to a Lua value. */
   read({ buffer }: ReplyWriter): Value {
     this.#bytes = buffer;
     this.#at = 0;
-    return this.#next();
+    const value = this.#next();
+    // Let the buffer of a long reply be freed.
+    this.#bytes = none;
+    return value;
   }
 
   #next(): Value {

@@ -1,5 +1,5 @@
 import { formatDouble } from "../../base/math/double.ts";
-import { spend } from "../../lua/budget.ts";
+import { allocateExternal, spend } from "../../lua/budget.ts";
 import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
@@ -16,8 +16,10 @@ const depthMax = 100;
  */
 export function writeValue(out: ReplyWriter, value: Value, protocol: number, depth = 0): void {
   spend(typeof value === "string" ? 20 + value.length : 20);
-  if (typeof value === "string") out.bulkText(value);
-  else if (typeof value === "number") writeInteger(out, value);
+  if (typeof value === "string") {
+    allocateExternal(value.length);
+    out.bulkText(value);
+  } else if (typeof value === "number") writeInteger(out, value);
   else if (typeof value === "boolean") writeBoolean(out, value, protocol);
   else if (!(value instanceof Table)) out.null();
   else if (depth > depthMax) out.error("ERR reached lua stack limit");

@@ -7,11 +7,12 @@ import { run as luaRun } from "../../lua/run/current.ts";
 import { finish, start } from "../../lua/start.ts";
 import { Table } from "../../lua/table.ts";
 import type { Values } from "../../lua/value.ts";
+import { refusesMemory } from "../executor/command-work.ts";
 import type { Execution } from "../executor/execution.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import { client } from "./redis-library.ts";
 import { writeValue } from "./reply.ts";
-import { rulesOf } from "./rules.ts";
+import { rulesOf, scriptMemoryOf } from "./rules.ts";
 import { overMaxmemory } from "./script-client.ts";
 
 /** Estimated memory of one argument as a Lua value, excluding its text. */
@@ -51,7 +52,14 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   const bytesBefore = isMeasured ? state.recordBytes : 0;
   if (isRead) state.budget.begin(now, true);
   const steps = state.budget.stepsOfScript(name, isRead ? state.budget.stepsLeft(true) : x.workLeft);
-  start({ rules: rulesOf(state), keys, argv, steps, seed: state.nextScriptSeed() });
+  start({
+    rules: rulesOf(state),
+    keys,
+    argv,
+    steps,
+    memoryBytes: scriptMemoryOf(state),
+    seed: state.nextScriptSeed(),
+  });
   const { randomState } = luaRun;
   client.begin(x, mayWrite);
   client.callerOut = out;
@@ -86,4 +94,9 @@ export function messageOf({ value }: LuaError): string {
   const message = value instanceof Table ? fieldOf(value, "err") : undefined;
   if (typeof message === "string") return message;
   return `ERR ${value instanceof Table ? "unknown error" : outsideBudget(() => textOf(value))}`;
+}
+
+/** Replies with an error and returns true if KEYS and ARGV would not fit beside the copies of the request. */
+export function refusesArguments(x: Execution): boolean {
+  return refusesMemory(x, 3 * (x.args.to - x.args.from) + bytesPerArgument * x.args.count);
 }

@@ -1,5 +1,14 @@
 import { limits } from "../../base/limits.ts";
-import { allocateString, budget, Exhausted, OutOfMemory, spend, spendReduced } from "../../lua/budget.ts";
+import { allocateBuffer } from "../../base/memory/allocations.ts";
+import {
+  allocateExternal,
+  allocateString,
+  budget,
+  Exhausted,
+  OutOfMemory,
+  spend,
+  spendReduced,
+} from "../../lua/budget.ts";
 import { exactTextOfNumber } from "../../lua/numbers/format.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
@@ -12,6 +21,7 @@ import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
 import { slotRefusal } from "../executor/slot-check.ts";
 import { requestWork } from "../executor/work.ts";
+import { addsData } from "../executor/write-memory.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialOf, type User } from "../state/users/user.ts";
@@ -35,6 +45,8 @@ export class ScriptClient {
    * that it is not stopped halfway.
    */
   isMemoryFull = false;
+  /** Whether a command that adds data aborts the script, even after its first write. */
+  isMemoryExhausted = false;
   /** Number of `redis.log` calls that the script has made. */
   logged = 0;
   readonly out: ReplyWriter = new ReplyWriter();
@@ -47,7 +59,7 @@ export class ScriptClient {
    * script passes them on to its client.
    */
   readonly #countedErrors = new WeakSet<Table>();
-  #bytes: Buffer = Buffer.allocUnsafeSlow(retainedBytesMax);
+  #bytes: Buffer = allocateBuffer(retainedBytesMax);
 
   /** Prepares the client for the next script. */
   begin({ state, executor, db }: Execution, mayWrite: boolean): void {
@@ -58,6 +70,7 @@ export class ScriptClient {
     this.isLoading = false;
     this.logged = 0;
     this.out.protocol = 2;
+    this.out.limitBytes = state.limits.outputBytesMax;
   }
 
   /** Prepares the client for a library of functions that is being loaded. */
@@ -81,11 +94,14 @@ export class ScriptClient {
     if (isOwn(command!, this.state.version)) answerOwn(this, command!);
     else this.#execute(command!);
     if (out.overflowed)
-      throw new OutOfMemory(`${limits.outputBytesMax / 2 ** 20} MiB of memory for one reply`);
+      throw new OutOfMemory(`${Math.floor(out.limitBytes / 2 ** 20)} MiB of memory for one reply`);
     const failure = out.errors === errors ? undefined : out.buffer.toString("latin1", 1, out.length - 2);
     this.callerOut.ranInScript(command!, this.args, this.db, failure);
     spendReduced(out.length >>> 2, out.length);
+    // The encoded reply and its Lua value exist at the same time.
+    allocateExternal(out.length);
     allocateString(out.length);
+    allocateExternal(-out.length);
     const value = this.#reader.read(out);
     if (out.buffer.length > retainedBytesMax) out.flush(() => true);
     else out.truncate(0);
@@ -135,6 +151,10 @@ export class ScriptClient {
   }
 
   #execute(command: Command): void {
+    if (this.isMemoryExhausted && addsData(command)) {
+      this.state.budget.error = overMaxmemory;
+      throw new Exhausted();
+    }
     if (command.isWrite) this.isMemoryFull = false;
     budget.steps -= this.#executor.executeInside(command, this.args, this.db, this.out, budget.steps);
     if (budget.steps < 0) throw new Exhausted();
@@ -177,15 +197,18 @@ export class ScriptClient {
     // Each byte costs one step (unit of CPU cost) whether the command is executed or rejected. If the script
     // cannot afford that, abort it before allocating.
     if (used + more > budget.steps) throw new Exhausted();
+    const bytesMax = this.state.limits.workingBytesMax / 2;
+    if (used + more > bytesMax)
+      throw new OutOfMemory(`${Math.floor(bytesMax / 2 ** 20)} MiB of memory for one command`);
     spend(more);
-    const grown = Buffer.allocUnsafeSlow(Math.min(2 * (used + more), limits.commandBytesMax));
+    const grown = allocateBuffer(Math.min(2 * (used + more), Math.floor(bytesMax), limits.commandBytesMax));
     this.#bytes.copy(grown, 0, 0, used);
     this.#bytes = grown;
   }
 
   /** Resets the client after a script, and releases buffers that grew for a large command. */
   end(): void {
-    if (this.#bytes.length > retainedBytesMax) this.#bytes = Buffer.allocUnsafeSlow(retainedBytesMax);
+    if (this.#bytes.length > retainedBytesMax) this.#bytes = allocateBuffer(retainedBytesMax);
     this.callerOut = this.out;
     this.args.clear();
     this.args.release();

@@ -17,13 +17,14 @@ export class TextCache<T, Key = string> {
     return this.#entries.get(key)?.value;
   }
 
-  set(key: Key, value: T, bytes: number): void {
+  /** Adds an entry, and evicts older ones down to `bytesMax`. */
+  set(key: Key, value: T, bytes: number, bytesMax: number = this.#bytesMax): void {
     this.#delete(key);
     if (bytes > this.#bytesMax) return;
     this.#entries.set(key, { value, bytes });
     this.#bytes += bytes;
     for (const oldest of this.#entries.keys()) {
-      if (this.#entries.size <= this.#entriesMax && this.#bytes <= this.#bytesMax) break;
+      if (this.#entries.size <= this.#entriesMax && (this.#bytes <= bytesMax || oldest === key)) break;
       this.#delete(oldest);
     }
   }

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { allocateBuffer } from "../../base/memory/allocations.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
 import type { Session } from "../state/sessions/session.ts";
 import { sessionLength, writeSession } from "../state/sessions/session-chunk.ts";
@@ -163,8 +164,8 @@ export class ChunkQueue {
   }
 
   #bufferOf(bytes: number): Buffer {
-    if (bytes > limits.chunkBytes) return Buffer.allocUnsafeSlow(bytes);
-    return this.#spares.pop() ?? Buffer.allocUnsafeSlow(limits.chunkBytes);
+    if (bytes > limits.chunkBytes) return allocateBuffer(bytes);
+    return this.#spares.pop() ?? allocateBuffer(limits.chunkBytes);
   }
 }
 

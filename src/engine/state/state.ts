@@ -144,11 +144,11 @@ export class State {
     this.history = new History(this);
     this.leases = new Leases(this.tables, context);
     this.waiters = new Waiters(this.tables, context, pages);
-    this.scripts = new Scripts(this.tables);
+    this.scripts = new Scripts(this.tables, this);
     this.scriptTime = new ScriptTime(this.tables, this);
-    this.budget = new TransactionBudget(this.scriptTime);
+    this.budget = new TransactionBudget(this.scriptTime, this);
     this.settings = new StoredSettings(this.tables, this);
-    this.functions = new Functions(this.tables);
+    this.functions = new Functions(this.tables, this);
     this.users = new Users(this.tables);
     this.shard = new ShardState(this.tables, () => this.keyspaces[0]!);
     this.sessions = new Sessions(context, this, (id) => {
@@ -225,9 +225,9 @@ export class State {
     return this.context.isUndoable;
   }
 
-  /** The limits of the current engine version. Code that applies log entries reads them here. */
+  /** The limits for the engine version and the smallest member. Code that applies log entries reads them here. */
   get limits(): ReplicatedLimits {
-    return limitsOf(this.version);
+    return this.version >= introducedIn.memoryBudgets ? this.settings.limits : limitsOf(this.version);
   }
 
   /**

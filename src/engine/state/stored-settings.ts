@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { limitsOf, limitsWithin, type MemberMemory, type ReplicatedLimits } from "../replicated-limits.ts";
 import { Span } from "../storage/trees/item.ts";
 import { introducedIn } from "../version.ts";
 import { RowKey } from "./tables/row-key.ts";
@@ -12,6 +13,12 @@ export interface StoredSetting {
 
 /** The name of the row that holds `StoredSettings.etcdDatabase`. */
 export const etcdDatabaseRow = "etcd-database";
+
+/**
+ * Followed by a member's ID, the name of the row with its `MemberMemory`: both numbers, separated by a space.
+ * The row is absent or empty if the member has no limit, or has left the cluster.
+ */
+export const memoryRowPrefix = "memory of ";
 
 /** The name of the row with the hashed password of the last CONFIG SET requirepass. */
 export const requirepassRow = "requirepass";
@@ -27,7 +34,7 @@ export const aclFileRows = {
 } as const;
 
 /**
- * The cluster-wide settings, stored in a system table. Only `etcdDatabase` affects how log entries are
+ * The cluster-wide settings, stored in a system table. Only `etcdDatabase` and `limits` affect how log entries are
  * applied; the engine does not interpret the others. A row's key is the setting's name; its value is `changedAtMs`, a space
  * and the setting's value. All are latin1 text.
  */
@@ -38,6 +45,10 @@ export class StoredSettings {
   snapshotLoads = 0;
   /** The database that the etcd API serves, cached from its row. ETCD DATABASE changes it. */
   etcdDatabase = 0;
+  /** The members that have a memory limit, by ID, cached from their rows. */
+  readonly memberMemory: Map<string, MemberMemory> = new Map();
+  /** The limits that follow from the smallest values in `memberMemory`. */
+  limits: ReplicatedLimits = limitsOf(introducedIn.memoryBudgets);
   readonly #state: { readonly version: number };
   readonly #tables: Tables;
   readonly #rows: Rows;
@@ -54,6 +65,11 @@ export class StoredSettings {
    */
   get isSupported(): boolean {
     return this.#state.version >= introducedIn.containment;
+  }
+
+  /** Whether the cluster's engine version enforces `limits`. */
+  get hasBudgets(): boolean {
+    return this.#state.version >= introducedIn.memoryBudgets;
   }
 
   get(name: string): StoredSetting | undefined {
@@ -76,11 +92,33 @@ export class StoredSettings {
     this.reload();
   }
 
-  /** Updates the cached value and calls `onChange`, after rows were written, loaded or restored by an undo. */
+  /** Updates the cached values and calls `onChange`, after rows were written, loaded or restored by an undo. */
   reload(): void {
     const db = Number(this.get(etcdDatabaseRow)?.value);
     this.etcdDatabase = Number.isInteger(db) && db > 0 && db < limits.databases ? db : 0;
+    this.#reloadMemory();
     this.onChange();
+  }
+
+  #reloadMemory(): void {
+    const rows = this.#rows;
+    const smallest = { processBytes: Number.POSITIVE_INFINITY, heapBytes: Number.POSITIVE_INFINITY };
+    this.memberMemory.clear();
+    for (rows.seek(tables.settings, bytesOf(memoryRowPrefix, key)); rows.isAt(tables.settings); rows.next()) {
+      const name = rows.readKey(found).copy().toString("latin1");
+      if (!name.startsWith(memoryRowPrefix)) break;
+      const [, processBytes = 0, heapBytes = 0] = rows
+        .readValue(found)
+        .copy()
+        .toString("latin1")
+        .split(" ")
+        .map(Number);
+      if (!(processBytes > 0 && heapBytes > 0)) continue;
+      this.memberMemory.set(name.slice(memoryRowPrefix.length), { processBytes, heapBytes });
+      smallest.processBytes = Math.min(smallest.processBytes, processBytes);
+      smallest.heapBytes = Math.min(smallest.heapBytes, heapBytes);
+    }
+    this.limits = limitsWithin(smallest);
   }
 }
 

@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { allocateBuffer } from "../../base/memory/allocations.ts";
 import { readU32, writeU32, writeU48 } from "../../base/numbers.ts";
 import type { ShardRows } from "../../engine/snapshot/shard-rows.ts";
 import { engineVersionMax, introducedIn } from "../../engine/version.ts";
@@ -300,7 +301,7 @@ class SnapshotFrames {
   /** Moves the next frame to the start of the buffer, and grows the buffer if it is smaller than `length`. */
   #ensureCapacity(length: number): void {
     const capacity = Math.max(limits.snapshotReadBytes, length);
-    const window = this.#window.length >= capacity ? this.#window : Buffer.allocUnsafeSlow(capacity);
+    const window = this.#window.length >= capacity ? this.#window : allocateBuffer(capacity);
     this.#window.copy(window, 0, this.#at, this.#filled);
     this.#base += this.#at;
     this.#filled -= this.#at;

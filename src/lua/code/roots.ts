@@ -1,4 +1,3 @@
-import { measurementBytesMin } from "../memory.ts";
 import type { Variable } from "../syntax/tree.ts";
 import type { ScriptWriter } from "./function-writer.ts";
 
@@ -100,6 +99,6 @@ export class Roots {
       hasVariableArray || hasTemporaryArray
         ? `[${hasVariableArray ? "V," : ""}${hasTemporaryArray ? "T" : ""}]`
         : "0";
-    return `const m=budget.oldBelow=budget.bytes,A=${arrays};let n=m+${measurementBytesMin};`;
+    return `const m=budget.oldBelow=budget.bytes,A=${arrays};let n=m+budget.g;`;
   }
 }

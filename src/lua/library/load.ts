@@ -1,6 +1,6 @@
-import { allocateForever, budget, spend, spendExtra } from "../budget.ts";
+import { allocateExternal, allocateForever, budget, spend, spendExtra } from "../budget.ts";
 import type { Globals } from "../code/function-writer.ts";
-import { compile } from "../compile.ts";
+import { compile, compilerBytesPerCharacter } from "../compile.ts";
 import { LuaError } from "../error.ts";
 import { one } from "../kinds.ts";
 import { call } from "../run/calls.ts";
@@ -28,6 +28,9 @@ export function loadFunctions(globals: Globals): Readonly<Record<string, Value>>
     spend(stepsToCompile + stepsPerCharacter * code.length);
     // The compiled function retains the chunk name, `source`.
     allocateForever(source.length);
+    // The memory that the compiler needs briefly must be free too.
+    allocateExternal(compilerBytesPerCharacter * code.length);
+    allocateExternal(-compilerBytesPerCharacter * code.length);
     const text = code.toString();
     try {
       // Precompiled code is refused, as in Redis.

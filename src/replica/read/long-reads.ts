@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
+import { allocations } from "../../base/memory/allocations.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
 import type { State } from "../../engine/state/state.ts";
 import { activity } from "../../platform/activity.ts";
@@ -11,13 +12,16 @@ import type { Origin } from "../contract.ts";
  * can submit no other command while its read is running. All of them pause while a write is partly applied.
  */
 export class LongReads {
-  readonly #state: Pick<State, "partlyWritten">;
+  readonly #state: Pick<State, "partlyWritten" | "limits">;
   readonly #clock: Clock;
   readonly #beforeTurn: () => void;
   readonly #running = new Map<Origin, Slice>();
+  /** The bytes that each running read has allocated, and their sum. */
+  readonly #allocated = new Map<Origin, number>();
+  #allocatedBytes = 0;
   #isOpen = true;
 
-  constructor(state: Pick<State, "partlyWritten">, clock: Clock, beforeTurn: () => void) {
+  constructor(state: Pick<State, "partlyWritten" | "limits">, clock: Clock, beforeTurn: () => void) {
     this.#state = state;
     this.#clock = clock;
     this.#beforeTurn = beforeTurn;
@@ -37,6 +41,13 @@ export class LongReads {
     this.#isOpen = false;
   }
 
+  #count(origin: Origin, bytes: number, isDone: boolean): void {
+    const before = this.#allocated.get(origin) ?? 0;
+    this.#allocatedBytes += isDone ? -before : bytes;
+    if (isDone) this.#allocated.delete(origin);
+    else this.#allocated.set(origin, before + bytes);
+  }
+
   #continueSoon(): void {
     this.#clock.nextTurn(() => activity.during(() => this.#continue()));
   }
@@ -51,9 +62,12 @@ export class LongReads {
     const [origin, slice] = first;
     this.#beforeTurn();
     const untilMs = this.#clock.monotonicMs() + limits.readMsPerTurn;
+    const bytesBefore = allocations.bytes;
     let isDone = slice(origin.isGone) || origin.isGone;
     while (!isDone && this.#clock.monotonicMs() < untilMs) isDone = slice();
-    this.#running.delete(origin);
+    this.#count(origin, allocations.bytes - bytesBefore, isDone);
+    // Reads that take turns hold their memory at the same time, so above a share of the budget one finishes first.
+    if (isDone || this.#allocatedBytes < this.#state.limits.workingBytesMax / 4) this.#running.delete(origin);
     if (!isDone) this.#running.set(origin, slice);
     if (this.#running.size > 0) this.#continueSoon();
     if (origin.isGone) return;

@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
+import { allocateBuffer } from "../../base/memory/allocations.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
 import { batchHeaderBytes, batchNumberBytesMax, encodeBatchNumber } from "../../engine/executor/batch.ts";
 import { isNumbered } from "../../engine/executor/item-words.ts";
@@ -134,7 +135,7 @@ export class Batch {
     if (mode === "quorum") this.readQuorum = Math.max(this.readQuorum, quorum);
     const length = args.to - args.from + 1;
     if (this.#readBytes + length > this.#reads.length) {
-      const grown = Buffer.allocUnsafeSlow(Math.max(1024, this.#readBytes + length, this.#reads.length * 2));
+      const grown = allocateBuffer(Math.max(1024, this.#readBytes + length, this.#reads.length * 2));
       this.#reads.copy(grown, 0, 0, this.#readBytes);
       this.#reads = grown;
     }
@@ -283,7 +284,7 @@ export class Slab {
     if (this.#to + bytes <= this.#bytes.length) return;
     const length = this.length;
     const expected = Math.min(slabBytes + this.expectedBytes, limits.bulkBlockBytes);
-    const larger = Buffer.allocUnsafeSlow(Math.max(expected, 2 * (length + bytes)));
+    const larger = allocateBuffer(Math.max(expected, 2 * (length + bytes)));
     this.expectedBytes = 0;
     this.#bytes.copy(larger, 0, this.#from, this.#to);
     this.#bytes = larger;

@@ -265,7 +265,10 @@ export class AccessControl {
     if (inner === undefined || !runsScript(inner)) return args;
     const prefixed = new BulkList();
     prefixed.addArguments(args, 0, at);
-    for (const word of ["KVORUM", isMemoryFull ? "FULL" : "AS", user]) prefixed.addText(word);
+    const { budget, replica } = this.#server;
+    const isExhausted = isMemoryFull && replica.store.settings.hasBudgets && budget.isExhausted;
+    for (const word of ["KVORUM", isExhausted ? "EXHAUSTED" : isMemoryFull ? "FULL" : "AS", user])
+      prefixed.addText(word);
     prefixed.addArguments(args, at, args.count);
     return prefixed.toCommand();
   }

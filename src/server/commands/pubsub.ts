@@ -81,7 +81,7 @@ function refusalOf(hub: PubSubHub, kind: TopicKind, args: Arguments): string {
   let nameBytes = 0;
   for (let i = 1; i < args.count; i++) nameBytes += args.lengthOf(i);
   if (hub.isFull(args.count - 1, nameBytes))
-    return `TOO_LARGE the clients of a node may have ${limits.subscriptionsMax} subscriptions with ${limits.subscribedBytesMax} bytes of names`;
+    return `TOO_LARGE the clients of a node may have ${hub.limits.subscriptionsMax} subscriptions with ${hub.limits.subscribedBytesMax} bytes of names`;
   if (kind !== "pattern") return "";
   for (let i = 1; i < args.count; i++) if (args.lengthOf(i) > limits.patternBytesMax) return patternTooLong;
   return "";

@@ -231,6 +231,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#advanceTo(GONE);
     this.late.cancel();
     this.#input.clear();
+    // The executor references the writer of its last command, which must not keep a large reply alive.
+    if (!this.isWaiting && this.out.length > limits.outputFlushBytes) this.out.flush(() => true);
     this.server.forget(this, error);
     this.#port.closed?.(this);
   }
@@ -564,6 +566,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     // clients are served.
     let stop = Math.min(end, from + 2 * limits.turnBytesMax);
     let prefetchedTo = from;
+    if (this.server.clientMemory.isIterationFull && this.#waitsFor === "nothing") this.#continueSoon();
     while (this.#waitsFor === "nothing" && !this.isClosing) {
       const found = decoder.next(bytes, p, stop);
       if (found === COMMAND) {
@@ -578,6 +581,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
         p = decoder.position;
         if (!this.canUseFastPath) this.#endCommand();
         if (this.out.length > limits.outputFlushBytes) {
+          this.server.clientMemory.newReplyBytes += this.out.length;
+          this.#flushSoon();
           this.sendReplies();
           // Yield after each large chunk of output, so that many clients with large replies do not block the
           // event loop.

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { allocateBuffer } from "../../base/memory/allocations.ts";
 
 /** A client's unprocessed input: the range [start, end) of a buffer that grows and shrinks as needed. */
 export class InputBuffer {
@@ -22,7 +23,7 @@ export class InputBuffer {
   add(buffer: Buffer, from: number, to: number, announced: number): boolean {
     const length = this.length + to - from;
     const isGrowing = length > this.bytes.length;
-    if (isGrowing) this.#moveTo(Buffer.allocUnsafeSlow(this.#capacityFor(length, announced)));
+    if (isGrowing) this.#moveTo(allocateBuffer(this.#capacityFor(length, announced)));
     else if (this.start + length > this.bytes.length) this.#moveTo(this.bytes);
     buffer.copy(this.bytes, this.end, from, to);
     this.end += to - from;
@@ -67,7 +68,7 @@ export class InputBuffer {
 
   #shrink(): void {
     if (this.bytes.length <= retainedCapacityMax) return;
-    this.#moveTo(Buffer.allocUnsafeSlow(Math.max(this.length, capacityMin)));
+    this.#moveTo(allocateBuffer(Math.max(this.length, capacityMin)));
   }
 }
 

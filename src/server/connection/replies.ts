@@ -83,7 +83,8 @@ export class ClientReplies extends ReplyWriter {
    */
   protected override get bytesMax(): number {
     const { clientBytesMax } = this.#server.settings;
-    return Math.min(limits.outputBytesMax, Math.max(clientBytesMax, limits.outputBytesMax / 4));
+    const bytesMin = this.#server.ownLimits.outputBytesMax / 4;
+    return Math.min(limits.outputBytesMax, Math.max(clientBytesMax, bytesMin));
   }
 
   protected override get mayLend(): boolean {

@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import type { Replica } from "../../replica/contract.ts";
 
 /** Whether a request is too short to exceed any limit of `oversizedRequest`. */
 export function isShort(args: Arguments): boolean {
@@ -13,7 +14,13 @@ export function isShort(args: Arguments): boolean {
  * decoder has already enforced the limits that apply to every command. `elementBytesMax` is the size of the
  * largest Pub/Sub message that all members accept.
  */
-export function oversizedRequest(command: Command, args: Arguments, elementBytesMax: number): string {
+export function oversizedRequest(
+  command: Command,
+  args: Arguments,
+  { elementBytesMax, settings }: Replica["store"],
+): string {
+  if (args.count > settings.limits.argumentsMax)
+    return `TOO_LARGE the memory of the smallest member allows ${settings.limits.argumentsMax} arguments: split the command`;
   if (command.isWrite && hasLongKey(command, args)) return keyTooLong;
   if (command.route !== "local" || args.to - args.from <= limits.keyBytesMax) return "";
   const isPubSub = command.group === "pubsub";

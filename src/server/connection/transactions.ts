@@ -210,7 +210,12 @@ export function watch({ state, out, server }: ClientContext, args: Arguments): v
       out.integer(server.replica.store.revisionOf(state.db, args.copyOf(i)));
     return;
   }
-  const refusal = state.watched.add(state.db, args, (db, key) => server.replica.store.revisionOf(db, key));
+  const refusal = state.watched.add(
+    state.db,
+    args,
+    (db, key) => server.replica.store.revisionOf(db, key),
+    server.ownLimits.watchedKeysMax,
+  );
   if (refusal === "") out.ok();
   else out.error(refusal);
 }

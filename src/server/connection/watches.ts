@@ -23,7 +23,12 @@ export class Watches {
    * Watches all keys of a WATCH command, or none if they exceed a limit. Returns the error for that, "" if there is none.
    * Skips keys over the length limit: no such key can exist, so it cannot change either.
    */
-  add(db: number, args: Arguments, revisionOf: (db: number, key: Buffer) => number): string {
+  add(
+    db: number,
+    args: Arguments,
+    revisionOf: (db: number, key: Buffer) => number,
+    keysMax: number = limits.watchedKeysMax,
+  ): string {
     const added: Map<string, Buffer> = new Map();
     let { bytes } = this;
     for (let i = 1; i < args.count; i++) {
@@ -32,8 +37,7 @@ export class Watches {
       if (this.#keys.has(name) || added.has(name)) continue;
       added.set(name, args.copyOf(i));
       bytes += args.lengthOf(i);
-      if (this.#keys.size + added.size > limits.watchedKeysMax)
-        return `TOO_LARGE a connection may watch ${limits.watchedKeysMax} keys`;
+      if (this.#keys.size + added.size > keysMax) return `TOO_LARGE a connection may watch ${keysMax} keys`;
       if (bytes > limits.watchedBytesMax)
         return `TOO_LARGE the keys that a connection watches may have ${limits.watchedBytesMax} bytes`;
     }

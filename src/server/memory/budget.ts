@@ -13,6 +13,8 @@ import type { Stats } from "../stats/stats.ts";
 export class MemoryBudget {
   /** Whether the node was started with --cache, in which case the limit applies only to the data. */
   isCache = false;
+  /** `isExhausted` at the server's last tick, for code that cannot afford to compute it. */
+  wasExhausted = false;
   readonly recentRevisions: RecentRevisions = new RecentRevisions();
   readonly #replica: Replica;
   readonly #settings: Settings;
@@ -85,6 +87,12 @@ export class MemoryBudget {
   get isContainerFull(): boolean {
     const { hasDefaultLimit, maxmemoryBytes } = this.#settings;
     return hasDefaultLimit && this.freeBytes() < -maxmemoryBytes * etcdMarginShare;
+  }
+
+  /** Whether the data is so far above the default maxmemory that no command or script may add to it. */
+  get isExhausted(): boolean {
+    const { hasDefaultLimit, maxmemoryBytes } = this.#settings;
+    return hasDefaultLimit && this.freeBytes() < -maxmemoryBytes * drainMarginShare;
   }
 
   /**
@@ -168,3 +176,5 @@ const unevictableShare = 0.25;
  * still write when Redis clients have reached it.
  */
 const etcdMarginShare = 0.05;
+/** The fraction by which the consumers of a queue or stream may exceed the default maxmemory, to drain it. */
+const drainMarginShare = 0.125;

@@ -28,12 +28,19 @@ interface Server {
  */
 export class ClientMemory {
   bytes = 0;
+  /** Bytes of the large replies of this event loop iteration, which not even a disconnect frees before it ends. */
+  newReplyBytes = 0;
   readonly #server: Server;
   /** The clients whose memory is counted, on any port. */
   readonly #clients = new Set<CountedClient>();
 
   constructor(server: Server) {
     this.#server = server;
+  }
+
+  /** Whether further commands must wait for the next event loop iteration. */
+  get isIterationFull(): boolean {
+    return this.newReplyBytes > 0 && this.newReplyBytes > this.#server.settings.clientBytesMax / 4;
   }
 
   /** Sets the current memory use of `client`. */

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { allocations } from "../../base/memory/allocations.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { HostProcess } from "../../platform/process.ts";
 
@@ -18,32 +19,42 @@ export class Collector {
     this.#process = process;
     this.#clock = clock;
     this.#containerBytes = containerBytes;
-    if (containerBytes < Number.POSITIVE_INFINITY) this.#check();
+    if (containerBytes === Number.POSITIVE_INFINITY || process.heap === undefined) return;
+    if (containerBytes <= smallContainerBytes) allocations.allocateReleasable = process.heap.allocate;
+    allocations.listeners.add(this.#collectIfNeeded);
+    this.#check();
   }
 
   close(): void {
+    allocations.listeners.delete(this.#collectIfNeeded);
     this.#timer?.cancel();
   }
 
   #check(): void {
-    const { heap } = this.#process;
-    if (heap === undefined) return;
+    const delayMs = Math.min(Math.max(this.#collectIfNeeded(0) / growthBytesPerMs, checkMsMin), checkMsMax);
+    this.#timer = this.#clock.after(delayMs, () => this.#check());
+  }
+
+  /** Collects garbage if `wantedBytes` more would be near the limit. Returns the bytes left until then. */
+  readonly #collectIfNeeded = (wantedBytes: number): number => {
+    const heap = this.#process.heap!;
     const headroomBytes = this.#containerBytes * limits.containerCollectShare - this.#process.residentBytes();
     const allocatedBytes = heap.allocatedBytes();
     this.#floorBytes = Math.min(this.#floorBytes, allocatedBytes);
     const stepBytes = Math.max(this.#containerBytes, limits.containerBytesSafe) * limits.containerBufferShare;
     const untilStepBytes = this.#floorBytes + stepBytes - allocatedBytes;
-    const leftBytes = Math.max(headroomBytes, untilStepBytes);
+    const leftBytes = Math.max(headroomBytes, untilStepBytes) - wantedBytes;
     if (leftBytes <= 0) {
       heap.collect();
       this.#floorBytes = heap.allocatedBytes();
     }
-    const delayMs = Math.min(Math.max(leftBytes / growthBytesPerMs, checkMsMin), checkMsMax);
-    this.#timer = this.#clock.after(delayMs, () => this.#check());
-  }
+    return leftBytes;
+  };
 }
 
 /** The fastest rate at which a node allocates memory, which decides how soon the next check is needed. */
 const growthBytesPerMs = 1_048_576;
+/** In a larger container, the memory that the allocator retains matters less than the speed of reusing it. */
+const smallContainerBytes = 2 * 2 ** 30;
 const checkMsMin = 5;
 const checkMsMax = 1_000;

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import type { MemberMemory } from "../../engine/replicated-limits.ts";
 import type { HostProcess } from "../../platform/process.ts";
 import type { ServerSettings } from "../../settings/settings.ts";
 
@@ -24,4 +25,13 @@ export function containerWarning(containerBytes: number, maxmemoryBytes: number)
 export function defaultMaxmemoryFor(containerBytes: number): number {
   if (containerBytes === Number.POSITIVE_INFINITY) return 0;
   return Math.max(Math.floor(containerBytes * limits.containerDataShare), limits.defaultMaxmemoryBytesMin);
+}
+
+/** Returns the memory from which this member's budgets follow. */
+export function memberMemoryOf(
+  containerBytes: number,
+  { heapBytesMax = Number.POSITIVE_INFINITY }: HostProcess,
+): MemberMemory {
+  const heapBytes = heapBytesMax < limits.heapBytesMin ? heapBytesMax : Number.POSITIVE_INFINITY;
+  return { processBytes: containerBytes, heapBytes };
 }

@@ -8,8 +8,8 @@ import { requestGrowth } from "./limit.ts";
 
 interface Parts {
   readonly replica: Replica;
-  readonly settings: Pick<Settings, "maxmemoryBytes">;
-  readonly budget: Pick<MemoryBudget, "freeBytes">;
+  readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
+  readonly budget: Pick<MemoryBudget, "freeBytes" | "isExhausted">;
   readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
 }
 
@@ -78,8 +78,8 @@ export class Reservations {
     if (settings.maxmemoryBytes > 0) {
       const freeBytes = budget.freeBytes();
       const evicts = evictor.isOn || evictor.awaitsLeader;
-      // The write gets OOM, so it need not wait.
-      if (freeBytes < 0 && !evicts) return false;
+      // The write gets OOM, so it need not wait. A script can still add data, which a container must survive.
+      if (freeBytes < 0 && !evicts && (!settings.hasDefaultLimit || budget.isExhausted)) return false;
       const minBytes =
         settings.maxmemoryBytes * (evicts ? limits.cacheWritesShare : limits.pendingWritesShare);
       // Half of the free memory is left as a margin for low estimates and for replication lag.

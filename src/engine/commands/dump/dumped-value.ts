@@ -97,9 +97,11 @@ export function hasFieldDeadlines(x: Execution, handle: number): boolean {
   return false;
 }
 
-/** The largest uncompressed value that DUMP and RESTORE accept, in bytes. Any string fits. */
+/** The largest uncompressed value that DUMP and RESTORE accept, in bytes. */
 export function dumpBytesMaxOf(x: Execution): number {
-  return Math.max(hasProductionSizes(x) ? limits.dumpBytesMax : earlierDumpBytesMax, x.state.valueBytesMax);
+  return hasProductionSizes(x)
+    ? x.state.limits.dumpBytesMax
+    : Math.max(earlierDumpBytesMax, x.state.valueBytesMax);
 }
 
 const earlierDumpBytesMax = 33_554_432;
@@ -122,7 +124,7 @@ export class DumpSize {
 
   /** Throws KvorumError if `count` elements are too many, so that none of them has to be encoded first. */
   expects(count: number): void {
-    if (count > limits.dumpElementsMax && hasProductionSizes(this.#x)) this.#refuse();
+    if (count > this.#elementsMax && hasProductionSizes(this.#x)) this.#refuse();
   }
 
   /** Counts one element of `bytes` bytes. Throws KvorumError if that exceeds a limit. */

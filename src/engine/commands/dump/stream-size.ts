@@ -26,7 +26,7 @@ export class StreamSize implements StreamLimits {
     this.#x = x;
     this.#size.begins(x);
     this.#countsAll = hasProductionSizes(x);
-    this.fieldsMax = Math.min(x.state.limits.dumpElementsMax, limits.dumpGroupRowsMax / 2);
+    this.fieldsMax = Math.min(x.state.limits.dumpElementsMax, x.state.limits.dumpGroupRowsMax / 2);
   }
 
   /** Counts one part of `bytes` bytes. Throws KvorumError if that exceeds a limit. */
@@ -39,8 +39,8 @@ export class StreamSize implements StreamLimits {
   /** Counts the fields of an entry. Each takes time to restore, even if it is empty. */
   countFields(fields: number): void {
     this.#fields += fields;
-    if (this.#countsAll && this.#fields > limits.dumpElementsMax)
-      throw tooLarge(this.#x, `streams of up to ${limits.dumpElementsMax} fields`);
+    if (this.#countsAll && this.#fields > this.#x.state.limits.dumpElementsMax)
+      throw tooLarge(this.#x, `streams of up to ${this.#x.state.limits.dumpElementsMax} fields`);
   }
 
   /** Counts a stream for DUMP under engine versions before 8, which used the size of its nodes. */
@@ -54,8 +54,8 @@ export class StreamSize implements StreamLimits {
     if (!this.#countsAll) return;
     this.#x.work += bytes;
     this.#nodeBytes += bytes;
-    if (this.#nodeBytes > limits.dumpBytesMax)
-      throw tooLarge(this.#x, `streams of up to ${limits.dumpBytesMax} bytes`);
+    if (this.#nodeBytes > this.#x.state.limits.dumpBytesMax)
+      throw tooLarge(this.#x, `streams of up to ${this.#x.state.limits.dumpBytesMax} bytes`);
   }
 
   #countEntry(bytes: number): void {
@@ -67,7 +67,10 @@ export class StreamSize implements StreamLimits {
   #countRow(bytes: number): void {
     checkElementBytes(bytes);
     this.#size.add(bytes);
-    if (++this.#rows > limits.dumpGroupRowsMax)
-      throw tooLarge(this.#x, `up to ${limits.dumpGroupRowsMax} groups, consumers and pending entries`);
+    if (++this.#rows > this.#x.state.limits.dumpGroupRowsMax)
+      throw tooLarge(
+        this.#x,
+        `up to ${this.#x.state.limits.dumpGroupRowsMax} groups, consumers and pending entries`,
+      );
   }
 }

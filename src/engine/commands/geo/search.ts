@@ -83,6 +83,10 @@ class SearchTask implements RetryJob {
     this.elements = hasLargePart ? Number.POSITIVE_INFINITY : this.lookups;
   }
 
+  get workingBytes(): number {
+    return this.#found.workingBytes + this.#found.bytes;
+  }
+
   reopen(x: Execution): void {
     this.#zset.open(x, this.firstKey);
   }

@@ -118,6 +118,7 @@ function applyOnce(x: Execution, session: Session, sequence: number): void {
   const command = commandOf(inner);
   const { waiters } = state;
   if (waiters.caller !== undefined) waiters.caller = { ...waiters.caller, session: session.id, sequence };
+  kept.limitBytes = state.limits.outputBytesMax;
   const slice = mayBeNumbered(command) ? x.executor.executeWithin(command, inner, kept) : undefined;
   if (!mayBeNumbered(command)) kept.error(`ERR '${command.fullName}' cannot be numbered`);
   inner.clear();

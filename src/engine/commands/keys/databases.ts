@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerChange, stepsPerElement, stepsPerFlush } from "../../costs.ts";
+import { refusesMemory } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
@@ -104,6 +105,7 @@ function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeo
   const { keyspace } = x;
   const count = isTree(keyspace.arena, source) ? countOf(keyspace.arena, source) : 0;
   const bytes = treeBytesOf(keyspace, source);
+  if (refusesMemory(x, bytes)) return;
   x.work += count * stepsPerElement + bytes;
   if (count > 0 && abortIfOutOfWork(x)) return;
   const trees = new TreeCopy(keyspace, source, target);

@@ -27,18 +27,18 @@ function keys(x: Execution): void {
     return;
   }
   const walk = new KeyWalk(x, 0, glob, new ReplyWriter());
-  runWalk(x, walk, listKeys(walk, glob, x.out));
+  runWalk(x, walk, listKeys(walk, glob, x.out, x.state.limits.outputBytesMax));
 }
 
 /**
  * Writes the reply of KEYS. All keys are collected before any is written, since the reply begins with the
  * array length.
  */
-function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
+function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter, bytesMax: number): Steps {
   for (;;) {
     const isFinished = walk.advance(limits.keysPerSlice);
-    if (glob.gaveUp || walk.bytes + headerBytes > limits.outputBytesMax) {
-      out.error(glob.gaveUp ? patternTooCostly : tooLarge());
+    if (glob.gaveUp || walk.bytes + headerBytes > bytesMax) {
+      out.error(glob.gaveUp ? patternTooCostly : tooLarge(bytesMax));
       return;
     }
     if (isFinished) break;
@@ -48,8 +48,8 @@ function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
 }
 
 const headerBytes = 32;
-function tooLarge(): string {
-  return `TOO_LARGE KEYS would answer more than ${limits.outputBytesMax} bytes, use SCAN`;
+function tooLarge(bytesMax: number): string {
+  return `TOO_LARGE KEYS would answer more than ${bytesMax} bytes, use SCAN`;
 }
 
 function randomkey(x: Execution): void {

@@ -24,7 +24,7 @@ function scan(x: Execution): void {
     walk.advance(wanted.count);
     x.work += walk.work;
     for (const steps = reply(x.out, walk, wanted); steps.next().done !== true; );
-  } else runWalk(x, walk, scanInBatches(x.out, walk, wanted));
+  } else runWalk(x, walk, scanInBatches(x.out, walk, wanted, x.state.limits.listingBytesMax));
 }
 
 /**
@@ -33,9 +33,9 @@ function scan(x: Execution): void {
  */
 const fewKeys = 1_000;
 
-function* scanInBatches(out: ReplyWriter, walk: KeyWalk, wanted: ScanOptions): Steps {
+function* scanInBatches(out: ReplyWriter, walk: KeyWalk, wanted: ScanOptions, bytesMax: number): Steps {
   while (!walk.advance(Math.min(wanted.count - walk.keysPassed, limits.keysPerSlice))) {
-    if (walk.keysPassed >= wanted.count || walk.bytes >= limits.listingBytesMax || wanted.glob?.gaveUp) break;
+    if (walk.keysPassed >= wanted.count || walk.bytes >= bytesMax || wanted.glob?.gaveUp) break;
     yield;
   }
   yield* reply(out, walk, wanted);

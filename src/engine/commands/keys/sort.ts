@@ -112,6 +112,10 @@ class SortTask implements RetryJob {
     this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.#count);
   }
 
+  get workingBytes(): number {
+    return this.#found.workingBytes + (this.#weights === this.#found ? 0 : this.#weights.bytes);
+  }
+
   reopen(x: Execution): void {
     this.#collection.openRecord(x.keyspace, findKey(x, 1));
   }
@@ -125,8 +129,8 @@ class SortTask implements RetryJob {
         x.out.error("ERR One or more scores can't be converted into double");
         return;
       }
-      if (this.#patternBytes > limits.multipliedBytesMax && isContained(x)) {
-        x.out.error(tooManyBytes);
+      if (this.#patternBytes > x.state.limits.multipliedBytesMax && isContained(x)) {
+        x.out.error(tooManyBytes(x));
         return;
       }
       if (found.count < this.#count) yield;
@@ -148,9 +152,9 @@ class SortTask implements RetryJob {
       const readStored: Read = (i, into) => read(i, into) || into.set(none, 0, 0);
       // Building the list cannot be aborted halfway, so first collect what the patterns return.
       const stored =
-        gets.count > 0 && isContained(x) ? yield* collect(resultCount, readStored, budget) : readStored;
+        gets.count > 0 && isContained(x) ? yield* collect(x, resultCount, readStored, budget) : readStored;
       if (stored === undefined) {
-        x.out.error(tooManyBytes);
+        x.out.error(tooManyBytes(x));
         return;
       }
       yield* storeList(x, target, resultCount, stored, budget);
@@ -242,18 +246,20 @@ type Read = (index: number, into: Span) => unknown;
  * Copies the values that `read` returns for the indexes below `count`, and returns a function that reads the
  * copies. Returns undefined if they exceed `limits.multipliedBytesMax`.
  */
-function* collect(count: number, read: Read, budget: Budget): Steps<Read | undefined> {
+function* collect(x: Execution, count: number, read: Read, budget: Budget): Steps<Read | undefined> {
   const values = new GatheredMembers();
   for (let i = 0; i < count; i++) {
     read(i, span);
-    if (values.bytes + span.length + i * bulkBytes > limits.multipliedBytesMax) return undefined;
+    if (values.bytes + span.length + i * bulkBytes > x.state.limits.multipliedBytesMax) return undefined;
     values.add(span);
     if (budget.spend(stepsPerElement + span.length)) yield;
   }
   return (index, into) => values.read(index, into);
 }
 
-const tooManyBytes = `TOO_LARGE SORT may read ${limits.multipliedBytesMax} bytes through BY or GET: sort fewer elements`;
+function tooManyBytes(x: Execution): string {
+  return `TOO_LARGE SORT may read ${x.state.limits.multipliedBytesMax} bytes through BY or GET: sort fewer elements`;
+}
 
 function readOptions(x: Execution): SortOptions | undefined {
   const { args } = x;

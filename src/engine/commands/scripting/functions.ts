@@ -20,8 +20,8 @@ import type { Execution } from "../../executor/execution.ts";
 import { readLibraryName } from "../../scripts/library-head.ts";
 import { cacheProgram, LibraryProgram, programOfLibrary } from "../../scripts/library-program.ts";
 import { client } from "../../scripts/redis-library.ts";
-import { rulesOf } from "../../scripts/rules.ts";
-import { messageOf, runScript } from "../../scripts/run-script.ts";
+import { rulesOf, scriptMemoryOf } from "../../scripts/rules.ts";
+import { messageOf, refusesArguments, runScript } from "../../scripts/run-script.ts";
 import { type FunctionInfo, type Library, metadataBytesOf } from "../../state/scripts/functions.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
 import { isTooRecent, recentPayloadAt } from "../dump/recent-payloads.ts";
@@ -68,11 +68,17 @@ function call(x: Execution, mayWrite: boolean): void {
     x.out.error("TRYAGAIN the function was just replaced by one that writes, and was not run: call it again");
     return;
   }
+  if (refusesArguments(x)) return;
   const keys: string[] = [];
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
   const name = known.info.name;
-  const program = programOfLibrary(state.functions, known.library, rulesOf(state));
+  const program = programOfLibrary(
+    state.functions,
+    known.library,
+    rulesOf(state),
+    state.limits.compiledBytesMax,
+  );
   chargeCompilation(x, `#${known.library.name}`, program);
   // Lua needs each command's reply synchronously, so even a read-only function cannot run commands in time
   // slices.
@@ -125,10 +131,14 @@ function load(x: Execution): void {
   }
   const otherBytes = state.functions.metadataBytes - metadataBytesOf(old?.functions ?? []);
   if (isTooMuchMetadata(x, otherBytes + metadataBytesOf(loaded.functions))) {
-    out.error(tooMuchMetadata);
+    out.error(tooMuchMetadata(x));
     return;
   }
-  cacheProgram(state.functions.add(loaded.name, loaded.functions, loaded.code), loaded.program);
+  cacheProgram(
+    state.functions.add(loaded.name, loaded.functions, loaded.code),
+    loaded.program,
+    x.state.limits.compiledBytesMax,
+  );
   out.bulkText(loaded.name);
 }
 
@@ -150,7 +160,7 @@ function prepare(x: Execution, code: string): Loaded | string {
     throw error;
   }
   const steps = Math.min(x.workLeft, x.state.limits.libraryLoadWorkMax);
-  start({ rules, keys: [], argv: [], steps, seed: 0 });
+  start({ rules, keys: [], argv: [], steps, memoryBytes: scriptMemoryOf(x.state), seed: 0 });
   client.beginLoading(x);
   try {
     const functions = [...program.load().values()].map(({ name, description, flags }) => {
@@ -183,10 +193,12 @@ const legacyMetadataBytesMax = 69_206_016; // 66 MiB
 
 /** Whether `bytes` bytes of function names, descriptions and flags exceed the limit for all libraries. */
 function isTooMuchMetadata(x: Execution, bytes: number): boolean {
-  return isContained(x) && bytes > limits.scriptsBytesMax;
+  return isContained(x) && bytes > x.state.limits.scriptsBytesMax;
 }
 
-const tooMuchMetadata = `TOO_LARGE the names and descriptions of all functions may have ${limits.scriptsBytesMax} bytes`;
+function tooMuchMetadata(x: Execution): string {
+  return `TOO_LARGE the names and descriptions of all functions may have ${x.state.limits.scriptsBytesMax} bytes`;
+}
 
 function remove({ args, state, out }: Execution): void {
   if (state.functions.delete(args.text(2))) out.ok();
@@ -301,7 +313,7 @@ function restore(x: Execution): void {
   let codes: Buffer[];
   try {
     if (isTooRecent(x, 2)) throw wrongFooter();
-    const bytesMax = isContained(x) ? limits.scriptsBytesMax : undefined;
+    const bytesMax = isContained(x) ? x.state.limits.scriptsBytesMax : undefined;
     codes = decodeFunctions(args.bytes, args.start[2]!, args.end[2]!, bytesMax);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
@@ -332,7 +344,7 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
     const loaded = prepare(x, code);
     if (typeof loaded === "string") return loaded;
     metadataBytes += metadataBytesOf(loaded.functions);
-    if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata;
+    if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata(x);
     added.push({ name: loaded.name, functions: loaded.functions, code });
   }
   const kept = policy === "flush" ? [] : functions.sorted;
@@ -350,10 +362,10 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
   // Before engine version 8 (the version of the rules for applying log entries), the libraries that are
   // replaced also count towards the limit.
   const keptBytes = (isContained(x) ? remaining : kept).reduce((sum, library) => sum + library.bytes, 0);
-  if (bytes + keptBytes > limits.scriptsBytesMax)
-    return `TOO_LARGE all libraries of functions may have ${limits.scriptsBytesMax} bytes`;
+  if (bytes + keptBytes > x.state.limits.scriptsBytesMax)
+    return `TOO_LARGE all libraries of functions may have ${x.state.limits.scriptsBytesMax} bytes`;
   for (const library of remaining) metadataBytes += metadataBytesOf(library.functions);
-  if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata;
+  if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata(x);
   if (policy === "flush") functions.flush();
   for (const { name, functions: info, code } of added) functions.add(name, info, code);
   return "";

@@ -13,11 +13,13 @@ import { runsScript } from "../../scripts/route.ts";
  *
  * Users are replicated state, so all members allow and deny the same commands in the script. A member that is
  * over maxmemory uses the prefix KVORUM FULL instead, which also makes all members reject the same commands
- * with OOM.
+ * with OOM. As in Redis, a script can still add data after its first write, or with allow-oom. Far above the
+ * default maxmemory of a container, the prefix is KVORUM EXHAUSTED, which rolls such a script back.
  */
 export const scriptUserCommands: EngineCommands = {
   "kvorum|as": { run: runAs, since: 7, allocates: "script", event: "none", isTransaction: true },
   "kvorum|full": { run: runAs, since: 7, allocates: "script", event: "none", isTransaction: true },
+  "kvorum|exhausted": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
 };
 
 function runAs(x: Execution): void {
@@ -29,12 +31,14 @@ function runAs(x: Execution): void {
     return;
   }
   client.user = state.users.permissionsOf(args.text(2), state.version);
-  client.isMemoryFull = args.is(1, "full");
+  client.isMemoryFull = !args.is(1, "as");
+  client.isMemoryExhausted = args.is(1, "exhausted");
   try {
     x.work += x.executor.executeInside(command, inner, db, out);
   } finally {
     client.user = undefined;
     client.isMemoryFull = false;
+    client.isMemoryExhausted = false;
     inner.clear();
   }
 }

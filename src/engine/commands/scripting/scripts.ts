@@ -1,11 +1,10 @@
-import { limits } from "../../../base/limits.ts";
 import { LuaError } from "../../../lua/error.ts";
 import { stepsPerCompiledByte, stepsPerGeneratedByte } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { nameAt, nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
-import { runScript } from "../../scripts/run-script.ts";
+import { refusesArguments, runScript } from "../../scripts/run-script.ts";
 import { introducedIn } from "../../version.ts";
 import { reject } from "../shared/errors.ts";
 import { readKeyCount } from "../shared/key-count.ts";
@@ -58,7 +57,9 @@ function evaluateKnown(x: Execution, mayWrite: boolean): void {
     return;
   }
   const rules = rulesOf(x.state);
-  const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, scripts.textOf(name)!, rules);
+  const program =
+    scriptPrograms.find(name, rules) ??
+    scriptPrograms.make(name, scripts.textOf(name)!, rules, x.state.limits.compiledBytesMax);
   chargeCompilation(x, name, program);
   if (isInTransaction) scripts.use(name);
   run(x, name, program, keys, mayWrite);
@@ -70,6 +71,7 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
     x.out.error("ERR Can not execute a script with write flag using *_ro command.");
     return;
   }
+  if (refusesArguments(x)) return;
   const keys: string[] = [];
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + keyCount ? keys : argv).push(args.text(i));
@@ -106,7 +108,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
   try {
     const program =
       scriptPrograms.find(name, rules) ??
-      scriptPrograms.make(name, text, rules, (length) => {
+      scriptPrograms.make(name, text, rules, x.state.limits.compiledBytesMax, (length) => {
         codeLength = length;
       });
     chargeCompilation(x, name, program);
@@ -129,7 +131,7 @@ function load(x: Execution): void {
   const needsNoSpace = x.state.version >= introducedIn.isolatedLimits && scripts.isLoaded(name);
   if (!needsNoSpace && !scripts.canLoad(text.length)) {
     x.out.error(
-      `TOO_LARGE the loaded scripts have ${limits.scriptsBytesMax} bytes: use SCRIPT FLUSH, and pass what changes as arguments`,
+      `TOO_LARGE the loaded scripts have ${x.state.limits.scriptsBytesMax} bytes: use SCRIPT FLUSH, and pass what changes as arguments`,
     );
     return;
   }

@@ -170,6 +170,10 @@ class SetTask implements RetryJob {
     return true;
   }
 
+  get workingBytes(): number {
+    return this.result.workingBytes;
+  }
+
   reopen(x: Execution): void {
     for (const [i, set] of this.sets.entries()) set.open(x, this.firstKey + i);
   }

@@ -1,3 +1,4 @@
+import { allocateBuffer, noteAllocation } from "../../../base/memory/allocations.ts";
 import { copyRange, viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerElement, stepsPerHashedByte } from "../../costs.ts";
@@ -28,6 +29,11 @@ export class GatheredMembers {
   #starts = new Uint32Array(64);
   #ends = new Uint32Array(64);
 
+  /** Estimated memory for gathering and sorting the members, and for the collection or reply made of them. */
+  get workingBytes(): number {
+    return 2 * this.bytes + 56 * this.count;
+  }
+
   /** Removes all members, and releases the memory if it is large. */
   clear(): void {
     this.count = 0;
@@ -47,6 +53,7 @@ export class GatheredMembers {
   /** Reserves capacity for `count` members in total. */
   reserve(count: number): void {
     if (count <= this.#starts.length) return;
+    noteAllocation(32 * count);
     const grown = <T extends Int32Array | Uint32Array | Uint16Array>(into: T, from: T): T => {
       into.set(from);
       return into;
@@ -149,7 +156,7 @@ export class GatheredMembers {
 
   #addChunk(length: number): void {
     const bytes = Math.max(length, this.#chunks.length === 0 ? firstChunkBytes : chunkBytes);
-    const chunk = Buffer.allocUnsafeSlow(bytes);
+    const chunk = allocateBuffer(bytes);
     this.#chunks.push(chunk);
     this.#views.push(viewOf(chunk));
     this.#usedBytes = 0;

@@ -163,6 +163,10 @@ class UnionTask implements RetryJob {
     return this.firstKey + this.sources.length;
   }
 
+  get workingBytes(): number {
+    return this.result.workingBytes;
+  }
+
   reopen(x: Execution): void {
     for (const source of this.sources) source.handle = findKey(x, source.key);
   }

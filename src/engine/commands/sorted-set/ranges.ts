@@ -1,4 +1,5 @@
 import type { Int64 } from "../../../base/int64.ts";
+import { refusesMemory } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -126,7 +127,10 @@ function* storeRange(x: Execution, budget: Budget, source: SortedSet, { from, to
     result.addScored(member, score, keyspace.hashElement(member.bytes, member.from, member.to));
     return !budget.spend(stepsToGather(member));
   };
-  while (!source.forEach(from + result.count, to, false, copy)) yield;
+  while (!source.forEach(from + result.count, to, false, copy)) {
+    if (refusesMemory(x, result.workingBytes)) return;
+    yield;
+  }
   yield* storeSortedSet(x, 1, result, budget);
   x.out.integer(result.count);
 }

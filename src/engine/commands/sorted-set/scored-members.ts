@@ -7,6 +7,11 @@ import { MemberTable } from "../set/member-table.ts";
 export class ScoredMembers extends MemberTable {
   scores: Float64Array = new Float64Array(64);
 
+  /** A sorted set stores each member in two trees. */
+  override get workingBytes(): number {
+    return 1.75 * super.workingBytes;
+  }
+
   override clear(): void {
     super.clear();
     if (this.scores.length > retainedScoresMax) this.scores = new Float64Array(64);

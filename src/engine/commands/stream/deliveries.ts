@@ -112,12 +112,12 @@ function nextClaim(x: Execution, { minIdle }: Readonly<ReadOptions>): number {
  */
 function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>): boolean {
   const bytes = (keys - 1) * (x.args.lengthOf(at) + x.args.lengthOf(at + 1));
-  if (bytes <= limits.multipliedBytesMax || !isContained(x)) {
+  if (bytes <= x.state.limits.multipliedBytesMax || !isContained(x)) {
     addWork(x, bytes);
     return true;
   }
   x.out.error(
-    `TOO_LARGE the group and consumer names may have ${limits.multipliedBytesMax} bytes in all streams together: use shorter names or fewer streams`,
+    `TOO_LARGE the group and consumer names may have ${x.state.limits.multipliedBytesMax} bytes in all streams together: use shorter names or fewer streams`,
   );
   return false;
 }

@@ -1,4 +1,5 @@
 import type { Int64 } from "../../../base/int64.ts";
+import { noteAllocation } from "../../../base/memory/allocations.ts";
 import { stepsPerCell } from "../../costs.ts";
 import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -86,6 +87,7 @@ function valueAt(x: Execution, index: number): Buffer | undefined {
  */
 function fillTable(a: Buffer, b: Buffer): Uint16Array {
   const width = b.length + 1;
+  noteAllocation(2 * (a.length + 1) * width);
   const lengths = new Uint16Array((a.length + 1) * width);
   for (let i = 1, row = width; i <= a.length; i++, row += width) {
     const byte = a[i - 1]!;

@@ -78,6 +78,8 @@ export interface RetryJob<Opened = undefined> extends BaseJob<Opened> {
   readonly endKey: number;
   /** Whether the job is still copying its input. Once false, changes to its keys no longer restart it. */
   readonly isReading: boolean;
+  /** Estimated memory that the job needs for the input that it has copied so far. */
+  readonly workingBytes: number;
   /** The command's handler, which is called again to restart the job. */
   readonly handler: Handler;
   /** Opens the keys again, since their records may have moved between two slices. */

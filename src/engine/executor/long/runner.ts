@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerLookup } from "../../costs.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
-import { refusesWork } from "../command-work.ts";
+import { refusesMemory, refusesWork } from "../command-work.ts";
 import { setEvent } from "../events.ts";
 import type { Execution } from "../execution.ts";
 import { abortIfOutOfWork } from "../work.ts";
@@ -92,6 +92,7 @@ function runToCompletion<Opened extends Collection | undefined>(x: Execution, jo
   const steps = job.steps(x, new Budget(x), job.collection as Opened);
   while (steps.next().done !== true) {
     if (abortIfOutOfWork(x, start)) return;
+    if (job.isolation === "retry" && job.isReading && refusesMemory(x, job.workingBytes)) return;
     // A write must not stop halfway, unless a transaction rolls it back.
     if (!x.command.isWrite && refusesWork(x, 0, false, start)) return;
   }

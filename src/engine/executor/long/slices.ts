@@ -1,10 +1,11 @@
 import { limits } from "../../../base/limits.ts";
+import { noteAllocation } from "../../../base/memory/allocations.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { State } from "../../state/state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { refusesWork } from "../command-work.ts";
+import { refusesMemory, refusesWork } from "../command-work.ts";
 import { setEvent } from "../events.ts";
 import type { Execution, Handler, NestedExecutor, Slice } from "../execution.ts";
 import { slotRefusal } from "../slot-check.ts";
@@ -155,7 +156,10 @@ class SlicedExecution implements Execution {
     const steps = job.steps(this, new Budget(this, this.elementsPerSlice), cursor);
     return () => {
       // A job that is still copying its input has neither changed nor written anything, so it can stop.
-      const isRefused = job.isolation === "retry" && job.isReading && refusesWork(this, 0, true);
+      const isRefused =
+        job.isolation === "retry" &&
+        job.isReading &&
+        (refusesWork(this, 0, true) || refusesMemory(this, job.workingBytes));
       const isDone = isRefused || steps.next().done === true;
       if (isDone) this.#buffered?.deliver(job);
       else this.#buffered?.endSlice();
@@ -213,6 +217,7 @@ class BufferedReply {
   }
 
   endSlice(): void {
+    noteAllocation(this.out.length);
     this.#parts.push(this.out.cut(0));
   }
 

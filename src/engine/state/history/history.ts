@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { type Spend, uncounted } from "../../costs.ts";
+import type { ReplicatedLimits } from "../../replicated-limits.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
@@ -18,6 +19,7 @@ interface Parts {
   readonly pages: PagePool;
   readonly context: ApplyContext;
   readonly version: number;
+  readonly limits: ReplicatedLimits;
 }
 
 /**
@@ -229,7 +231,10 @@ export class History {
       before.value.to = before.value.from;
       if (this.#parts.version >= introducedIn.historyJournal) before.isValueOmitted = true;
       else this.forget(db, revision);
-    } else if (this.#entryBytes > limits.historyEntryBytesMax && this.#mayOmit(keyspace, handle)) {
+    } else if (
+      this.#entryBytes > this.#parts.limits.historyEntryBytesMax &&
+      this.#mayOmit(keyspace, handle)
+    ) {
       before.value.to = before.value.from;
       before.isValueOmitted = true;
     }

@@ -1,4 +1,4 @@
-import { limits } from "../../../base/limits.ts";
+import type { ReplicatedLimits } from "../../replicated-limits.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -34,12 +34,14 @@ export class Functions {
   readonly #libraries = new Map<string, Library>();
   /** All functions, by lowercase name. */
   readonly #functions = new Map<string, RegisteredFunction>();
+  readonly #state: { readonly limits: ReplicatedLimits };
   readonly #tables: Tables;
   readonly #rows: Rows;
   #bytes = 0;
   #metadataBytes = 0;
 
-  constructor(store: Tables) {
+  constructor(store: Tables, state: { readonly limits: ReplicatedLimits }) {
+    this.#state = state;
     this.#tables = store;
     this.#rows = new Rows(store);
   }
@@ -88,8 +90,8 @@ export class Functions {
       return known !== undefined && known.library !== replaced;
     });
     if (taken !== undefined) return `ERR Function ${taken.name} already exists`;
-    if (this.#bytes - (replaced?.bytes ?? 0) + bytes <= limits.scriptsBytesMax) return "";
-    return `TOO_LARGE all libraries of functions may have ${limits.scriptsBytesMax} bytes`;
+    if (this.#bytes - (replaced?.bytes ?? 0) + bytes <= this.#state.limits.scriptsBytesMax) return "";
+    return `TOO_LARGE all libraries of functions may have ${this.#state.limits.scriptsBytesMax} bytes`;
   }
 
   /** Adds a library, replacing one with the same name, and returns it. */

@@ -1,4 +1,5 @@
 import { limits } from "../../../base/limits.ts";
+import type { ReplicatedLimits } from "../../replicated-limits.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -26,6 +27,7 @@ export class Scripts {
   /** All scripts by SHA-1 digest. `#evaluated` holds those from EVAL, ordered by `usedAt`. */
   readonly #known = new Map<string, KnownScript>();
   readonly #evaluated = new Map<string, KnownScript>();
+  readonly #state: { readonly limits: ReplicatedLimits };
   readonly #tables: Tables;
   readonly #rows: Rows;
   #lastUse = 0;
@@ -33,7 +35,8 @@ export class Scripts {
   #evaluatedBytes = 0;
   #loadedBytes = 0;
 
-  constructor(store: Tables) {
+  constructor(store: Tables, state: { readonly limits: ReplicatedLimits }) {
+    this.#state = state;
     this.#tables = store;
     this.#rows = new Rows(store);
   }
@@ -66,7 +69,7 @@ export class Scripts {
 
   /** Whether SCRIPT LOAD may add another script of this length. */
   canLoad(bytes: number): boolean {
-    return this.#loadedBytes + bytes + overheadBytes <= limits.scriptsBytesMax;
+    return this.#loadedBytes + bytes + overheadBytes <= this.#state.limits.scriptsBytesMax;
   }
 
   /** Adds a script, or records its use. `isLoaded` is true for SCRIPT LOAD. */

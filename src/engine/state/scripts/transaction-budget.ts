@@ -1,7 +1,8 @@
 import { limits } from "../../../base/limits.ts";
+import { noteAllocation } from "../../../base/memory/allocations.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerCompiledByte, stepsPerGeneratedByte, stepsPerMs } from "../../costs.ts";
-import { limitsOf } from "../../replicated-limits.ts";
+import { limitsOf, type ReplicatedLimits } from "../../replicated-limits.ts";
 import { pageBytes } from "../../storage/memory/pages.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
 import type { ScriptTime } from "./script-time.ts";
@@ -14,19 +15,26 @@ const freeCompiledBytes = 1_048_576;
 
 /** The fixed cost of compiling a script, as a number of source bytes. */
 const bytesPerCompilation = 1_000;
-/** Number and size of the scripts that are sure to fit into a member's cache together (scripts/programs.ts). */
+/** Number and relative size of the scripts that are sure to fit into a member's cache together (scripts/programs.ts). */
 const cachedScriptsMax = 1_000;
-const cachedBytesMax = 6_291_456;
+const cachedShare = 6 / 64;
+
+/** Estimated memory of a pending notification and an entry of the undo log, excluding the key. */
+const bytesPerChange = 160;
 
 const undone = "it was stopped and has changed nothing";
 
 /**
- * What the running transaction or read-only script may still use, and why it was aborted. All amounts are in
+ * What the running transaction or read-only script may still use, and why it was aborted. Work is counted in
  * steps (deterministic units of CPU cost, see costs.ts), so every member aborts at the same point.
  */
 export class TransactionBudget {
   /** The error reply if the budget was exceeded, otherwise "". */
   error = "";
+  /** What is left of `limits.workingBytesMax`, in bytes. */
+  bytesLeft = 0;
+  #changesLeft = 0;
+  readonly #state: { readonly limits: ReplicatedLimits };
   readonly #time: ScriptTime;
   #now = 0;
   #isRead = false;
@@ -57,7 +65,8 @@ export class TransactionBudget {
   /** Total size of the scripts and libraries that the transaction may have had to compile. */
   #compiledBytes = 0;
 
-  constructor(time: ScriptTime) {
+  constructor(time: ScriptTime, state: { readonly limits: ReplicatedLimits }) {
+    this.#state = state;
     this.#time = time;
   }
 
@@ -76,6 +85,9 @@ export class TransactionBudget {
     this.#minStepsLeft = this.#stepsMin();
     this.#stepsLeft = isBounded ? this.#transactionSteps() : Number.POSITIVE_INFINITY;
     this.#writeStepsLeft = time.isLegacy ? Number.POSITIVE_INFINITY : limits.transactionWriteWorkMax;
+    const { workingBytesMax, transactionChangesMax } = this.#state.limits;
+    this.bytesLeft = workingBytesMax;
+    this.#changesLeft = transactionChangesMax;
     if (this.#compiledBytes === 0) return;
     this.#forgetCompiled();
     this.#compiledBytes = 0;
@@ -138,6 +150,22 @@ export class TransactionBudget {
     return false;
   }
 
+  /** Whether a member has a memory limit. Otherwise `holdMemory` need not be called. */
+  get limitsMemory(): boolean {
+    return this.#changesLeft < Number.POSITIVE_INFINITY;
+  }
+
+  /** Like `hold`, for the memory budget: `bytes` of data, and `changes` keys or messages to notify clients of. */
+  holdMemory(bytes: number, changes: number): boolean {
+    const total = bytes + changes * bytesPerChange;
+    noteAllocation(total);
+    this.bytesLeft -= total;
+    this.#changesLeft -= changes;
+    if (this.bytesLeft >= 0 && this.#changesLeft >= 0) return true;
+    this.error ||= `TOO_LARGE the script or transaction writes or publishes more than the smallest member can hold for a rollback: ${undone}. Split its work, or give the members more memory`;
+    return false;
+  }
+
   /**
    * Returns the steps to charge for compiling a script or library. Whether or not this member has it cached,
    * each is charged once per transaction, and again if other scripts may have evicted it from the cache.
@@ -145,6 +173,7 @@ export class TransactionBudget {
   stepsToCompile(name: string, bytes: number, codeLength: number): number {
     if (this.#firstCompiled !== undefined && (name === this.#firstCompiled || this.#compiled.has(name)))
       return 0;
+    const cachedBytesMax = this.#state.limits.compiledBytesMax * cachedShare;
     if (this.#compiled.size + 1 === cachedScriptsMax || this.#cachedBytes + bytes > cachedBytesMax)
       this.#forgetCompiled();
     if (this.#firstCompiled === undefined) this.#firstCompiled = name;

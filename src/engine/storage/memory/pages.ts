@@ -1,3 +1,5 @@
+import { noteAllocation } from "../../../base/memory/allocations.ts";
+
 /** Bytes of one page. A handle has 17 bits for the offset in a page, in units of 8 bytes. */
 export const pageBytes: number = 1 << 20;
 
@@ -53,7 +55,10 @@ export class PagePool {
 
   /** `numbers` is limited by the 15 page bits of a handle. Tests pass a smaller value to run out of pages. */
   constructor(numbers: number = 1 << 15, allocate: Allocate = (bytes) => Buffer.allocUnsafeSlow(bytes)) {
-    this.#allocate = allocate;
+    this.#allocate = (bytes, isReplacement) => {
+      noteAllocation(bytes);
+      return allocate(bytes, isReplacement);
+    };
     this.numbers = numbers;
     this.leastLeft = numbers - 1;
   }

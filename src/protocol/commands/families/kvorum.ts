@@ -152,6 +152,11 @@ export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster",
         summary: "Runs a user's script while memory is full; internal, sent by members for their clients",
       },
       {
+        ...wrapsScript,
+        name: "exhausted",
+        summary: "Runs a user's script unless it adds data; internal, sent by members for their clients",
+      },
+      {
         name: "settings",
         isInternal: true,
         arity: -6,

@@ -1,0 +1,59 @@
+/**
+ * Limits that shrink with the memory of the smallest member, which is divided by these numbers. Half
+ * of a container is for data and a tenth for clients, so one command or script has to fit into the rest. Most
+ * are enforced while applying log entries, so a change needs a new engine version.
+ */
+export const memoryDivisors = {
+  /** Leaves room for a script's values and garbage. */
+  workingBytesMax: 5,
+
+  // A reply is copied as it grows. These are above the tenth at which `maxmemory-clients` disconnects a client.
+  listingBytesMax: 8,
+  mgetBytesMax: 8,
+  outputBytesMax: 7,
+  /** An etcd response is built in parts, without a copy. */
+  etcdResponseBytesMax: 4,
+  /** A cell has two bytes. */
+  lcsCellsMax: 12,
+
+  // These values are held three times: encoded, decoded and stored.
+  dumpBytesMax: 16,
+  multipliedBytesMax: 16,
+  dumpElementsMax: 512,
+
+  /** Enough for the largest request that `maxmemory-clients` allows. */
+  longArgumentsBytesMax: 8,
+  /** An argument can become a key or an element, which needs about 100 bytes while it is added. */
+  argumentsMax: 512,
+
+  // These grow even when the store is full.
+  historyEntryBytesMax: 32,
+  scriptsBytesMax: 32,
+} as const;
+
+/**
+ * Like `memoryDivisors`, for the limits on JavaScript objects, which follow the smallest heap. Node.js gives
+ * the heap half of a container.
+ */
+export const heapDivisors = {
+  /** The real size of Lua values can be twice the estimate. */
+  scriptMemoryBytesMax: 4,
+  /** Compiling dense code takes several hundred bytes for each byte of source. */
+  scriptBytesMax: 1024,
+  compiledBytesMax: 64,
+  /** A pending keyspace notification takes about 200 bytes. */
+  transactionChangesMax: 512,
+
+  // Each of these lets its objects take up to a quarter of the heap.
+  combinedKeysMax: 8192,
+  dumpGroupRowsMax: 2048,
+  watchedKeysMax: 1536,
+
+  // These stay allocated between commands, so each gets about an eighth.
+  subscriptionsMax: 4096,
+  subscribedBytesMax: 32,
+  trackedBytesMax: 16,
+} as const;
+
+/** A smaller member counts as this large, because ordinary scripts need the limits that follow from it. */
+export const budgetedBytesMin = 268_435_456; // 256 MiB

@@ -1,0 +1,33 @@
+/**
+ * Counts the large allocations of this process. Timers do not run during a command, so this is how the garbage
+ * collector can be started in the middle of one. No result may depend on it.
+ */
+export const allocations: {
+  /** The bytes reported so far. */
+  bytes: number;
+  /** Called every few MiB, with the size of the allocation that is about to be made. They must not throw. */
+  readonly listeners: Set<(bytes: number) => void>;
+  /** Allocates a buffer whose memory returns to the system when it is freed. Set if the process has a limit. */
+  allocateReleasable?: ((bytes: number, isReplacement: boolean) => Buffer) | undefined;
+} = { bytes: 0, listeners: new Set() };
+
+const notifiedEveryBytes = 4 * 2 ** 20;
+const releasableBytesMin = 4 * 2 ** 20;
+let notifiedAtBytes = 0;
+
+/** Reports an allocation of about this size. */
+export function noteAllocation(bytes: number): void {
+  allocations.bytes += bytes;
+  if (allocations.bytes - notifiedAtBytes < notifiedEveryBytes) return;
+  notifiedAtBytes = allocations.bytes;
+  for (const listener of allocations.listeners) listener(bytes);
+}
+
+/** Reports and allocates a buffer that is neither pooled nor zeroed. */
+export function allocateBuffer(bytes: number): Buffer {
+  noteAllocation(bytes);
+  // Otherwise the allocator would retain the memory, where the JavaScript heap and the data pages cannot reuse it.
+  if (bytes >= releasableBytesMin && allocations.allocateReleasable)
+    return allocations.allocateReleasable(bytes, false);
+  return Buffer.allocUnsafeSlow(bytes);
+}

@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EngineClient } from "../../test/support/engine/harness.ts";
+import { limits } from "../base/limits.ts";
+import { memoryRowPrefix } from "./state/stored-settings.ts";
+import { introducedIn } from "./version.ts";
+
+const MiB = 2 ** 20;
+
+function report(client: EngineClient, id: string, row: string): void {
+  assert.equal(client.run("KVORUM", "SETTINGS", "ALWAYS", 0, memoryRowPrefix + id, row), "OK");
+}
+
+function smallClient(version: number = introducedIn.memoryBudgets): EngineClient {
+  const client = new EngineClient();
+  client.engine.raiseVersion(version);
+  report(client, "n1", `${256 * MiB} Infinity`);
+  return client;
+}
+
+test("limits follow the smallest container and the smallest heap", () => {
+  const client = smallClient();
+  const read = (): number[] => [
+    client.engine.limits.scriptMemoryBytesMax,
+    client.engine.limits.listingBytesMax,
+  ];
+  report(client, "n2", `${2048 * MiB} Infinity`);
+  report(client, "n3", `Infinity ${512 * MiB}`);
+  assert.deepEqual(read(), [32 * MiB, 32 * MiB]);
+  report(client, "n1", "");
+  assert.deepEqual(read(), [128 * MiB, 256 * MiB]);
+  report(client, "n2", "");
+  report(client, "n3", "");
+  assert.deepEqual(read(), [limits.scriptMemoryBytesMax, limits.listingBytesMax]);
+});
+
+test("entries of an earlier engine version keep their limits", () => {
+  const client = smallClient(introducedIn.memoryBudgets - 1);
+  const script = "return #('x'):rep(4e7)";
+  assert.equal(client.reply("EVAL", script, 0), 4e7);
+  client.engine.raiseVersion(introducedIn.memoryBudgets);
+  assert.match(client.run("EVAL", script, 0), /TOO_LARGE the script uses more than 32 MiB/);
+});
+
+test("a script that holds half of a small budget can still create garbage", () => {
+  const script = "local kept = ('x'):rep(16e6) for i = 1, 1000 do local s = ('y'):rep(1e5) end return #kept";
+  assert.equal(smallClient().reply("EVAL", script, 0), 16e6);
+});
+
+test("a value is charged once however often it changes, but again after it was renamed", () => {
+  const client = smallClient();
+  const run = (body: string): string => client.run("EVAL", `for i = 1, 100 do ${body} end return 'done'`, 0);
+  assert.match(run("redis.call('SET', 'a', ('x'):rep(1e6))"), /done/);
+  assert.match(
+    run("redis.call('RPUSH', 'b', ('x'):rep(1e6)) redis.call('RENAME', 'b', i)"),
+    /can hold for a rollback/,
+  );
+  assert.equal(client.reply("DBSIZE"), 1);
+});
+
+test("a result above the budget is rejected, and leaves its destination unchanged", () => {
+  const client = smallClient();
+  for (let i = 0; i < 30; i++) client.run("ZADD", "a", i, Buffer.alloc(MiB, 65 + i));
+  client.run("SET", "b", "old");
+  for (const line of [
+    "COPY a b REPLACE",
+    "ZUNIONSTORE b 1 a",
+    "ZRANGESTORE b a 0 -1",
+    "SORT a ALPHA STORE b",
+  ]) {
+    assert.match(client.run(...line.split(" ")), /TOO_LARGE \w+ needs more than the 51 MiB/, line);
+    assert.match(client.transaction(line.split(" "))[0]!, /TOO_LARGE \w+ needs more/, line);
+  }
+  assert.match(client.run("GET", "b"), /old/);
+});
+
+test("while memory is exhausted, a script may delete, and is rolled back if it adds data", () => {
+  const client = smallClient();
+  const run = (script: string): string => client.run("KVORUM", "EXHAUSTED", "default", "EVAL", script, 0);
+  client.run("SET", "a", 1);
+  assert.match(run("redis.call('DEL', 'a') redis.pcall('SET', 'b', 1)"), /OOM/);
+  assert.equal(client.reply("EXISTS", "a"), 1);
+  run("redis.call('DEL', 'a')");
+  assert.equal(client.reply("DBSIZE"), 0);
+});

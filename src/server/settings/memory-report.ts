@@ -1,0 +1,54 @@
+import type { MemberMemory } from "../../engine/replicated-limits.ts";
+import { memoryRowPrefix } from "../../engine/state/stored-settings.ts";
+import { call } from "../../replica/caller.ts";
+import type { Replica } from "../../replica/contract.ts";
+
+/** Stores this member's memory limits in the log, so that all members apply the budgets of the smallest. */
+export class MemoryReport {
+  readonly #replica: Replica;
+  readonly #nodeId: string;
+  /** Undefined if this member has no limit. */
+  readonly #own: MemberMemory | undefined;
+  /** The members whose rows are being written. */
+  readonly #inFlight = new Set<string>();
+
+  constructor(replica: Replica, nodeId: string, own: MemberMemory) {
+    this.#replica = replica;
+    this.#nodeId = nodeId;
+    this.#own = Number.isFinite(Math.min(own.processBytes, own.heapBytes)) ? own : undefined;
+  }
+
+  /**
+   * Submits this member's row unless it is stored. Admission control calls this before a command, so that the
+   * row precedes even the first script after startup in the log.
+   */
+  submit(): void {
+    const { store, trouble } = this.#replica;
+    const stored = store.settings.memberMemory.get(this.#nodeId);
+    const own = this.#own;
+    if (stored?.processBytes === own?.processBytes && stored?.heapBytes === own?.heapBytes) return;
+    if (trouble?.everything === undefined && this.#isMember(this.#nodeId))
+      void this.#write(this.#nodeId, own ? `${own.processBytes} ${own.heapBytes}` : "");
+  }
+
+  /** Retries `submit`. The leader also clears the rows of members that have left. */
+  tick(): void {
+    const { store, leads } = this.#replica;
+    if (store.settings.isSupported) this.submit();
+    if (!leads) return;
+    for (const id of store.settings.memberMemory.keys()) if (!this.#isMember(id)) void this.#write(id, "");
+  }
+
+  #isMember(id: string): boolean {
+    return (
+      this.#replica.status?.configuration.members.some((member) => member.id === id) ?? id === this.#nodeId
+    );
+  }
+
+  async #write(id: string, value: string): Promise<void> {
+    if (this.#inFlight.has(id)) return;
+    this.#inFlight.add(id);
+    await call(this.#replica, ["KVORUM", "SETTINGS", "ALWAYS", 0, memoryRowPrefix + id, value]);
+    this.#inFlight.delete(id);
+  }
+}

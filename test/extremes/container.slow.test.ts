@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
+import { startKvorum } from "../support/command-line.ts";
+import { requireRight } from "../support/programs.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { testSize } from "../support/test-size.ts";
+import { until } from "../support/until.ts";
+import { runInContainers } from "./container.ts";
+import { memoryLoads } from "./memory-loads.ts";
+
+const linux = requireRight(
+  process.platform === "linux",
+  "read the peak memory of a process",
+  "nothing replaces it",
+);
+const names = new Set(["lua-values", "writes-when-full", "long-members", ...Object.keys(memoryLoads)]);
+
+for (const name of [...names].slice(0, testSize(3, names.size)))
+  test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
+    assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
+  });
+
+/** Creates strings of 60 MB until the budget is exceeded. V8 does not allocate their characters. */
+const probe = ["EVAL", `local s = 'x' return #{${"s:rep(6e7),".repeat(14)}}`, "0"] as const;
+
+test("budgets follow members that join, restart with another size and leave", async () => {
+  await using cluster = await Cluster.startWith(["--container-memory", "2gb"], "n1");
+  assert.match(String(await cluster.call("n1", ...probe)), /more than 256 MiB/);
+  const reaches = (limitMiB: number): Promise<void> =>
+    until(
+      async () =>
+        String(await cluster.call("n1", "SCRIPT", "LOAD", " ".repeat(2e6))).includes(
+          ` ${limitMiB * 512} bytes`,
+        ),
+      100,
+    );
+  cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "512mb");
+  await reaches(512);
+  await cluster.kill("n2");
+  cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "1gb");
+  await reaches(1024);
+  await until(async () => (await cluster.call("n1", "KVORUM", "REMOVE", "n2")) === "OK", 100);
+  await reaches(2048);
+});
+
+test("a node with --memory and 512 MiB runs large scripts, and stops endless ones", async (t) => {
+  const node = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0", "--container-memory", "512mb"]);
+  t.after(() => node.process.kill("SIGKILL"));
+  const address = /serves on \S*?127\.0\.0\.1:(\d+)/;
+  using client = await RawClient.connect(Number(address.exec(await node.sees(address))![1]));
+  for (const [count, words] of [
+    [400_000, "'HINCRBY', 'totals', i, 1"],
+    [200_000, "'SET', 'key:' .. i, i"],
+  ])
+    assert.equal(await client.call("EVAL", `for i = 1, ${count} do redis.call(${words}) end`, 0), null);
+  const endless = "while true do redis.call('RPUSH', 'list', ARGV[1]) end";
+  assert.match(
+    String(await client.call("EVAL", endless, 0, "x".repeat(20_000))),
+    /the smallest member can hold/,
+  );
+});

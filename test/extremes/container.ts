@@ -1,0 +1,152 @@
+import { connect, type Socket } from "node:net";
+import { memoryOf } from "../../bench/measure/memory.ts";
+import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { Cluster } from "../support/cluster.ts";
+import type { Running } from "../support/command-line.ts";
+import { until } from "../support/until.ts";
+import { describe, type Step } from "./step.ts";
+
+export interface ContainerOptions {
+  /** The memory limit of each member. The clients connect to the first. */
+  readonly limitsMiB: readonly number[];
+  readonly trace?: ((line: string) => void) | undefined;
+}
+
+/** A step that may be sent by several connections at once. */
+export interface LoadStep extends Step {
+  readonly clients?: number;
+  /** Whether the connections stay open afterwards, and read no replies. */
+  readonly staysOpen?: boolean;
+}
+
+export interface Load {
+  /** Steps that create data. The rest of the store is then filled almost to `maxmemory`. */
+  readonly setup?: readonly LoadStep[];
+  readonly steps: Iterable<LoadStep>;
+}
+
+/**
+ * Sends a load to real members that have a memory limit, then kills them and lets them replay their logs.
+ * Returns a finding if a member exits, or if its peak resident memory exceeds its limit.
+ */
+export async function runInContainers(load: Load, options: ContainerOptions): Promise<string | undefined> {
+  await using members = new LimitedMembers(options);
+  try {
+    await members.start();
+    for (const step of load.setup ?? []) await members.execute(step);
+    await members.fill();
+    for (const step of load.steps) await members.execute(step);
+    await members.restart();
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** A cluster whose members are killed above their memory limits, as the kernel would do in containers. */
+class LimitedMembers {
+  readonly #cluster: Cluster;
+  readonly #ids: readonly string[];
+  readonly #options: ContainerOptions;
+  readonly #running = new Map<Running, number>();
+  readonly #timer = setInterval(() => this.#measure(), 50);
+  readonly #sockets: Socket[] = [];
+  #finding: string | undefined;
+
+  constructor(options: ContainerOptions) {
+    this.#options = options;
+    this.#ids = options.limitsMiB.map((_, i) => `n${i + 1}`);
+    this.#cluster = new Cluster(this.#ids);
+  }
+
+  async start(): Promise<void> {
+    const cluster = this.#cluster;
+    for (const [i, limitMiB] of this.#options.limitsMiB.entries()) {
+      // Node.js gives the heap half of a container.
+      cluster.nodeOptions = [`--max-old-space-size=${limitMiB / 2}`];
+      const flags = ["--cluster", cluster.list, "--container-memory", `${limitMiB}mb`];
+      this.#running.set(cluster.start(this.#ids[i]!, ...flags), limitMiB);
+    }
+    await this.#check("startup and replay");
+  }
+
+  async restart(): Promise<void> {
+    this.#running.clear();
+    for (const id of this.#ids) await this.#cluster.kill(id);
+    await this.start();
+  }
+
+  /** Fills the store to a few MB below `maxmemory`, so that commands that add data are still admitted. */
+  async fill(): Promise<void> {
+    using client = await this.#cluster.client("n1");
+    await client.call("SELECT", 9);
+    for (let i = 0; typeof (await client.call("SETRANGE", i, 4_000_000, "x")) === "number"; i++);
+    await client.call("DEL", 0, 1);
+    await this.#check("filling the store");
+  }
+
+  async execute(step: LoadStep): Promise<void> {
+    const commands = step.isMulti ? [["MULTI"], ...step.commands, ["EXEC"]] : step.commands;
+    const request = Buffer.concat(
+      commands.map((words) => encodeRequest(words.map((word) => Buffer.from(word, "latin1")))),
+    );
+    const sending = Array.from({ length: step.clients ?? 1 }, () => this.#send(request, step.staysOpen));
+    const [reply] = await Promise.all(sending);
+    await this.#check(`${describe(step).slice(0, 700)} => ${JSON.stringify(reply)}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#timer);
+    for (const socket of this.#sockets) socket.destroy();
+    await this.#cluster[Symbol.asyncDispose]();
+  }
+
+  /** Resolves with the end of the replies. They are not decoded, because they can have gigabytes. */
+  async #send(request: Buffer, staysOpen: boolean = false): Promise<string> {
+    // Each connection stands for another host, since the scripts of one host are delayed after a few aborts.
+    const localAddress = `127.0.1.${1 + (this.#sockets.length % 250)}`;
+    const socket = connect({ ...this.#cluster.addressOf("n1"), localAddress }).on("error", () => {});
+    this.#sockets.push(socket);
+    let tail = "";
+    await new Promise((resolve) => {
+      socket.on("close", resolve);
+      if (staysOpen) socket.pause().write(request, resolve);
+      else {
+        socket.on("data", (bytes) => {
+          tail = (tail + bytes.subarray(-200).toString("latin1")).slice(-200);
+        });
+        socket.write(Buffer.concat([request, encodeRequest(["QUIT"])]));
+      }
+    });
+    return tail;
+  }
+
+  /** Waits until all members have applied the log. Throws if there is a finding. */
+  async #check(input: string): Promise<void> {
+    for (const id of this.#ids)
+      await until(async () => {
+        const reply = await this.#cluster.call(id, "DEL", "absent key").catch(String);
+        return reply === 0 || this.#finding !== undefined;
+      });
+    const peaks = this.#measure();
+    this.#options.trace?.(`peak ${peaks.join(", ")} MiB after ${input}`);
+    if (this.#finding !== undefined) throw new Error(`${this.#finding}\n  input: ${input}`);
+  }
+
+  /** Returns the peak memory of each member in MiB. */
+  #measure(): number[] {
+    return [...this.#running].map(([{ process, stderr }, limitMiB]) => {
+      let peakMiB = 0;
+      try {
+        peakMiB = Math.ceil(memoryOf(process.pid!).peakBytes / 2 ** 20);
+      } catch {
+        this.#finding ??= `crash: ${/^.*(?:FATAL|Error).*$/m.exec(stderr)?.[0] ?? stderr.slice(-300)}`;
+      }
+      if (peakMiB > limitMiB) {
+        this.#finding ??= `memory: ${peakMiB} MiB in a container of ${limitMiB} MiB`;
+        process.kill("SIGKILL");
+      }
+      return peakMiB;
+    });
+  }
+}

@@ -1,0 +1,228 @@
+import type { Load, LoadStep } from "./container.ts";
+import { message } from "./etcd.ts";
+import { single, stepOf, type Words } from "./step.ts";
+import { times } from "./values.ts";
+
+const MiB = 2 ** 20;
+
+/**
+ * Loads that make a member allocate as much as it allows. `scale` is the memory limit in units of 512 MiB.
+ * Sizes grow step by step, because the worst input is the largest one that is still accepted.
+ */
+export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
+  "lua-values": () => ({
+    steps: [
+      "t[i] = {}",
+      "t[i] = i + 0.5",
+      "t['k' .. i] = i",
+      "t[i] = (s .. i):upper()",
+      "t[i] = s:rep(3000):upper()",
+      "t[i] = function() return i end",
+      "t[i] = coroutine.wrap(function() coroutine.yield() end) t[i]()",
+      "t[i] = loadstring('return ' .. i)",
+    ].map(endless),
+  }),
+  "lua-garbage": () => ({
+    steps: [
+      loop(50_000, "t[i % 2000] = (s .. i):upper()"),
+      loop(4e6, "t[i % 100000] = {i}"),
+      loop(100, "t = redis.call('SELECT', 9) and redis.call('GET', 5)"),
+      multi(times(15, () => ["EVAL", "return #('x'):rep(2e7):upper()", "0"])),
+    ],
+  }),
+  "lua-libraries": () => ({
+    steps: [
+      "s = s .. s cjson.encode({s, s})",
+      "s = s .. s cmsgpack.unpack(cmsgpack.pack(s, s))",
+      "cjson.decode('[' .. ('{},'):rep(2 ^ i) .. '1]')",
+      "t = {t, t, s} cjson.encode(t)",
+      "s = s:gsub('.', '%0%0')",
+      "s = s .. s s:reverse() redis.sha1hex(s)",
+      "loadstring(('a=a+a '):rep(2 ^ i))",
+      "for j = 1, 2 ^ i do t[j] = s end redis.call('EXISTS', unpack(t))",
+      "local function f(...) return 1 + f(...) end f(s:byte(1, 7000))",
+    ].map(endless),
+  }),
+  "script-writes": () => ({
+    setup: [single("CONFIG", "SET", "notify-keyspace-events", "KEA"), open(single("PSUBSCRIBE", "*"))],
+    steps: [
+      "redis.call('RPUSH', 'list', s)",
+      "redis.call('SET', i, i, 'EX', 1000)",
+      "redis.call('SETRANGE', i, 6e7, 'x')",
+      "redis.call('ZADD', 'zset', i, i)",
+      "redis.call('PUBLISH', 'channel', i)",
+      "redis.call('PFADD', i, i) redis.call('PFDEBUG', 'TODENSE', i)",
+      "redis.call('XADD', 'stream', '*', 'field', s) t[i] = (s .. i):upper()",
+    ].map(endless),
+  }),
+  notifications: (scale) => ({
+    setup: [
+      single("CONFIG", "SET", "notify-keyspace-events", "KEA"),
+      single("ETCD", "KEEP", ""),
+      open(single("PSUBSCRIBE", "*")),
+    ],
+    steps: growing(1e5 * scale, 1e6 * scale, (count) => [
+      loop(count, "redis.call('SET', 'k', i, 'EX', 100)"),
+    ]),
+  }),
+  "writes-when-full": (scale) => ({
+    steps: [
+      single("SETRANGE", "a", 12e6, "x"),
+      pipeline(
+        times(30 * scale, (i) => [
+          "EVAL",
+          "redis.call('DEL', 'k') redis.call('SETRANGE', KEYS[1], 2e7, 'x')",
+          "1",
+          `${i}`,
+        ]),
+      ),
+    ],
+  }),
+  "groups-when-full": (scale) => ({
+    setup: [
+      loop(50_000, "redis.call('XADD', 'stream', '*', 'f', i)"),
+      loop(100 * scale, "redis.call('XGROUP', 'CREATE', 'stream', i, 0)"),
+    ],
+    steps: times(100 * scale, (i) => single("XREADGROUP", "GROUP", i + 1, "c", "STREAMS", "stream", ">")),
+  }),
+  "cached-scripts": () => ({
+    steps: growing(5_000, 700_000, (count) =>
+      times(8, (i) => script(`local a = ${i} ${"a=a+a ".repeat(count)}`)),
+    ),
+  }),
+  "loaded-scripts": () => ({
+    steps: [
+      pipeline(times(5_000, (i) => ["SCRIPT", "LOAD", `return ${i}`])),
+      single("SCRIPT", "FLUSH"),
+      pipeline(times(400, (i) => ["SCRIPT", "LOAD", `return '${"x".repeat(200_000)}${i}'`])),
+    ],
+  }),
+  strings: () => ({
+    setup: [single("SETRANGE", "a", 60 * MiB, "x"), single("SETRANGE", "short", 11_000, "x")],
+    steps: [
+      ...["COPY a b", "BITOP NOT b a", "APPEND a x", "EXPIRE a 1000", "DUMP a", "GETRANGE a 1 -1"],
+      ...["LCS short short", "MGET a a a a a a a a", "GETSET a x"],
+    ].flatMap(aloneAndNested),
+  }),
+  "long-members": (scale) => collections(4_000 * scale, "s .. i"),
+  "short-members": (scale) => collections(600_000 * scale, "i"),
+  replies: (scale) => ({
+    setup: [
+      single("SESSION", "OPEN", 600_000),
+      single("SETRANGE", "a", 100_000, "x"),
+      single("RPUSH", "list", ...times(100, () => "a")),
+    ],
+    steps: growing(200 * scale, 4_000 * scale, (count) => [
+      multi(times(count, () => ["GET", "a"])),
+      script(repeatedValue(count)),
+      single("SESSION", "ID", 1, count, count, "EVAL", repeatedValue(count), 0),
+      ...aloneAndNested(`SORT list BY nosort${" GET *".repeat(count / 100)}`),
+      { ...open(single("MGET", ...times(count, () => "a"))), clients: 20 },
+    ]),
+  }),
+  "many-readers": (scale) => ({
+    setup: times(scale, (i) => loop(1_500, `redis.call('SADD', 'a', s .. i .. '-${i}')`)),
+    steps: ["SMEMBERS a", "SUNION a a", "SORT_RO a ALPHA", "DUMP a", "SRANDMEMBER a -1500"].map((line) => ({
+      ...stepOf(line.split(" ")),
+      clients: 40,
+    })),
+  }),
+  "long-requests": (scale) => ({
+    steps: growing(8 * MiB, 64 * MiB, (bytes) => {
+      const value = "v".repeat(bytes);
+      return [
+        { ...single("SET", "b", value), clients: 4 * scale },
+        single("RPUSH", "b", ...times(scale, () => value)),
+        single("EVAL", "return ARGV", 0, value),
+        single("PUBLISH", "channel", value),
+        single("ECHO", value),
+      ].flatMap((step) => [step, single("DEL", "b")]);
+    }),
+  }),
+  "many-arguments": (scale) => ({
+    steps: growing(125_000, 1_500_000 * Math.min(scale, 2), (count) => {
+      const words = times(count - (count % 2), String);
+      const heads = ["MSET", "ZADD b", "DEL", "WATCH", "SUBSCRIBE", "EVAL return 0", "SUNION"];
+      return [
+        ...heads.map((head) => stepOf([...head.split(" "), ...words])),
+        multi(words.map(() => ["INCR", "b"])),
+      ].flatMap((step) => [step, single("FLUSHDB")]);
+    }),
+  }),
+  "etcd-ranges": (scale) => {
+    const all = (...more: [number, number][]): string => message([[1, "\0"], [2, "\0"], ...more]);
+    return {
+      setup: [
+        single("ETCD", "KEEP", ""),
+        ...times(15 * scale, (i) => loop(1_000, `redis.call('SET', i .. '-${i}', s)`)),
+      ],
+      steps: [
+        single("ETCD", "RANGE", all()),
+        single("ETCD", "RANGE", all([5, 1], [6, 4])),
+        { ...single("ETCD", "RANGE", all([3, 2_000 * scale])), clients: 40 },
+        single("ETCD", "TXN", message(times(128, () => [2, message([[1, all()]])]))),
+        single("ETCD", "DELETERANGE", all([3, 1])),
+        single("ETCD", "DELETERANGE", all()),
+      ],
+    };
+  },
+};
+
+/** Copies, combines and lists a sorted set of `2 * count` members, and again whenever it has been halved. */
+function collections(count: number, member: string): Load {
+  const batch = count / 10;
+  const lines = [
+    ...["COPY a b", "ZUNIONSTORE b 2 a a", "ZRANGESTORE b a 0 -1", "SORT a ALPHA STORE b", "ZUNION 1 a"],
+    ...["ZRANGE a 0 -1 WITHSCORES", "DUMP a", "ZRANDMEMBER a -5000000", "ZSCAN a 0 COUNT 100000000"],
+  ];
+  return {
+    setup: times(20, (i) => loop(batch, `local i = i + ${i * batch} redis.call('ZADD', 'a', i, ${member})`)),
+    steps: times(3, (round) => [
+      ...lines.flatMap(aloneAndNested),
+      script("return redis.call('RESTORE', 'b', 0, redis.call('DUMP', 'a'))"),
+      single("DEL", "b"),
+      single("ZREMRANGEBYRANK", "a", count >> round, -1),
+    ]).flat(),
+  };
+}
+
+/** Executes a command alone and in a script, and deletes the key `b` after each. */
+function aloneAndNested(line: string): LoadStep[] {
+  const words = line.split(" ");
+  const nested = single("EVAL", "return redis.call(unpack(ARGV))", 0, ...words);
+  return [stepOf(words), single("DEL", "b"), nested, single("DEL", "b")];
+}
+
+function* growing(from: number, to: number, stepsOf: (size: number) => LoadStep[]): Iterable<LoadStep> {
+  for (let size = from; size <= to; size = Math.ceil(size * 1.8)) yield* stepsOf(size);
+}
+
+function repeatedValue(count: number): string {
+  return `local s, t = redis.call('GET', 'a'), {} for i = 1, ${count} do t[i] = s end return t`;
+}
+
+function script(source: string): LoadStep {
+  return single("EVAL", source, 0);
+}
+
+/** A script that repeats `body`, in which `t` is a table and `s` is a string of 10 KB. */
+function loop(count: number, body: string): LoadStep {
+  return script(`local t, s = {}, ('x'):rep(1e4) for i = 1, ${count} do ${body} end`);
+}
+
+/** An endless script. Setting the time limit ends the reduction that follows an aborted script. */
+function endless(body: string): LoadStep {
+  return pipeline([["CONFIG", "SET", "busy-reply-threshold", "5000"], ...loop(1e9, body).commands]);
+}
+
+function pipeline(commands: readonly Words[]): LoadStep {
+  return { commands, isMulti: false };
+}
+
+function multi(commands: readonly Words[]): LoadStep {
+  return { commands, isMulti: true };
+}
+
+function open(step: LoadStep): LoadStep {
+  return { ...step, staysOpen: true };
+}
