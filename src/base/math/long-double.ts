@@ -116,8 +116,8 @@ function nonZero(value: LongDouble | undefined): LongDouble | undefined {
 }
 
 function timesPowerOfTen(digits: bigint, tens: number): LongDouble | undefined {
-  if (tens >= 0) return round(digits * 10n ** BigInt(tens), 0, false);
-  const divisor = 10n ** BigInt(-tens);
+  if (tens >= 0) return round(digits * powerOfTen(tens), 0, false);
+  const divisor = powerOfTen(-tens);
   // Shift left until the quotient has more bits than the mantissa. The remainder then only breaks ties.
   const shift = Math.max(0, bitLength(divisor) - bitLength(digits) + mantissaBits + 2);
   const shifted = digits << BigInt(shift);
@@ -149,7 +149,7 @@ function unlessOverflow(mantissa: bigint, exponent: number): LongDouble | undefi
 
 /** Returns the absolute value in units of 10^-places, rounded to nearest with ties to even. */
 function decimals({ mantissa, exponent }: LongDouble, places: number): bigint {
-  const scaled = (mantissa < 0n ? -mantissa : mantissa) * 10n ** BigInt(places);
+  const scaled = (mantissa < 0n ? -mantissa : mantissa) * powerOfTen(places);
   if (exponent >= 0) return scaled << BigInt(exponent);
   const whole = scaled >> BigInt(-exponent);
   const rest = scaled - (whole << BigInt(-exponent));
@@ -157,8 +157,21 @@ function decimals({ mantissa, exponent }: LongDouble, places: number): bigint {
   return rest > half || (rest === half && (whole & 1n) === 1n) ? whole + 1n : whole;
 }
 
+const smallPowersOfTen: readonly bigint[] = Array.from({ length: 32 }, (_, i) => 10n ** BigInt(i));
+
+function powerOfTen(exponent: number): bigint {
+  return smallPowersOfTen[exponent] ?? 10n ** BigInt(exponent);
+}
+
+const nearest: DataView = new DataView(new ArrayBuffer(8));
+
+/** Returns the number of bits of a value that is not negative. */
 function bitLength(value: bigint): number {
   if (value === 0n) return 0;
+  // The exponent of the nearest double is the answer, unless that is infinite or was rounded up to a power of two.
+  nearest.setFloat64(0, Number(value));
+  const high = nearest.getUint32(0);
+  if ((high & 0xfffff) !== 0 || high >>> 20 < 1023 + 53) return (high >>> 20) - 1022;
   const digits = value.toString(16);
   return digits.length * 4 - (Math.clz32(Number.parseInt(digits[0]!, 16)) - 28);
 }
