@@ -38,6 +38,8 @@ export class WriteQueue {
   /** When a write was last completed, and when a request last failed, in monotonic ms. */
   writtenMs: number = Number.NEGATIVE_INFINITY;
   failedMs: number = Number.NEGATIVE_INFINITY;
+  /** The number of times that `failAll` was called. */
+  failures = 0;
   /** Receives the timings of sampled batches; undefined if tracing is off. */
   tracer: WriteTracer | undefined;
   /** The error for batches that time out before they are proposed, if the proposer knows the cause. */
@@ -271,6 +273,7 @@ export class WriteQueue {
    * Answers all commands with an error, in order: `error` if they were proposed, `unproposedError` if not.
    */
   failAll(error: string, unproposedError: string): void {
+    this.failures++;
     const failed = [...this.#sealed.splice(0), this.open];
     this.#sealedBytes = 0;
     this.#sealedPages = 0;

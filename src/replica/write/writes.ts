@@ -106,6 +106,7 @@ export class Writes {
     const queue = this.#queue;
     // A split write enters the queue only after all its parts.
     const isSplitting = this.#longWrites.watchUnfinished();
+    const { failures } = queue;
     let last = queue.newestWrite;
     let awaitsParts = isSplitting();
     if (last === undefined && !awaitsParts) return false;
@@ -114,7 +115,9 @@ export class Writes {
       drain(): void {
         if (awaitsParts) last = queue.newestWrite ?? last;
         awaitsParts &&= isSplitting();
-        if (awaitsParts || (last !== undefined && !last.isApplied && !last.isDone)) queue.later(waiter);
+        // A member that has stopped, as when it moves to a new shard, may never finish its split writes.
+        if (queue.failures !== failures) onEnd(false);
+        else if (awaitsParts || (last !== undefined && !last.isApplied && !last.isDone)) queue.later(waiter);
         else onEnd(last?.isBegun ?? true);
       },
     };
