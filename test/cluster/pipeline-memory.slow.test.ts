@@ -89,6 +89,15 @@ for (const name of Object.keys(loads)) {
   });
 }
 
+test("a pipeline of RESTORE with a compressed payload exceeds maxmemory by at most one command", async () => {
+  await empty();
+  await leader.call(...source);
+  const payload = await leader.callForBytes("DUMP", "source");
+  assert.ok(payload.length < size / 50);
+  await leader.pipeline(Array.from({ length: count }, (_, i) => ["RESTORE", `${i}`, "0", payload]));
+  assert.ok(Math.abs(Number(await leader.call("DBSIZE")) - freeBytes / size) <= 1);
+});
+
 test("many connections exceed maxmemory by at most one command", async () => {
   const clients = await Promise.all(Array.from({ length: count }, () => cluster.client(followerId)));
   for (const name of ["SET", "SETBIT", "MULTI"]) await check(name, clients, 1);

@@ -47,7 +47,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   if (allowsFullMemory === true) client.isMemoryFull = false;
   const before = out.length;
   const isRead = !state.isInTransaction;
-  const isMeasured = state.scriptGrowth.isEnabled && !isRead && !client.isMemoryFull;
+  const isMeasured = !isRead && !client.isMemoryFull && state.scriptGrowth.shouldMeasure();
   const signature = isMeasured ? signatureOf(x.keyspace, x.command, x.args, 0) : 0;
   const bytesBefore = isMeasured ? state.recordBytes : 0;
   if (isRead) state.budget.begin(now, true);

@@ -9,20 +9,30 @@ import { storedBytesAt } from "../../structures/collections/size.ts";
  * not replicated, and no reply depends on it.
  */
 export class ScriptGrowth {
-  /** Whether calls are measured. The first prediction enables this, so it costs nothing without maxmemory. */
-  isEnabled = false;
+  /** The last signature that could not be predicted, until a call with it has been measured. */
+  #wanted: number | undefined;
+  #callsSinceSample = 0;
   readonly #bytesBySignature = new Map<number, number>();
 
   /** Returns the recent maximum for calls with this signature, or Infinity if none has run. */
   predict(signature: number): number {
-    this.isEnabled = true;
-    return this.#bytesBySignature.get(signature) ?? Number.POSITIVE_INFINITY;
+    const bytes = this.#bytesBySignature.get(signature);
+    if (bytes === undefined) this.#wanted = signature;
+    return bytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether to measure the next call. Never true before the first prediction, and so without maxmemory. */
+  shouldMeasure(): boolean {
+    if (this.#wanted !== undefined) return true;
+    this.#callsSinceSample = (this.#callsSinceSample + 1) % callsPerSample;
+    return this.#callsSinceSample === 0 && this.#bytesBySignature.size > 0;
   }
 
   record(signature: number, bytes: number): void {
     if (this.#bytesBySignature.size > signaturesMax) this.clear();
+    if (signature === this.#wanted) this.#wanted = undefined;
     const earlier = this.#bytesBySignature.get(signature) ?? 0;
-    this.#bytesBySignature.set(signature, Math.max(bytes, Math.floor(earlier * decayPerCall)));
+    this.#bytesBySignature.set(signature, Math.max(bytes, Math.floor(earlier * decayPerSample)));
   }
 
   clear(): void {
@@ -72,8 +82,10 @@ function hashOfScript({ bytes, start, end }: Arguments, index: number, isSource:
 
 /** Enough for hundreds of scripts with dozens of signatures each, in under 1 MiB. */
 const signaturesMax = 16_384;
-/** Halves the weight of an unusually large call after 700 others. */
-const decayPerCall = 0.999;
+/** Halves the weight of an unusually large call after 70 other samples. */
+const decayPerSample = 0.99;
+/** Measuring adds a tenth to a short script. The number is prime, so that alternating scripts are all sampled. */
+const callsPerSample = 7;
 /** These two limits keep the cost of a signature below a microsecond. */
 const measuredKeysMax = 4;
 const hashedBytesMax = 256;
