@@ -81,7 +81,7 @@ export class Server implements ServerContext {
 
   /** Notifies clients of key changes. */
   readonly watches: WatchHub;
-  readonly watchMemory: WatchMemory = new WatchMemory(() => limits.watchesBytesMax);
+  readonly watchMemory: WatchMemory = new WatchMemory(() => this.ownLimits.watchesBytesMax);
   readonly messages: PubSubHub;
   /** Sends invalidation messages for client-side caching. */
   readonly tracking: Tracking;

@@ -26,6 +26,9 @@ export const memoryDivisors = {
   /** An argument can become a key or an element, which needs about 100 bytes while it is added. */
   argumentsMax: 512,
 
+  /** A lease takes 56 bytes and cannot be evicted, so leases get about a tenth of the memory for data. */
+  leasesMax: 1024,
+
   // These grow even when the store is full.
   historyEntryBytesMax: 32,
   scriptsBytesMax: 32,
@@ -50,6 +53,7 @@ export const heapDivisors = {
   watchedKeysMax: 1536,
 
   // These stay allocated between commands, so each gets about an eighth.
+  watchesBytesMax: 6,
   subscriptionsMax: 4096,
   subscribedBytesMax: 32,
   trackedBytesMax: 16,

@@ -386,7 +386,7 @@ export class State {
 
   /** The reason why no further lease may be granted, or "" if one may. */
   get leaseRefusal(): string {
-    const { leasesMax } = limits;
+    const { leasesMax } = this.limits;
     if (this.version < introducedIn.isolatedLimits || this.leases.count < leasesMax) return "";
     return `too many leases: the limit is ${leasesMax}. Revoke some, or wait until they expire`;
   }
