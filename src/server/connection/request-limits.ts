@@ -21,6 +21,9 @@ export function oversizedRequest(
 ): string {
   if (args.count > settings.limits.argumentsMax)
     return `TOO_LARGE the memory of the smallest member allows ${settings.limits.argumentsMax} arguments: split the command`;
+  // A message is copied for the other members, and the arguments of a script become strings.
+  if (3 * (args.to - args.from) > settings.limits.workingBytesMax && (command.publishes || command.script))
+    return `TOO_LARGE the memory of the smallest member allows ${Math.floor(settings.limits.workingBytesMax / 3)} bytes for '${command.fullName}': split the command`;
   if (command.isWrite && hasLongKey(command, args)) return keyTooLong;
   if (command.route !== "local" || args.to - args.from <= limits.keyBytesMax) return "";
   const isPubSub = command.group === "pubsub";
