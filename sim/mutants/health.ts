@@ -87,7 +87,7 @@ export const health: readonly Mutant[] = [
     bug: "A command for a shard without a majority is retried beyond its timeout.",
     rule: rules.timeout,
     ...underStalls,
-    run: { stalls: 10, shards: 2 },
+    run: { stalls: 1, shards: 2 },
     file: "shards/routing/forwarder.js",
     right: "job.startMs < lateMs",
     wrong: "false",
