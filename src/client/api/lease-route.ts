@@ -1,9 +1,11 @@
+import { ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { ClientCluster } from "../cluster/cluster.ts";
 import type { ClientNode } from "../cluster/node.ts";
 import type { ClientShards } from "../cluster/shards.ts";
 import { slotOfCommand } from "../cluster/slots.ts";
 import { KvClientError } from "../errors.ts";
+import { outcomeOf } from "../operations/outcome.ts";
 import { changesConnection, lower } from "./call.ts";
 
 /**
@@ -77,7 +79,11 @@ export class LeaseRoute {
     node: ClientNode,
   ): Promise<boolean> {
     if (!/^MOVED \d+ \S+$|^TRYAGAIN a split/.test(error.message)) return false;
-    await (this.#clusterOf(words) ?? this.#shards.home.cluster).query(node);
+    const cluster = this.#clusterOf(words) ?? this.#shards.home.cluster;
+    await cluster.query(node);
+    const outcome = outcomeOf(new ReplyError(error.message));
+    // If `node` is a load balancer, the next connection must bypass it.
+    if (outcome.type === "elsewhere" && outcome.leader !== undefined) cluster.hinted(outcome.leader, node);
     return error.code === "TRYAGAIN" || this.leadsAway(words, node);
   }
 

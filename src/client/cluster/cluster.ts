@@ -242,8 +242,9 @@ export class ClientCluster {
     }
   }
 
-  /** Returns the node that a redirect names as the leader, and starts a refresh to verify that. */
-  hinted(address: Address): ClientNode | undefined {
+  /** Returns the node that a redirect from `from` names as the leader, and starts a refresh to verify that. */
+  hinted(address: Address, from: ClientNode): ClientNode | undefined {
+    if (this.#topology.redirected(address, from.name)) this.#changed();
     void this.refresh();
     const name = this.#topology.hinted(address);
     return name === undefined ? undefined : this.node(name);

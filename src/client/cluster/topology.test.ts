@@ -118,3 +118,14 @@ test("KVORUM STATUS of a member or an in-memory node is parsed; any other reply 
   );
   assert.ok(!lacksStatusCommand(new ReplyError("LOADING")) && !lacksStatusCommand(status));
 });
+
+test("a configured address that redirects to the member that responded there is not used for it in that term", () => {
+  const topology = new Topology(["balancer:1"], same);
+  topology.learn(report("n1", 1, "n1"), "balancer:1");
+  assert.ok(!topology.redirected({ host: "n1", port: 1 }, "n2:1"));
+  assert.ok(topology.redirected({ host: "n1", port: 1 }, "balancer:1"));
+  topology.learn(report("n1", 1, "n1"), "balancer:1");
+  assert.equal(topology.view.leader, "n1:1");
+  topology.learn(report("n1", 2, "n1"), "balancer:1");
+  assert.equal(topology.view.leader, "balancer:1");
+});

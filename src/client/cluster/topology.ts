@@ -102,6 +102,8 @@ export class Topology {
    * they are known to be reachable.
    */
   readonly #given = new Map<string, string>();
+  /** Seed addresses that have led to both a member and another node in this term, by the ID of that member. */
+  readonly #loadBalancers = new Map<string, string>();
   readonly seeds: Set<string>;
   /** Member IDs, keyed by the client addresses that the servers advertise. */
   #idsByAddress: ReadonlyMap<string, string> = new Map();
@@ -120,14 +122,16 @@ export class Topology {
     const isOther = report.cluster !== "" && this.view.cluster !== "" && report.cluster !== this.view.cluster;
     if (isOther && isLeaderReachable && from !== this.view.leader) return false;
     if (isOther) this.#given.clear();
-    if (this.seeds.has(from) && report.id !== "") this.#given.set(report.id, from);
     const { view } = this;
+    if (isOther || report.term > view.term) this.#loadBalancers.clear();
+    const isDirect = this.#loadBalancers.get(report.id) !== from;
+    if (isDirect && this.seeds.has(from) && report.id !== "") this.#given.set(report.id, from);
     if (!isOther && report.term < view.term) return false;
     // The reporting node does not know this term's leader yet. Keep the current view.
     if (!isOther && report.term === view.term && report.leaderId === undefined) return false;
     const members = new Map<string, string>();
     for (const { id, client } of report.members) {
-      const address = this.#given.get(id) ?? (id === report.id ? from : this.#reached(client));
+      const address = this.#given.get(id) ?? (isDirect && id === report.id ? from : this.#reached(client));
       if (address !== undefined) members.set(id, address);
     }
     this.#idsByAddress = new Map(
@@ -145,6 +149,22 @@ export class Topology {
    */
   hinted(address: Address): string | undefined {
     return this.#given.get(this.#idsByAddress.get(formatAddress(address)) ?? "") ?? this.#reached(address);
+  }
+
+  /**
+   * Processes a redirect from the node at `from`, and returns whether the view changed. No member redirects to
+   * itself. So if the target has responded at `from` before, that is a load balancer, and the target is reached
+   * at its advertised address instead.
+   */
+  redirected(target: Address, from: string): boolean {
+    const id = this.#idsByAddress.get(formatAddress(target)) ?? "";
+    const direct = this.#reached(target);
+    if (this.#given.get(id) !== from || direct === undefined || direct === from) return false;
+    this.#given.delete(id);
+    this.#loadBalancers.set(id, from);
+    const members = new Map(this.view.members).set(id, direct);
+    this.view = { ...this.view, members, leader: members.get(this.view.leaderId ?? "") };
+    return true;
   }
 
   #reached(address: Address | undefined): string | undefined {

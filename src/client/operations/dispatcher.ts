@@ -367,14 +367,19 @@ export class Dispatcher implements Owner {
     )
       operation.fail(answeredError(new ReplyError(crossShard), operation.isInDoubt));
     else if (shard !== operation.shard) this.#try(operation);
-    else this.#redirect(operation, address && shard.cluster.hinted(address));
+    else this.#redirect(operation, address && shard.cluster.hinted(address, operation.node!));
   }
 
   #redirect(operation: Operation, node: ClientNode | undefined): void {
+    const { attempts, redirectedAttempt, sentUnder } = operation;
+    // Later attempts follow only one redirect after each backoff, because nodes may name each other.
+    const mayFollow = attempts <= promptTries || attempts !== redirectedAttempt;
     // Do not follow a redirect for a stale read: the target may not have all of this client's writes.
-    const isOpen = !operation.sentUnder.isStale && operation.attempts <= promptTries;
-    if (node === undefined || !isOpen || node.isBackingOff) this.#retry(operation);
-    else this.#sendTo(operation, node, operation.sentUnder);
+    if (node === undefined || !mayFollow || sentUnder.isStale || node.isBackingOff) this.#retry(operation);
+    else {
+      operation.redirectedAttempt = attempts + 1;
+      this.#sendTo(operation, node, sentUnder);
+    }
   }
 
   /**

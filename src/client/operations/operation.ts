@@ -62,6 +62,8 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
   sentUnder: Consistency;
   /** Number of attempts so far. */
   attempts = 0;
+  /** The number of the last attempt that followed a redirect. */
+  redirectedAttempt = 0;
   /** Whether an attempt has an unknown outcome, so that the write may have been applied. */
   isInDoubt = false;
   /** Whether the operation is counted in `node.inFlight`. */
