@@ -423,7 +423,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
         if (message.isLeader) this.#proposer.numbering.postponeResend();
         break;
       case "forwardReply":
-        if (this.#proposer.numbering.answered(message)) this.#proposer.runSoon();
+        this.#proposer.forwardAnswered(message);
         break;
       default:
         this.#onMessage(message);

@@ -132,6 +132,17 @@ class Node {
     return this.numbering.answered({ type: "forwardReply", ...envelope });
   }
 
+  replyFrom(from: string, sequence: number): void {
+    this.#proposer.forwardAnswered({
+      type: "forwardReply",
+      from,
+      to: "n1",
+      session,
+      sequence,
+      refusal: undefined,
+    });
+  }
+
   lead(term: number): void {
     this.term = term;
     this.leads = true;
@@ -184,6 +195,18 @@ test("the leader gets one batch at a time: the next after it confirms that it pr
   node.clock.move(200);
   node.resume();
   assert.deepEqual(node.numbers, [1, 2, 2]);
+});
+
+test("a late reply from the previous leader does not acknowledge a batch", () => {
+  const node = Node.withSession();
+  const batch = node.batch();
+  node.offer(batch);
+  node.follow(2, "n3");
+  node.resume();
+  node.replyFrom("n2", 1);
+  assert.equal(node.numbering.next, batch);
+  node.replyFrom("n3", 1);
+  assert.equal(node.numbering.next, undefined);
 });
 
 test("an unanswered batch is resent after a timeout, and not before", () => {

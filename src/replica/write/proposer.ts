@@ -145,6 +145,11 @@ export class Proposer {
     );
   }
 
+  /** Handles the reply to a forwarded batch. That of a former leader says nothing about the current leader's log. */
+  forwardAnswered(reply: ForwardReply): void {
+    if (reply.from === this.#consensus.leaderId && this.numbering.answered(reply)) this.runSoon();
+  }
+
   /** Treats the forwarded batch as acknowledged if it is among these entries of the leader. */
   replicated(entries: readonly Entry[]): void {
     if (this.numbering.next === undefined) return;
