@@ -9,6 +9,17 @@ export interface MachineTimeOptions {
   readonly rate: number;
 }
 
+/** How far the clocks of a machine have been from true time so far. */
+interface Errors {
+  rateMin: number;
+  rateMax: number;
+  /** The extremes of wall time minus the true time since the start of the run. */
+  offsetMinMs: number;
+  offsetMaxMs: number;
+  /** The true time for which the monotonic clock was stopped. */
+  stoppedMs: number;
+}
+
 /** The clocks of a machine, which outlive its processes. They can drift, jump, freeze and stop. */
 export class MachineTime {
   readonly #scheduler: Scheduler;
@@ -24,6 +35,7 @@ export class MachineTime {
   /** The true time at which the machine went to sleep, or undefined if it is awake. */
   #asleepSinceMs: number | undefined;
   #sleptMs = 0;
+  readonly #errors: Errors;
   /** The uptime in ms at which the wall clock last jumped significantly. */
   wallSetMs: number = Number.NEGATIVE_INFINITY;
 
@@ -33,6 +45,13 @@ export class MachineTime {
     this.#rate = rate;
     this.#wallOffsetMs = wallMs;
     this.#sinceMs = scheduler.nowMs;
+    const offsetMs = wallMs - scheduler.nowMs;
+    this.#errors = { rateMin: 1, rateMax: 1, offsetMinMs: offsetMs, offsetMaxMs: offsetMs, stoppedMs: 0 };
+  }
+
+  errors(): Readonly<Errors> {
+    this.#recordErrors();
+    return this.#errors;
   }
 
   monotonicMs(): number {
@@ -61,6 +80,7 @@ export class MachineTime {
 
   /** Sets the wall clock forward or back. */
   jumpWall(byMs: number): void {
+    this.#recordErrors();
     this.#wallOffsetMs += byMs;
     if (Math.abs(byMs) > limits.wallClockOffMsMax) this.wallSetMs = this.upMs();
   }
@@ -71,6 +91,7 @@ export class MachineTime {
 
   /** Unfreezes the wall clock, which jumps to where it would have been. */
   thawWall(): void {
+    this.#recordErrors();
     const frozenMs = this.wallMs();
     this.#frozenWallMs = undefined;
     if (this.wallMs() - frozenMs > limits.wallClockUnsteadyMs) this.wallSetMs = this.upMs();
@@ -104,7 +125,19 @@ export class MachineTime {
     this.#wallOffsetMs += sleptMs;
   }
 
+  /** Must be called before a clock changes its speed or is set. */
+  #recordErrors(): void {
+    const errors = this.#errors;
+    const offsetMs = this.wallMs() - this.#scheduler.nowMs;
+    errors.rateMin = Math.min(errors.rateMin, this.#rate);
+    errors.rateMax = Math.max(errors.rateMax, this.#rate);
+    errors.offsetMinMs = Math.min(errors.offsetMinMs, offsetMs);
+    errors.offsetMaxMs = Math.max(errors.offsetMaxMs, offsetMs);
+  }
+
   #settle(): void {
+    this.#recordErrors();
+    if (this.#isStopped) this.#errors.stoppedMs += this.#scheduler.nowMs - this.#sinceMs;
     this.#atMs = this.monotonicMs();
     this.#sinceMs = this.#scheduler.nowMs;
   }

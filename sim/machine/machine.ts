@@ -48,6 +48,8 @@ export class SimMachine {
    * repaired.
    */
   hasDiskFault = false;
+  /** The true time at which the last pause ended. */
+  resumedMs = 0;
   readonly #world: SimWorld;
   readonly #random: Prng;
   readonly #program: Program;
@@ -151,6 +153,7 @@ export class SimMachine {
   resume(): void {
     this.#world.trace.note(`${this.id} goes on`);
     this.#command++;
+    this.resumedMs = this.#world.scheduler.nowMs;
     this.time.resume();
     this.process!.resume();
   }

@@ -48,6 +48,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "keys-survive-lease": { seconds: 5 },
   "acknowledged-comes-again": { seconds: 5 },
   "members-share-session-limit": { seconds: 15, voters: 3, faults: ["crash"], clients: 1, ...noPrograms },
+  "time-behind-log": { seconds: 12, clients: 1, ...noPrograms },
   "write-after-freeze": oneSplit,
   "stale-read-at-parent": oneSplit,
   "session-id-reused": oneSplit,
@@ -59,6 +60,7 @@ const knownSeeds: Readonly<Record<string, number>> = {
   "members-share-session-limit": 15,
   "log-not-synced": 3,
   "keys-survive-lease": 2,
+  "time-behind-log": 5,
 };
 
 for (const [name, small] of Object.entries(smallRuns)) {

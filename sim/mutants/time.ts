@@ -33,6 +33,21 @@ export const time: readonly Mutant[] = [
     wrong: "false",
   },
   {
+    name: "time-behind-log",
+    bug: "A restarted member continues from the time of the entries that it knows to be committed.",
+    rule: "Cluster time advances while there is a leader, even after all members have crashed.",
+    point: 18,
+    foundBy: ["simulator"],
+    run: { faults: ["machine off", "transfer"] },
+    file: "replica/pipeline.js",
+    right: "time.adoptLeaderTime(this.#recoveredTimeMs)",
+    wrong: "time.adoptLeaderTime(this.#engine.now)",
+    also: {
+      right: "this.progress;\n        this.time.notBefore(this.#engine.now);",
+      wrong: "this.progress;",
+    },
+  },
+  {
     name: "sleep-not-counted",
     bug: "The monotonic clock is trusted although it stops while a machine is suspended.",
     rule: "Leases, election timeouts and TTLs keep running while a machine is suspended.",

@@ -26,6 +26,7 @@ import type { ExecutedWrite, Execution } from "./observed-engine.ts";
 import { RaftObserver, votersOf } from "./raft-observer.ts";
 import type { Pending, Recorder } from "./recorder.ts";
 import { Seen } from "./seen.ts";
+import { TimeObserver } from "./time-observer.ts";
 
 const uncommittedBytes = "bytes of uncommitted entries";
 /**
@@ -55,6 +56,7 @@ export class ClusterObserver implements NodeObserver {
   onDied: (nodeProcess: NodeProcess) => void = () => {};
   readonly #world: SimWorld;
   readonly #nodes: readonly SimNode[];
+  readonly #time: TimeObserver;
   readonly #recorder: () => Recorder;
   readonly #seen: Map<SimNode, Seen> = new Map();
   readonly #votes: SentVote[] = [];
@@ -92,6 +94,7 @@ export class ClusterObserver implements NodeObserver {
     this.membersInForce = new MembersInForce(showMembers(first));
     this.#world = world;
     this.#nodes = nodes;
+    this.#time = new TimeObserver(world, nodes);
     this.#recorder = recorder;
     world.network.addressee = (sender, message) => this.#addressee(this.#nodeProcesses.get(sender)!, message);
     world.network.admits = (letter) => this.#admits(letter);
@@ -99,6 +102,7 @@ export class ClusterObserver implements NodeObserver {
 
   /** Observes the nodes that have changed. Must be called after each event. */
   look(): void {
+    this.#time.look();
     for (const node of this.#nodes) {
       const { nodeProcess } = node;
       if (nodeProcess === undefined || nodeProcess.isStray) continue;
@@ -142,7 +146,7 @@ export class ClusterObserver implements NodeObserver {
   finish(): readonly Violation[] {
     const { checkers, raftObserver, memberChanges, membersInForce, snapshotWaits, bounds, settlement } = this;
     const all = [checkers, raftObserver, memberChanges, membersInForce, snapshotWaits, bounds, settlement];
-    return [...this.violations.all, ...all.flatMap((checker) => checker.finish())];
+    return [...this.violations.all, ...this.#time.finish(), ...all.flatMap((checker) => checker.finish())];
   }
 
   // Events from the nodes

@@ -118,6 +118,11 @@ export class SimNode {
     return () => nodeProcess.died();
   }
 
+  /** The member of the live process, unless that runs on an old copy of its directory. */
+  get member(): Member | undefined {
+    return this.alive?.isStray === false ? this.alive.member : undefined;
+  }
+
   /** The current process, if it is alive. */
   get alive(): NodeProcess | undefined {
     return this.nodeProcess?.process.isAlive === true ? this.nodeProcess : undefined;

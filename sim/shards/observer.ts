@@ -1,6 +1,7 @@
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { Owners } from "../checkers/shards/owners.ts";
+import { TimeObserver } from "../run/time-observer.ts";
 import type { SimWorld } from "../world/world.ts";
 import type { ShardNode } from "./node.ts";
 import type { Steps } from "./steps.ts";
@@ -13,6 +14,7 @@ export class ShardObserver {
   readonly #world: SimWorld;
   readonly #nodes: readonly ShardNode[];
   readonly #steps: Steps;
+  readonly #time: TimeObserver;
   readonly #owners = new Owners();
   readonly #states = new Violations("states");
   readonly #keys = new Violations("keys");
@@ -24,12 +26,14 @@ export class ShardObserver {
   constructor(world: SimWorld, nodes: readonly ShardNode[], steps: Steps) {
     this.#world = world;
     this.#nodes = nodes;
+    this.#time = new TimeObserver(world, nodes);
     this.#steps = steps;
     this.#seen = nodes.map(() => ({ steps: 0, index: 0 }));
   }
 
   /** Must be called after each event. */
   look(): void {
+    this.#time.look();
     for (let at = 0; at < this.#nodes.length; at++) {
       const [node, seen] = [this.#nodes[at]!, this.#seen[at]!];
       const steps = node.machine.process?.steps ?? 0;
@@ -68,7 +72,7 @@ export class ShardObserver {
   }
 
   finish(): readonly Violation[] {
-    return [...this.#owners.finish(), ...this.#states.all, ...this.#keys.all];
+    return [...this.#owners.finish(), ...this.#time.finish(), ...this.#states.all, ...this.#keys.all];
   }
 
   #hash({ id, member, ownership, running }: ShardNode): void {

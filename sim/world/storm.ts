@@ -31,6 +31,9 @@ const syncsAfterSnapshot = 4;
 const crashLoopsMax = 4;
 const crashLoopUptimeMsMax = 300;
 
+/** The probability that a machine goes off together with the others. */
+const powerFailureChance = 0.2;
+
 /** Performs administrative actions on the nodes at the worst possible moments. */
 export interface Operator {
   /** Injects and counts a fault if that is possible now. The operator also ends the fault. */
@@ -128,8 +131,11 @@ export class Storm {
   #begin(fault: MachineFault, machine: SimMachine): (() => void) | undefined {
     switch (fault) {
       case "crash":
+        return this.#crash(machine, true);
       case "machine off":
-        return this.#crash(machine, fault === "crash");
+        return this.#random.chance(powerFailureChance)
+          ? this.#failPower(machine)
+          : this.#crash(machine, false);
       case "pause":
         machine.pause();
         return resumeMachine(machine);
@@ -207,6 +213,15 @@ export class Storm {
         isMachineOn,
       );
     };
+  }
+
+  /** Turns off all machines at once. Sometimes `survivor` stays on, and keeps counting time on its own. */
+  #failPower(survivor: SimMachine): () => void {
+    const hasSurvivor = this.#random.chance(0.3);
+    const victims = this.#world.machines.filter((one) => one.isUp && !(hasSurvivor && one === survivor));
+    this.#world.faults.count("power failure");
+    for (const machine of victims) machine.crash(this.#random.pick(crashKinds), { isMachineOn: false });
+    return () => victims.forEach(startAgain);
   }
 
   /**

@@ -23,7 +23,7 @@ import {
   isVoterIn,
 } from "./members/members.ts";
 import { committedIndex, isMissingEntries, repairLostLogEnd } from "./snapshots/lost-log-end.ts";
-import { type Base, type Loaded, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
+import { type Base, type Loaded, lastTimeAfter, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
 
 /** The result of recovery, from which a `Member` is built. */
 export interface Recovered {
@@ -34,6 +34,8 @@ export interface Recovered {
   /** The configurations in the log, in order. */
   readonly configurations: readonly PlacedConfiguration[];
   readonly state: AppliedState;
+  /** The last cluster time in the state or in the log, whose end may not be applied yet; at most 0 if there is none. */
+  readonly timeMs: number;
   /** Index of the snapshot that was loaded; 0 if there was none. */
   readonly snapshotIndex: LogIndex;
 }
@@ -89,7 +91,9 @@ export class Loader {
     const { state, fork } = await this.#replay(log, base, first);
     if (fork !== undefined) return this.fork(fork, state);
     const hardState = await directory.hardState();
-    return { log, hardState, first, configurations: configurationsOf(log), state, snapshotIndex: base.index };
+    const timeMs = Math.max(this.#engine.now, await lastTimeAfter(log, state.index));
+    const configurations = configurationsOf(log);
+    return { log, hardState, first, configurations, state, timeMs, snapshotIndex: base.index };
   }
 
   /** Turns the directory into that of a new shard's member. `state` ends with the entry that froze its slots. */
@@ -100,7 +104,15 @@ export class Loader {
     this.#options.cluster?.peers.groupChanged?.();
     this.#logger.info(`this node is a member of the new shard ${fork.shard} from entry ${placed.index} on`);
     const snapshotIndex = directory.snapshots.newest()?.index ?? 0;
-    return { log, hardState, first: emptyConfiguration, configurations: [placed], state, snapshotIndex };
+    return {
+      log,
+      hardState,
+      first: emptyConfiguration,
+      configurations: [placed],
+      state,
+      timeMs: this.#engine.now,
+      snapshotIndex,
+    };
   }
 
   /** Replaces the engine's state with the snapshot that has just been received, which ends at `index`. */

@@ -282,6 +282,11 @@ export class Member implements Replica, Administration {
     return this.#pipeline.time.estimate();
   }
 
+  /** The cluster time of the applied state, and the deadlines that depend on it. */
+  get deadlines(): Pick<Engine, "now" | "wallAheadMs" | "earliestDeadline" | "hasTtls" | "waiters"> {
+    return this.#engine;
+  }
+
   /** Whether all accepted commands have been answered. */
   get isAtRest(): boolean {
     return this.#pipeline.queue.isIdle;

@@ -55,6 +55,8 @@ export interface PipelineParts {
   readonly condition: Condition;
   /** The last entry and the configuration that recovery applied. */
   readonly state: AppliedState;
+  /** See `Recovered.timeMs`. */
+  readonly timeMs: number;
   readonly consensus: ConsensusParts;
   readonly pacer: ApplyPacer;
   /** Receives the peer messages with which members compare their state hashes and request snapshots. */
@@ -100,6 +102,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   readonly #kept: KeptReplies;
   readonly #proposer: Proposer;
   readonly #outages: Outages;
+  readonly #recoveredTimeMs: number;
   /** The batch that each member has forwarded while this node is taking over as the leader. */
   readonly #earlyForwards = new Map<NodeId, Forward>();
   /** Whether the apply loop has new work. */
@@ -150,7 +153,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       offer: (args, db, origin) => queue.addWrite(args, db, origin, quorums.wanted(0), pagesPerWait),
     });
     const outages = new Outages({ engine, time, consensus, progress, log });
-    const ownEntries = new OwnEntries({ engine, time, consensus, progress, outages });
+    const ownEntries = new OwnEntries({ engine, time, consensus, progress, outages, condition });
     const numbering = new Numbering(label, nodeSessionMs, clock);
     const versionGate = new VersionGate({ engine, clock, consensus, writeTimeoutMs });
     const { skipped } = directory;
@@ -162,6 +165,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.#quorums = quorums;
     this.#kept = kept;
     this.#outages = outages;
+    this.#recoveredTimeMs = parts.timeMs;
     this.waiting = waiting;
     this.ownEntries = ownEntries;
     this.#proposer = new Proposer({
@@ -220,9 +224,9 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   start(): Promise<void> {
     const { consensus, time } = this;
     // After the whole cluster was down, the members' wall clocks may disagree widely. So only a sole voter
-    // resumes from its wall clock. Others continue from the time of the last applied entry.
-    if (consensus.isAlone) time.resume(this.#engine.now);
-    else time.adoptLeaderTime(this.#engine.now);
+    // resumes from its wall clock. Others continue from the last time in their log.
+    if (consensus.isAlone) time.resume(this.#recoveredTimeMs);
+    else time.adoptLeaderTime(this.#recoveredTimeMs);
     this.#condition.loaded(consensus.isAlone);
     this.waiting.loaded();
     // If the disk failed during recovery, serve only reads.
@@ -483,6 +487,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     if (!this.#isOpen) return;
     const { consensus, reads } = this;
     const { applied } = this.progress;
+    this.time.notBefore(this.#engine.now);
     if (this.#kept.hasReplies) this.#kept.release(this.#clock.monotonicMs() - this.#timeoutMs);
     this.changes.applied(applied);
     // A member that restarts without a quorum must not serve its data with older passwords.

@@ -83,6 +83,7 @@ export class Supervisor implements SnapshotInstaller {
         clock,
         condition,
         state,
+        timeMs: recovered.timeMs,
         settings: settingsOf(options),
         consensus: this.#consensusParts(recovered),
         pacer,

@@ -20,6 +20,11 @@ export const dataLimits = {
    */
   clusterTimeSlew: 0.1,
   /**
+   * The interval at which an idle cluster logs the time while TTLs are running. A crash of all members extends
+   * TTLs by up to this much beyond the downtime. Each entry costs one fsync on every member.
+   */
+  idleTimeEntryMs: 1_000,
+  /**
    * How long the leader's wall clock must be stable after a jump before absolute expiry times follow it. This
    * lets NTP correct a wrong initial time, and keys expire at most a few seconds late.
    */

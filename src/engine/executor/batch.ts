@@ -29,6 +29,10 @@ export function writeBatchTime(payload: Buffer, timeMs: number): void {
   payload.writeDoubleLE(timeMs, 0);
 }
 
+export function readBatchTime(payload: Buffer): number {
+  return payload.readDoubleLE(0);
+}
+
 /** Builds the payload of a log entry with one command that the leader issues itself, not for a client. */
 export function encodeEntry(timeMs: number, { bytes, from, to }: Arguments): Buffer {
   const payload = Buffer.alloc(batchHeaderBytes + 1 + to - from);
@@ -75,7 +79,7 @@ export class BatchReader {
 
   begin(payload: Buffer): void {
     assert(payload.length >= batchHeaderBytes, "an entry of commands begins with its time");
-    this.timeMs = payload.readDoubleLE(0);
+    this.timeMs = readBatchTime(payload);
     this.#payload = payload;
     this.#at = batchHeaderBytes;
     this.#prefetchedTo = 0;

@@ -249,6 +249,12 @@ export class State {
     return earliest;
   }
 
+  /** Whether any key, hash field or lease will expire. */
+  get hasTtls(): boolean {
+    const { leases, keyspaces } = this;
+    return Number.isFinite(leases.earliest) || keyspaces.some((one) => Number.isFinite(one.earliestDeadline));
+  }
+
   /** Whether anything expires at or before the cluster time `timeMs`. */
   isDue(timeMs: number): boolean {
     const { context } = this;

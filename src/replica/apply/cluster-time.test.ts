@@ -70,6 +70,8 @@ test("a follower adopts the leader's time, regardless of its own clocks", () => 
   clocks.pass(100);
   time.adoptLeaderTime(500_500);
   assert.equal(time.estimate(), 501_100);
+  time.adoptLeaderTime(400_000, 2);
+  assert.equal(time.estimate(), 400_000, "the leader of a new term may have restarted");
 });
 
 test("a new leader continues from the highest estimate it knows", () => {
@@ -144,6 +146,17 @@ test("a wall clock that does not stay where it was set is not followed", () => {
   assert.equal(leader.time.estimate(), leader.clocks.wall);
 });
 
+test("the time for which a leader was blocked does not show that a wall clock is steady", () => {
+  const leader = new Leader();
+  leader.clocks.wall += 60_000;
+  leader.pass(100);
+  leader.clocks.pass(3_300);
+  leader.pass(2_500);
+  assert.deepEqual(leader.corrections, []);
+  leader.pass(500);
+  assert.deepEqual(leader.corrections, [60_000]);
+});
+
 test("cluster time itself converges on a wall clock that is off by less than a second", () => {
   const leader = new Leader();
   leader.clocks.wall += 900;
@@ -182,6 +195,14 @@ test("wall time is corrected when most voters' clocks disagree with it, whether 
     assert.equal(leader.corrections.length, 1, `${own}, ${others}`);
     assert.ok(Math.abs(leader.corrections[0]! - hour) <= 300);
   }
+});
+
+test("a leader with a wrong wall clock converges on the others' clocks, and does not overtake them", () => {
+  const leader = new Leader();
+  leader.others.push(200, 200);
+  leader.clocks.wall += 3_600_000;
+  leader.pass(10_000);
+  assert.equal(leader.time.estimate(), 1_010_200);
 });
 
 test("a member's wall clock report may arrive late", () => {

@@ -3,7 +3,13 @@ import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { introducedIn } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { NodeId } from "../../raft/types.ts";
+import type { NodeId, Term } from "../../raft/types.ts";
+import { sleepMsMax } from "../tick.ts";
+
+/** A longer time between two ticks means that the node was blocked, and could not observe any clock. */
+const tickGapMsMax = 2 * sleepMsMax;
+/** The fraction by which the speeds of two working clocks can differ: NTP adjusts each by up to 500 ppm. */
+const driftMax = 0.001;
 
 /**
  * Estimates cluster time, the timestamp in log entries. It advances with the leader's monotonic clock and
@@ -25,8 +31,9 @@ import type { NodeId } from "../../raft/types.ts";
  * In engine version 1 (the oldest rules for applying log entries) the offset is always 0, and cluster time
  * slews toward wall time however far off it is.
  *
- * A follower uses the highest time that a leader has sent it, plus the monotonic time since then. It ignores
- * its own wall clock, which may be far off, even at the moment when it becomes leader.
+ * A follower uses the highest time that its latest leader has sent it, plus the monotonic time since then. It
+ * ignores its own wall clock, which may be far off, even at the moment when it becomes leader. After a restart,
+ * it continues from the last time in its log.
  */
 export class ClusterTime {
   readonly #clock: Clock;
@@ -35,18 +42,21 @@ export class ClusterTime {
   /** Estimated cluster time at the monotonic time `#monotonicMs`. */
   #timeMs: number;
   #monotonicMs: number;
-  /** The highest cluster time that other nodes are known to have seen. */
+  /** The highest cluster time of an applied entry, or from the leader of `#leaderTerm`. */
   #knownMs = 0;
+  #leaderTerm: Term = 0;
   /**
-   * The offset from cluster time to the wall clock, observed after the wall clock jumped. It has been steady
-   * since the monotonic time `#steppedAtMs`.
+   * The offset from cluster time to the wall clock, observed after the wall clock jumped. It has been observed
+   * to be steady for `#steadyMs`, which is undefined if there is no jump.
    */
   #steppedOffsetMs = 0;
-  #steppedAtMs = Number.POSITIVE_INFINITY;
+  #steadyMs: number | undefined;
+  /** The monotonic time at which that offset was last observed. */
+  #observedAtMs = 0;
   /** How far this leader's wall clock is ahead of the voters' median; 0 if it is within tolerance. */
   #clockErrorMs = 0;
-  /** How far each other member's wall clock is ahead of cluster time, as reported to this leader. */
-  readonly #othersAheadMs = new Map<NodeId, number>();
+  /** What each other member's wall clock showed at a monotonic time, as reported to this leader. */
+  readonly #otherClocks = new Map<NodeId, { readonly wallMs: number; readonly atMs: number }>();
 
   /** Starts from this machine's wall clock. */
   constructor(clock: Clock, engine: Pick<Engine, "version" | "wallAheadMs">, leads: boolean) {
@@ -91,17 +101,16 @@ export class ClusterTime {
     this.#clockErrorMs = isWrong ? ownAheadMs - medianMs : 0;
     const aheadMs = ownAheadMs - this.#clockErrorMs;
     if (Math.abs(aheadMs - wallAheadMs) <= limits.wallClockOffMsMax) {
-      this.#steppedAtMs = Number.POSITIVE_INFINITY;
+      this.#steadyMs = undefined;
       return undefined;
     }
     const isSteady = Math.abs(aheadMs - this.#steppedOffsetMs) <= limits.wallClockUnsteadyMs;
-    if (!isSteady || this.#steppedAtMs === Number.POSITIVE_INFINITY) {
+    if (!isSteady || this.#steadyMs === undefined) {
       this.#steppedOffsetMs = aheadMs;
-      this.#steppedAtMs = this.#monotonicMs;
-    }
-    return this.#monotonicMs - this.#steppedAtMs >= limits.wallClockSteadyMs
-      ? Math.round(aheadMs)
-      : undefined;
+      this.#steadyMs = 0;
+    } else this.#steadyMs += Math.min(this.#monotonicMs - this.#observedAtMs, tickGapMsMax);
+    this.#observedAtMs = this.#monotonicMs;
+    return this.#steadyMs >= limits.wallClockSteadyMs ? Math.round(aheadMs) : undefined;
   }
 
   /**
@@ -111,24 +120,30 @@ export class ClusterTime {
   #medianAheadMs(ownAheadMs: number, otherVoters: readonly NodeId[]): number {
     if (otherVoters.length === 0) return ownAheadMs;
     const { wallAheadMs } = this.#engine;
-    const all = [ownAheadMs, ...otherVoters.map((id) => this.#othersAheadMs.get(id) ?? wallAheadMs)];
+    const all = otherVoters.map((id) => {
+      const other = this.#otherClocks.get(id);
+      return other === undefined
+        ? wallAheadMs
+        : other.wallMs + (this.#monotonicMs - other.atMs) - this.#timeMs;
+    });
+    all.push(ownAheadMs);
     if (all.length % 2 === 0) all.push(wallAheadMs);
     return all.sort((a, b) => a - b)[(all.length - 1) / 2]!;
   }
 
   /**
    * Records another member's wall clock, if this node is the leader. Message delay makes a clock appear slow,
-   * so if two readings differ by at most a second, the higher offset is kept.
+   * so if two readings differ by at most a second, the higher one is kept.
    */
   recordWallTime(from: NodeId, wallMs: number): void {
     if (!this.#leads) return;
-    const aheadMs = wallMs - this.estimate();
-    const beforeMs = this.#othersAheadMs.get(from) ?? Number.NEGATIVE_INFINITY;
-    const isSame = Math.abs(aheadMs - beforeMs) <= limits.wallClockOffMsMax;
-    this.#othersAheadMs.set(from, isSame ? Math.max(aheadMs, beforeMs) : aheadMs);
+    const atMs = this.#clock.monotonicMs();
+    const before = this.#otherClocks.get(from);
+    const delayMs = before === undefined ? 0 : before.wallMs + (atMs - before.atMs) * (1 - driftMax) - wallMs;
+    if (delayMs <= 0 || delayMs > limits.wallClockOffMsMax) this.#otherClocks.set(from, { wallMs, atMs });
   }
 
-  /** The highest cluster time that a leader has sent to this node, or that an applied entry had. */
+  /** The highest cluster time that the latest leader has sent to this node, or that an applied entry had. */
   get knownMs(): number {
     return this.#knownMs;
   }
@@ -138,14 +153,18 @@ export class ClusterTime {
     if (leads === this.#leads) return;
     this.#resetTo(this.estimate());
     this.#leads = leads;
-    this.#steppedAtMs = Number.POSITIVE_INFINITY;
+    this.#steadyMs = undefined;
     this.#clockErrorMs = 0;
-    this.#othersAheadMs.clear();
+    this.#otherClocks.clear();
   }
 
-  /** Adopts the leader's time. A follower whose clock ran too fast steps back to it. */
-  adoptLeaderTime(timeMs: number): void {
-    if (this.#leads || timeMs <= this.#knownMs) return;
+  /**
+   * Adopts the time of the leader of `term`. A follower steps back to it if its clock ran too fast, or if it has
+   * counted the downtime of a new leader.
+   */
+  adoptLeaderTime(timeMs: number, term: Term = 0): void {
+    if (this.#leads || (term === this.#leaderTerm && timeMs <= this.#knownMs)) return;
+    this.#leaderTerm = term;
     if (timeMs < this.estimate()) reached("clock-ahead-of-leader");
     this.#knownMs = timeMs;
     this.#resetTo(timeMs);
@@ -154,7 +173,8 @@ export class ClusterTime {
   /** Advances the estimate to the time of an applied entry, if that is later. */
   notBefore(timeMs: number): void {
     this.#knownMs = Math.max(this.#knownMs, timeMs);
-    if (timeMs <= this.estimate()) return;
+    // The first comparison usually saves reading the clocks.
+    if (timeMs <= this.#timeMs || timeMs <= this.estimate()) return;
     reached("clock-behind-entries");
     this.#resetTo(timeMs);
   }

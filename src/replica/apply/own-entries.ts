@@ -1,10 +1,12 @@
+import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { encodeEntry } from "../../engine/executor/batch.ts";
+import { batchHeaderBytes, encodeEntry, writeBatchTime } from "../../engine/executor/batch.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { encodeEngineVersion, engineVersionMax, introducedIn } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { EntryKind, NodeId, Refusal } from "../../raft/types.ts";
+import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import { extensionCommand, needsExtension } from "./extension.ts";
@@ -21,6 +23,7 @@ export interface OwnEntriesParts {
   readonly consensus: Consensus;
   readonly progress: ApplyProgress;
   readonly outages: Outages;
+  readonly condition: Pick<Condition, "trouble">;
 }
 
 /**
@@ -28,7 +31,8 @@ export interface OwnEntriesParts {
  * at the same log index:
  *
  * - Raise the engine version (the version of the rules for applying entries), if all members support a newer one.
- * - Correct the stored offset from cluster time to wall time, when most voters' clocks disagree with it.
+ * - Record the time: cluster time while the cluster is idle, and its offset to wall time when most voters'
+ *   clocks disagree with the stored one.
  * - Remove the blocked clients of a member that seems to be down.
  * - Extend the leases and sessions that could not be renewed during a pause, and the leases after an outage.
  *
@@ -40,7 +44,7 @@ export class OwnEntries {
   readonly #parts: OwnEntriesParts;
   /** The highest engine version that this node has proposed. */
   proposedVersion = 1;
-  /** Index and term of the last engine version or wall time entry that this node proposed. */
+  /** Index and term of the last engine version or time entry that this node proposed. */
   #index = 0;
   #term = 0;
   /** The last term in which `prepareAppend` proposed the list of live members, or found that unnecessary. */
@@ -62,9 +66,24 @@ export class OwnEntries {
     this.#extendLeases(timeMs);
     if (engine.waiters.count > 0 && this.#leads()) this.#removeAbsent(timeMs);
     const wallAheadMs = time.correctedWallAheadMs(consensus.otherVoters);
+    if (wallAheadMs === undefined) this.#logIdleTime(timeMs);
     if (wallAheadMs === undefined || !this.#mayWrite()) return;
     reached(wallAheadMs < engine.wallAheadMs ? "wall-time-set-back" : "wall-time-set-forward");
     this.#write(entryKinds.wallTime, encodeWallTimeEntry(timeMs, wallAheadMs));
+  }
+
+  /**
+   * Logs the time if no recent entry has. Restarted members continue from the last time in their logs, so the
+   * time since that entry would be added to every TTL. A sole voter uses its wall clock instead.
+   */
+  #logIdleTime(timeMs: number): void {
+    const { engine, consensus, progress, condition } = this.#parts;
+    if (timeMs - engine.now < limits.idleTimeEntryMs || consensus.isAlone || !this.#mayWrite()) return;
+    if (!engine.hasTtls || condition.trouble !== undefined) return;
+    if (consensus.status().lastIndex > progress.applied.index) return;
+    const payload = Buffer.alloc(batchHeaderBytes);
+    writeBatchTime(payload, timeMs);
+    this.#write(entryKinds.time, payload);
   }
 
   /**

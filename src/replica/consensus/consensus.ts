@@ -539,7 +539,7 @@ export class Consensus {
     this.#eventLog.message("←", message.from, message);
     this.#node.step(message);
     if (message.from !== this.#node.leaderId) return;
-    this.#time.adoptLeaderTime(timeMs);
+    if (message.term === this.term) this.#time.adoptLeaderTime(timeMs, message.term);
     if (message.type === "appendEntries" && message.term === this.term)
       this.#host.replicated(message.entries);
   }

@@ -2,6 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { readBatchTime } from "../../engine/executor/batch.ts";
 import { finishLoading, loadSteps } from "../../engine/snapshot/chunk.ts";
 import { entryKinds } from "../../log/entry.ts";
 import { isNewer, newerKvorumWrote } from "../../log/fault.ts";
@@ -166,6 +167,22 @@ function refuseUnknown({ kind, index }: Entry): void {
 }
 
 const unknownKinds: readonly EntryKind[] = [entryKinds.system];
+
+/** Resolves with the cluster time of the last entry after `index` that has one, or with 0. */
+export async function lastTimeAfter(log: Wal, index: number): Promise<number> {
+  for (let at = log.lastIndex; at > index; at--) {
+    const [entry] = await log.read(at, 0);
+    if (entry !== undefined && timedKinds.includes(entry.kind)) return readBatchTime(entry.payload);
+  }
+  return 0;
+}
+
+const timedKinds: readonly EntryKind[] = [
+  entryKinds.commands,
+  entryKinds.time,
+  entryKinds.session,
+  entryKinds.wallTime,
+];
 
 /** Returns a callback that logs the progress of a long load every few seconds. */
 export function progressLogger(logger: Logger, clock: Clock, what: string): (fraction: number) => void {

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { testSize } from "../../test/support/test-size.ts";
+import { timeTolerance } from "../checkers/cluster/true-time.ts";
+import { checkDeadlines } from "./stopwatch.ts";
+import { TimedCluster } from "./timed-cluster.ts";
+
+/** Invariant 32 as clients see it. The other runs have no restores or recoveries, and are rarely idle. */
+
+const failures = ["crashLeader", "crashAll", "crashMajority", "recover", "restore"] as const;
+
+async function simulate(seed: number, scenario: (cluster: TimedCluster) => Promise<void>): Promise<void> {
+  const cluster = new TimedCluster(seed);
+  assert.deepEqual(await cluster.run(() => scenario(cluster)), []);
+}
+
+for (let seed = 1; seed <= testSize(2, 40); seed++) {
+  test(`deadlines pass on time after all kinds of failures in a random order, seed ${seed}`, () =>
+    simulate(seed, async (cluster) => {
+      const { random } = cluster;
+      const remaining = [...failures, "crashAll" as const];
+      while (remaining.length > 0) {
+        const [failure] = remaining.splice(random.below(remaining.length), 1);
+        await cluster.pause(random.pick([0, 5_000]));
+        await cluster[failure!](random.pick([0, 600, 10_000]));
+        await checkDeadlines(cluster);
+      }
+    }));
+}
+
+test("the idle time before a crash of all members counts toward a TTL, and the downtime does not", () =>
+  simulate(1, async (cluster) => {
+    await cluster.call(cluster.pickNode(), "SET", "key", 1, "PX", 60_000);
+    await cluster.crashLeader(0);
+    await cluster.pause(10_000);
+    const beforeMs = Number(await cluster.call(cluster.pickNode(), "PTTL", "key"));
+    const restartMs = cluster.nowMs + 100_000;
+    await cluster.crashAll(100_000);
+    const afterMs = Number(await cluster.call(cluster.pickNode(), "PTTL", "key"));
+    const gainedMs = afterMs + (cluster.nowMs - restartMs) - beforeMs;
+    assert.ok(gainedMs >= 0 && gainedMs <= timeTolerance.lostMs, `the TTL gained ${gainedMs} ms`);
+  }));
+
+test("a member that outlived the others does not advance the time when it becomes leader", () =>
+  simulate(1, async (cluster) => {
+    await cluster.call(cluster.pickNode(), "SET", "key", 1);
+    await cluster.crashLeader(0);
+    await cluster.pause(20_000);
+    await cluster.crashMajority(10_000);
+    await checkDeadlines(cluster);
+  }));
+
+test("wrong wall clocks expire no TTL when all members restart in their first term", () =>
+  simulate(1, async (cluster) => {
+    await cluster.call(cluster.pickNode(), "SET", "key", 1, "PX", 60_000);
+    cluster.setClocks(3_600_000);
+    await cluster.crashAll(0);
+    assert.equal(await cluster.call(cluster.pickNode(), "EXISTS", "key"), 1);
+  }));
