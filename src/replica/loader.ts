@@ -23,7 +23,14 @@ import {
   isVoterIn,
 } from "./members/members.ts";
 import { committedIndex, isMissingEntries, repairLostLogEnd } from "./snapshots/lost-log-end.ts";
-import { type Base, type Loaded, lastTimeAfter, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
+import {
+  type Base,
+  type Loaded,
+  lastTimeAfter,
+  loadNewest,
+  progressLogger,
+  replay,
+} from "./snapshots/recovery.ts";
 
 /** The result of recovery, from which a `Member` is built. */
 export interface Recovered {
