@@ -303,7 +303,8 @@ function lateError(
   if (isReadOnly && Number.isFinite(readIndex)) return notCaughtUp;
   if (isReadOnly && readMode === "quorum") return tooFewAnswers;
   reached(isProposed ? "outcome-unknown-in-time" : "no-leader-in-time");
-  if (knowsLeader && !isProposed) return notStarted;
+  // A read without a read index was confirmed by no leader, even if this node still assumes that there is one.
+  if (knowsLeader && !isProposed && !isReadOnly) return notStarted;
   return isProposed ? unknownInTime : noLeader;
 }
 
