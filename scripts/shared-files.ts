@@ -15,8 +15,8 @@ export class SharedFiles implements Disposable {
   readonly #folder = mkdtempSync(join(tmpdir(), "kvorum-tests-"));
   /** The names of the files that share a process. */
   readonly #sharing = new Set<string>();
-  /** Maps the path of each generated file to the name of its folder. */
-  readonly #made = new Map<string, string>();
+  /** Maps the path of each generated file to the name of its folder and the files that it runs. */
+  readonly #made = new Map<string, { folder: string; files: readonly string[] }>();
 
   /** `nameOf` returns the display name of a built file or of its source. */
   constructor(nameOf: (path: string) => string) {
@@ -48,13 +48,18 @@ export class SharedFiles implements Disposable {
     const lines = [`import { runTogether } from "${runner}";`, `runTogether(${JSON.stringify(files)});`];
     writeFileSync(path, `${lines.join("\n")}\n`);
     for (const file of files) this.#sharing.add(this.#nameOf(file));
-    this.#made.set(path, folder);
+    this.#made.set(path, { folder, files });
     return path;
   }
 
   /** Returns the display name of a generated file, which is the folder whose tests it runs. */
   nameOf(path: string): string | undefined {
-    return this.#made.get(path);
+    return this.#made.get(path)?.folder;
+  }
+
+  /** Returns the test files that a result of `join` runs. */
+  filesOf(path: string): readonly string[] {
+    return this.#made.get(path)?.files ?? [path];
   }
 
   /**

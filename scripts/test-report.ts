@@ -113,7 +113,7 @@ export class TestReport {
     const error = outcome.details.error;
     this.#enter(state);
     if (this.#isFile(outcome, state)) {
-      if (error !== undefined) this.#fail(state, [], whyFileFailed(error, state));
+      if (error !== undefined) this.#fail(state, [], whyFileFailed(error));
       return;
     }
     if (outcome.nesting === 0) state.tookMs += outcome.details.duration_ms;
@@ -126,9 +126,19 @@ export class TestReport {
     }
   }
 
+  /** Prints the result line of the file whose events came last. */
+  endFile(): void {
+    this.#enter(undefined);
+  }
+
+  /** Reports a file that the runner has killed, with the tests that it had not finished. */
+  cancelled(file: string, reason: string): void {
+    const state = this.#state(file);
+    this.#fail(state, [], `${reason}; ${whatHangs(state)}`);
+  }
+
   /** Prints the end of the report. Returns the exit code of the run. */
   finish(files: readonly string[]): number {
-    this.#enter(undefined);
     for (const file of files) {
       const state = this.#state(file);
       if (state.failed > 0) continue;
@@ -202,9 +212,8 @@ function title(state: FileState, path: readonly string[]): string {
   return [state.name, ...path].join(" › ");
 }
 
-function whyFileFailed(error: Error & FailureDetails, state: FileState): string {
-  const { failureType, exitCode, signal } = error;
-  if (failureType === "testTimeoutFailure") return `${error.message}; ${whatHangs(state)}`;
+function whyFileFailed(error: Error & FailureDetails): string {
+  const { exitCode, signal } = error;
   if (signal) return `ended by ${signal}`;
   // A file that shares a process has no exit code, so report the error itself.
   if (exitCode === undefined) return describe(error);

@@ -4,6 +4,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { readProcFile } from "../scripts/process-tree.ts";
+import { requireRight } from "./support/programs.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
+import { until } from "./support/until.ts";
 
 const runner = join(import.meta.dirname, "../scripts/test.js");
 
@@ -179,4 +183,71 @@ test("where a shared process ends early, each file that it has not run fails", (
   for (const name of ["b", "c"])
     assert.ok(lines.includes(`FAILED src/base/${name}.test.ts`), lines.join("\n"));
   assert.equal(status, 1);
+});
+
+const onLinux = requireRight(process.platform === "linux", "read /proc here", "run this test on Linux");
+
+test("a file that hangs is killed with its child processes, and other files still run", onLinux, async () => {
+  const hangs = `test("passes", () => {});
+    console.log("child", require("node:child_process").spawn("sleep", ["600"]).pid);`;
+  const { lines } = runOn({ hangs, other: "test('a', () => {});" }, { timeoutMs: 4_000 });
+  assert.deepEqual(
+    lines.filter((line) => line.startsWith("ok")),
+    ["ok test/other.test.ts (1)"],
+  );
+  assert.equal(lines.at(-1), "2 passed, 1 failed");
+  const pid = /child (\d+)/.exec(lines.join("\n"))![1];
+  await until(() => readProcFile(`${pid}/cmdline`) === "");
+});
+
+test("durations and CPU usage are recorded despite failures and an interruption", onLinux, () => {
+  using folder = new TemporaryFolder();
+  const table = join(folder.path, "durations.json");
+  const row = (seconds: number) => ({ seconds, cores: 0 });
+  writeFileSync(
+    table,
+    JSON.stringify({
+      "test/deleted.test.ts": row(1),
+      "test/early.test.ts": row(500),
+      "test/interrupts.test.ts": { seconds: 1, cores: 1_000 },
+    }),
+  );
+  const fails = "test('fails', () => { throw new Error(); });";
+  const { lines, status } = runOn(
+    {
+      busy: `test("computes in a child", () => {
+        require("node:child_process").spawnSync(process.execPath, ["-e", "while (process.cpuUsage().user < 1e6);"]);
+      });`,
+      early: fails,
+      fails,
+      // Its weight makes it wait for all others.
+      interrupts: "process.kill(process.ppid, 'SIGTERM'); setInterval(() => {}, 1000);",
+    },
+    { words: ["--record", "--durations", table] },
+  );
+  assert.match(lines.join("\n"), /FAILED test\/interrupts.test.ts\n +interrupted by SIGTERM/);
+  assert.equal(status, 1);
+  const rows = JSON.parse(readFileSync(table, "utf8"));
+  assert.deepEqual(
+    Object.keys(rows),
+    ["busy", "early", "fails", "interrupts"].map((name) => `test/${name}.test.ts`),
+  );
+  assert.ok(rows["test/busy.test.ts"].seconds * rows["test/busy.test.ts"].cores > 0.6);
+  assert.deepEqual(rows["test/early.test.ts"], row(500));
+  assert.equal(rows["test/interrupts.test.ts"].cores, 1_000);
+});
+
+test("a budget runs one share, and reports how many files are left", () => {
+  const files = Object.fromEntries(["a", "b", "c", "d"].map((name) => [name, "test('t', () => {});"]));
+  const ran = ["4", "5"].flatMap((share) => {
+    const { lines, status } = runOn(files, { words: ["--budget-seconds", "24", "--share", share] });
+    assert.match(lines.join("\n"), /^selected .*; [12] files are left to \.ci\/run --full$/m);
+    assert.equal(status, 0);
+    return lines.filter((line) => line.startsWith("ok"));
+  });
+  assert.deepEqual(
+    ran.sort(),
+    [..."aabcd"].map((name) => `ok test/${name}.test.ts (1)`),
+  );
+  assert.equal(runOn(files, { words: ["--budget-seconds", "soon"] }).status, 2);
 });

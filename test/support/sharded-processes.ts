@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { childrenOf, readProcFile } from "../../scripts/process-tree.ts";
 import { type Address, formatAddress } from "../../src/base/address.ts";
 import { ShardClient } from "../../src/cli/shards/shard-client.ts";
 import type { ListedShard } from "../../src/cli/shards/shard-list.ts";
@@ -212,19 +212,10 @@ export class ShardedProcesses {
   #pidsOf(machine: string): Map<number, number> {
     const { pid } = this.machines.get(machine)!.process;
     const pids = new Map<number, number>();
-    for (const child of readProcFile(`${pid}/task/${pid}/children`).split(" ")) {
-      const shard = child && /\{"shard":(\d+)/.exec(readProcFile(`${child}/cmdline`))?.[1];
-      if (shard) pids.set(Number(shard), Number(child));
+    for (const child of childrenOf(pid!)) {
+      const shard = /\{"shard":(\d+)/.exec(readProcFile(`${child}/cmdline`))?.[1];
+      if (shard) pids.set(Number(shard), child);
     }
     return pids;
-  }
-}
-
-/** Reads a file under /proc. Returns "" if its process has exited. */
-function readProcFile(path: string): string {
-  try {
-    return readFileSync(`/proc/${path}`, "utf8");
-  } catch {
-    return "";
   }
 }

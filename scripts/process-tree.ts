@@ -1,0 +1,69 @@
+import { readFileSync } from "node:fs";
+
+/** The unit of CPU times in /proc. */
+const ticksPerSecond = 100;
+
+/** A child of this process, with its descendants. It is read from /proc, so it is empty except on Linux. */
+export class ProcessTree {
+  readonly #argument: string;
+  /** The CPU time of each process when it was last sampled. */
+  readonly #ticks = new Map<number, number>();
+  /** The most CPU time in one sample, including that of children that had exited. */
+  #cumulativeTicks = 0;
+
+  /** Identifies the child by one of its arguments, because node:test does not report process IDs. */
+  constructor(argument: string) {
+    this.#argument = argument;
+  }
+
+  /** The larger of two lower bounds: one misses short-lived processes, and the other misses orphans. */
+  get cpuSeconds(): number {
+    const sampled = [...this.#ticks.values()].reduce((sum, ticks) => sum + ticks, 0);
+    return Math.max(sampled, this.#cumulativeTicks) / ticksPerSecond;
+  }
+
+  sample(): void {
+    let cumulative = 0;
+    for (const pid of this.#pids()) {
+      const fields = readProcFile(`${pid}/stat`).split(") ").at(-1)!.split(" ");
+      const [user, system, childUser, childSystem] = fields.slice(11, 15).map(Number);
+      if (user === undefined) continue;
+      this.#ticks.set(pid, user + system!);
+      cumulative += user + system! + childUser! + childSystem!;
+    }
+    this.#cumulativeTicks = Math.max(this.#cumulativeTicks, cumulative);
+  }
+
+  kill(): void {
+    for (const pid of this.#pids()) {
+      try {
+        process.kill(pid, "SIGKILL");
+      } catch {
+        // It has exited since it was listed.
+      }
+    }
+  }
+
+  /** Lists parents before their children. */
+  #pids(): number[] {
+    const pids = childrenOf(process.pid).filter((pid) =>
+      readProcFile(`${pid}/cmdline`).split("\0").includes(this.#argument),
+    );
+    for (const pid of pids) pids.push(...childrenOf(pid));
+    return pids;
+  }
+}
+
+/** Returns the processes that the main thread of a process has started. */
+export function childrenOf(pid: number): number[] {
+  return (readProcFile(`${pid}/task/${pid}/children`).match(/\d+/g) ?? []).map(Number);
+}
+
+/** Reads a file under /proc. Returns "" if its process has exited. */
+export function readProcFile(path: string): string {
+  try {
+    return readFileSync(`/proc/${path}`, "utf8");
+  } catch {
+    return "";
+  }
+}
