@@ -77,6 +77,12 @@ export class Numbering {
     return this.#session === 0 || (this.isIdle && isIdle);
   }
 
+  /** Whether the session is replaced soon unless a batch uses it. */
+  get needsRenewal(): boolean {
+    const idleMs = this.#clock.monotonicMs() - this.#usedMs;
+    return this.isIdle && !this.needsSession && idleMs > 0.75 * this.ttlMs * idleFractionMax;
+  }
+
   /**
    * The first in-flight batch that the leader of this term does not have; undefined if it has all of them.
    */
@@ -152,11 +158,11 @@ export class Numbering {
     this.#usedMs = this.#clock.monotonicMs();
   }
 
-  /** Records that a copy of this batch was not applied because it was out of order. The batch is sent again. */
+  /** Records that a copy of this batch was out of order. The leader may lack any earlier one, so all are sent again. */
   rejected(batch: Batch): void {
     const position = this.#inFlight.indexOf(batch);
     if (position < 0 || position >= this.#delivered) return;
-    this.#delivered = position;
+    this.#delivered = 0;
     this.#sentMs = 0;
   }
 

@@ -365,6 +365,18 @@ test("a batch is sent again if the copy that acknowledged it was out of order", 
   assert.deepEqual(node.numbers, [1, 1]);
 });
 
+test("a gap makes the node resend an earlier batch that a stale message has acknowledged", () => {
+  const node = Node.withSession();
+  const batches = [node.batch(), node.batch()];
+  for (const batch of batches) {
+    node.offer(batch);
+    node.replicated(batch);
+  }
+  node.numbering.rejected(batches[1]!);
+  node.resume();
+  assert.deepEqual(node.numbers, [1, 2, 1]);
+});
+
 /** Leaders come and go, and lose what was not committed; messages are lost, repeated and late. */
 test("each batch is applied once and in order, despite leader changes and message faults", () => {
   for (let seed = 1; seed <= 200; seed++) {
