@@ -47,6 +47,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "log-not-synced": { seconds: 6, clients: 2, ...noPrograms },
   "keys-survive-lease": { seconds: 5 },
   "acknowledged-comes-again": { seconds: 5 },
+  "served-without-confirmation": { seconds: 5, voters: 3, faults: [], clients: 1 },
   "members-share-session-limit": { seconds: 15, voters: 3, faults: ["crash"], clients: 1, ...noPrograms },
   "time-behind-log": { seconds: 12, clients: 1, ...noPrograms },
   "write-after-freeze": oneSplit,

@@ -107,6 +107,15 @@ export class SimSockets {
     }
   }
 
+  isCut(from: string, to: string): boolean {
+    return this.#cuts.has(`${from}>${to}`);
+  }
+
+  /** Returns the accepting end of an established connection. */
+  otherEndOf(stream: DialledStream): { readonly process: SimProcess; readonly hasEnded: boolean } {
+    return (stream as End).other!;
+  }
+
   #connect(process: SimProcess, { host, port, handler }: ConnectOptions): DialledStream {
     const near = this.#end(process, `${host}:${port}`);
     near.handler = handler;
@@ -188,6 +197,8 @@ class End implements DialledStream {
   other: End | undefined;
   /** Whether the process at this end closed the connection or was told that it is closed. */
   isOver = false;
+  /** Whether the process at this end was told that the other one has closed its side. */
+  hasEnded = false;
   /** Whether data sent from this end is silently dropped. */
   isCut = false;
   readonly #sockets: SimSockets;
@@ -251,7 +262,12 @@ class End implements DialledStream {
 
   destroy(): void {
     if (this.isOver) return;
-    this.notify((other) => other.#take(() => other.handler.ended()));
+    this.notify((other) =>
+      other.#take(() => {
+        other.hasEnded = true;
+        other.handler.ended();
+      }),
+    );
     this.#over(undefined);
   }
 

@@ -164,9 +164,10 @@ export interface WaitingCommands {
   unblock(origin: Origin, isError: boolean, ended: (outcome: boolean | string) => void): void;
   /**
    * Cancels the blocked command of a client that has disconnected or is about to, so that it consumes no
-   * element. If the origin is still connected, its `answered` is called without a reply.
+   * element. If the origin is still connected, its `answered` is called without a reply. If the command is
+   * served first, its element is put back, unless the client `isReading`.
    */
-  leave(origin: Origin): void;
+  leave(origin: Origin, isReading?: boolean): void;
 }
 
 /** A handle that stops a running `countHolders`. */
@@ -211,6 +212,13 @@ export interface Origin {
   readonly isGone: boolean;
   /** Whether this origin has accepted commands that are not answered yet. */
   readonly isWaiting: boolean;
+  /** Whether the command being submitted was delayed while a disconnect could not be noticed. */
+  readonly wasHeld?: boolean;
+  /**
+   * Set if the client is connected to another member, which forwards its commands. Asks that member, and calls
+   * `onConnected` if the blocked client is still connected.
+   */
+  readonly probe?: ((onConnected: () => void) => void) | undefined;
   /**
    * Executes a command that concerns the connection itself: WATCH, PUBLISH, or such a command within a
    * transaction. The replica calls it once the data is recent enough for a read at that position. For a

@@ -25,11 +25,11 @@ import { outOfMemory } from "./errors.ts";
 import { LongReads } from "./read/long-reads.ts";
 import { EngineStore } from "./store.ts";
 import { hasDeadline, sleepMsMax, Ticker, tickMs } from "./tick.ts";
-import { WaitingClients } from "./waiting/waiting-clients.ts";
+import { isSeen, WaitingClients } from "./waiting/waiting-clients.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
 
 /** Allows a command to block, as the prefix KVORUM WAIT does in a log entry. */
-const caller: Caller = { member: "memory", deadline: 0, session: 0, sequence: 0 };
+const caller: Caller = { member: "memory", deadline: 0, session: 0, sequence: 0, term: 1, seen: undefined };
 
 /**
  * The `Replica` implementation for a node without a data directory (`--memory`). It applies and answers most
@@ -59,6 +59,7 @@ export class MemoryReplica implements Replica {
     this.#engine = engine;
     this.#clock = clock;
     engine.raiseVersion(engineVersionMax);
+    engine.waiters.presence.begin(caller.term);
     this.#time = new ClusterTime(clock, engine, true);
     this.pauses = new Pauses({ clock, toleranceMs: 5 * tickMs, commandMsMax: () => commandMsMaxOf(engine) });
     this.#longReads = new LongReads(engine, clock, () => this.#refreshTime());
@@ -68,6 +69,14 @@ export class MemoryReplica implements Replica {
       engine,
       clock,
       offer: (args, db, origin) => this.#offer(args, db, origin),
+      urgent: {
+        submit: ({ command, args, origin }) => {
+          // The departures are reported again before the next write.
+          if (this.#longWrite.isRunning) return FULL;
+          engine.executor.execute(command, args, 0, origin.out);
+          return DONE;
+        },
+      },
     });
     this.store = new EngineStore(engine, () => this.#refreshTime());
     this.#ticker = new Ticker({ clock, tick: () => this.#tick(), onSleep: (ms) => this.pauses.sleep(ms) });
@@ -79,6 +88,7 @@ export class MemoryReplica implements Replica {
     if (this.#longReads.has(origin)) return FULL;
     if (this.#longWrite.isRunning) return this.#submitDuringLongWrite(request);
     if (!this.#isTimeFresh) this.#refreshTime();
+    if (command.isLogged) this.waiting.departures.report();
     if (command.isLogged && !this.#engine.executor.hasRoomFor(command, args)) {
       origin.out.error(outOfMemory);
       return DONE;
@@ -109,9 +119,14 @@ export class MemoryReplica implements Replica {
   /** Executes a blocking command. Returns LATER if the client is now blocked. */
   #submitWaiting({ command, args, db, origin }: Request): Verdict {
     const { waiters } = this.#engine;
-    waiters.caller = caller;
+    waiters.caller = isSeen(origin) ? caller : { ...caller, term: 0 };
     this.#engine.executor.execute(command, args, db, origin.out);
     waiters.caller = undefined;
+    return this.#registerIfBlocked(origin);
+  }
+
+  #registerIfBlocked(origin: Origin): Verdict {
+    const { waiters } = this.#engine;
     if (waiters.begun === 0) return DONE;
     this.waiting.begun(waiters.begun, origin);
     waiters.begun = 0;
@@ -129,8 +144,9 @@ export class MemoryReplica implements Replica {
         return;
       }
       this.#refreshTime();
+      this.waiting.departures.report();
       this.#engine.executor.execute(commandOf(args), args, db, origin.out);
-      origin.answered();
+      if (this.#registerIfBlocked(origin) === DONE) origin.answered();
     });
     return LATER;
   }

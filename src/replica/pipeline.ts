@@ -103,7 +103,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   readonly #proposer: Proposer;
   readonly #outages: Outages;
   readonly #recoveredTimeMs: number;
-  /** The batch that each member has forwarded while this node is taking over as the leader. */
+  /** The batch that each member has forwarded while this leader could not append it. */
   readonly #earlyForwards = new Map<NodeId, Forward>();
   /** Whether the apply loop has new work. */
   #wantsRun = false;
@@ -150,10 +150,24 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       engine,
       clock,
       kept,
+      queue,
+      consensus,
+      urgent: {
+        submit: ({ args, origin, writeQuorum: voters }) =>
+          queue.addUrgent(args, 0, origin, quorums.wanted(voters), pagesPerWait),
+      },
       offer: (args, db, origin) => queue.addWrite(args, db, origin, quorums.wanted(0), pagesPerWait),
     });
     const outages = new Outages({ engine, time, consensus, progress, log });
-    const ownEntries = new OwnEntries({ engine, time, consensus, progress, outages, condition });
+    const ownEntries = new OwnEntries({
+      engine,
+      time,
+      consensus,
+      progress,
+      outages,
+      condition,
+      offers: waiting.confirmations,
+    });
     const numbering = new Numbering(label, nodeSessionMs, clock);
     const versionGate = new VersionGate({ engine, clock, consensus, writeTimeoutMs });
     const { skipped } = directory;
@@ -314,7 +328,17 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     const isLate = this.queue.expire(isHopeless ? 0 : writeTimeoutMs, isLeaderless, leaderlessMs < 0);
     if (this.#quorums.tick(this.#kept.hasReplies) || isLate) this.#wantsRun = true;
     this.writes.tick(this.#tickedMs - writeTimeoutMs);
+    // A blocking command that has timed out may still be applied.
+    if (isLate) this.waiting.departures.doubt();
     this.waiting.tick();
+    // Only writes in the session of a follower's blocked commands serve them without a confirmation.
+    if (
+      this.waiting.hasClients &&
+      !this.consensus.leads &&
+      this.queue.isIdle &&
+      this.#proposer.numbering.needsRenewal
+    )
+      this.queue.addTick();
     const timeMs = this.time.estimate();
     this.waiting.expire(timeMs - writeTimeoutMs);
     if (this.consensus.leads && hasDeadline(engine, timeMs)) this.queue.addTick();
@@ -435,11 +459,11 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   }
 
   /**
-   * Appends a forwarded batch. A new leader that cannot append yet buffers it, which is faster than waiting
+   * Appends a forwarded batch. A leader that cannot append yet buffers it, which is faster than waiting
    * for the sender's retry.
    */
   #forwarded(message: Forward): void {
-    if (this.#outages.isTakingOver) {
+    if (!this.#prepareForward()) {
       this.#earlyForwards.set(message.from, { ...message, payload: Buffer.from(message.payload) });
       return;
     }
@@ -447,9 +471,19 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     if (reply !== undefined) this.consensus.send(reply);
   }
 
+  /** Appends the disconnects of this leader's blocked clients. Returns whether a forwarded batch may follow. */
+  #prepareForward(): boolean {
+    const { waiting } = this;
+    if (this.#outages.isTakingOver) return false;
+    if (!waiting.mustPrecedeForwards || !this.consensus.leads) return true;
+    waiting.departures.report();
+    this.#proposer.run(false);
+    return !waiting.mustPrecedeForwards;
+  }
+
   #appendEarlyForwards(): void {
     for (const [from, message] of this.#earlyForwards) {
-      if (this.#outages.isTakingOver) return;
+      if (!this.#prepareForward()) return;
       this.#earlyForwards.delete(from);
       this.#forwarded(message);
     }

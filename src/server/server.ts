@@ -395,7 +395,7 @@ export class Server implements ServerContext {
 
   /** Releases everything that a closed connection held. */
   forget(connection: Connection, error: Error | undefined): void {
-    this.replica.waiting.leave(connection);
+    if (connection.mayWait) this.replica.waiting.leave(connection);
     connection.state.forwarding?.leave();
     this.clientMemory.release(connection);
     if (this.clients.delete(connection.state.id)) {

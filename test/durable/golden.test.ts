@@ -197,6 +197,16 @@ async function writeFragileEntries(run: DurableRun): Promise<void> {
     if (!(await client.call("EVAL", loop, "0", String(count + step))).startsWith("-")) count += step;
 }
 
+/** Reserves two elements for clients of another member, and confirms the first. */
+async function writeOffers(run: DurableRun, key: string): Promise<void> {
+  const client = run.client();
+  for (let i = 0; i < 2; i++) void run.client().call("KVORUM", "WAIT", "n9", "0", "BLPOP", key, "0");
+  await client.call("RPUSH", key, "a", "b");
+  const { id, offer } = run.engine.waiters.all().at(-2)!;
+  await client.call("KVORUM", "CONFIRM", String(id), String(offer!.revision));
+  assert.equal(await client.call("LLEN", key), ":1\r\n");
+}
+
 async function writeGolden(folder: string): Promise<void> {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 4_096 });
@@ -212,6 +222,7 @@ async function writeGolden(folder: string): Promise<void> {
     const waiters = run.engine.waiters.count;
     for (const words of waiting) void run.client().call(...words);
     while (run.engine.waiters.count < waiters + waiting.length) await client.call("DBSIZE");
+    await writeOffers(run, `offered ${isSaved}`);
     if (isSaved) await run.durable.save(true);
   }
   await client.call("KVORUM", "SCRIPTTIME", "20");

@@ -49,9 +49,10 @@ test("clients of all members get elements in the order in which they began to wa
   const cluster = await start();
   const waiting: Waiting[] = [];
   for (const id of ["n2", "n1", "n3", "n1"]) waiting.push(await wait(cluster, id, "BLPOP", "l", "0"));
-  for (const [i, id] of ids.entries())
+  for (const [i, id] of ids.entries()) {
     assert.equal(await cluster.nodes.get(id)!.client().call("RPUSH", "l", String(i)), ":1\r\n");
-  await until(() => waiting.slice(0, 3).every(({ reply }) => reply !== undefined));
+    await until(() => waiting[i]!.reply !== undefined);
+  }
   assert.deepEqual(
     waiting.map(({ reply }) => reply),
     [popped("0"), popped("1"), popped("2"), undefined],
@@ -85,7 +86,8 @@ test("nothing that is pushed after the leader's death goes to its clients", asyn
   cluster.kill(leader);
   // These wait for the next leader, and are the first that it appends.
   const pushes = others.map((id) => cluster.nodes.get(id)!.client().call("RPUSH", "l", id));
-  for (const pushed of await Promise.all(pushes)) assert.equal(pushed, ":1\r\n");
+  // The second push may find the first element still reserved.
+  for (const pushed of await Promise.all(pushes)) assert.match(pushed, /^:[12]\r\n$/);
   await until(() => waiting[1]!.reply !== undefined && waiting[3]!.reply !== undefined);
   assert.deepEqual([waiting[1]!.reply, waiting[3]!.reply].sort(), others.map(popped).sort());
   await sameEverywhere(cluster);
@@ -228,5 +230,57 @@ test("a reply waits for as many voters as the command requires", async () => {
     await until(() => reply !== undefined);
     assert.equal(reply, popped(id));
   }
+  await cluster.close();
+});
+
+test("one push serves the clients of all members in order", async () => {
+  const cluster = await start();
+  const waiting: Waiting[] = [];
+  for (const id of [...ids, ...ids]) waiting.push(await wait(cluster, id, "BLPOP", "l", "0"));
+  await cluster.nodes
+    .get("n1")!
+    .client()
+    .call("RPUSH", "l", ..."abcdef");
+  await until(() => waiting.every(({ reply }) => reply !== undefined));
+  assert.deepEqual(
+    waiting.map(({ reply }) => reply),
+    [..."abcdef"].map(popped),
+  );
+  await sameEverywhere(cluster);
+  await cluster.close();
+});
+
+test("a client of the leader or of the producer's member is served by the push itself", async () => {
+  const cluster = await start();
+  const leader = await cluster.leader();
+  const follower = ids.find((id) => id !== leader)!;
+  const call = (...words: string[]) =>
+    cluster.nodes
+      .get(follower)!
+      .client()
+      .call(...words);
+  for (const id of [leader, follower]) {
+    await wait(cluster, id, "BLPOP", "l", "0");
+    const replies = await Promise.all([call("RPUSH", "l", "a"), call("DEL", "l")]);
+    assert.deepEqual(replies, [":1\r\n", ":0\r\n"]);
+    await cluster.settled();
+  }
+  await cluster.close();
+});
+
+test("a member that answers heartbeats but confirms nothing does not stop a queue", async () => {
+  const cluster = await start();
+  const leader = await cluster.leader();
+  const stalled = ids.find((id) => id !== leader)!;
+  const first = await wait(cluster, stalled, "BLPOP", "l", "0");
+  const second = await wait(cluster, leader, "BLPOP", "l", "0");
+  cluster.loses = ({ type }) => type === "forward";
+  const producer = cluster.nodes.get(leader)!.client();
+  await producer.call("RPUSH", "l", "a");
+  await until(() => second.reply !== undefined);
+  cluster.loses = () => false;
+  await producer.call("RPUSH", "l", "b");
+  await until(() => first.reply !== undefined);
+  assert.deepEqual([second.reply, first.reply], [popped("a"), popped("b")]);
   await cluster.close();
 });

@@ -79,6 +79,25 @@ test("a blocked client that half-closes is closed without a reply, and pops noth
   assert.equal(await other.call("LLEN", "l"), 1);
 });
 
+test("a client that disconnects while CLIENT PAUSE holds its command takes no element", async () => {
+  await using live = await LiveServer.start();
+  using operator = await RawClient.connect(live.port);
+  for (const wait of ["BLPOP l 0", "BLMOVE l taken LEFT LEFT 0"]) {
+    await operator.call("CLIENT", "PAUSE", 60_000, "WRITE");
+    using worker = await RawClient.connect(live.port);
+    worker.send(pipeline("PING", wait));
+    await worker.reply();
+    worker.socket.end();
+    await operator.call("PING");
+    await operator.pipeline([
+      ["CLIENT", "UNPAUSE"],
+      ["RPUSH", "l", "job"],
+    ]);
+    assert.deepEqual((await worker.rest()).replies, []);
+    assert.equal(await operator.call("LPOP", "l"), "job");
+  }
+});
+
 test("a blocking command returns null after its timeout", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);

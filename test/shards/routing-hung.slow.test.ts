@@ -30,3 +30,31 @@ test("a hung member fails the commands that were forwarded to it, but a blocked 
   }
   await until(async () => (await client.call("SET", key, 2)) === "OK");
 });
+
+test("a frozen member's forwarded commands take no element, and block again when it continues", async () => {
+  await using cluster = await ShardedProcesses.start({ shards: 2, machines: 1 });
+  const connect = (id: string): Promise<RawClient> =>
+    RawClient.connect(cluster.addressOf(id).port, cluster.addressOf(id).host);
+  const [key] = keysInSlots(12_000, 16_383) as [string];
+  using frozen = await connect("n1");
+  using live = await connect("n1.1");
+  using producer = await connect("n1.1");
+  const pid = Number(/process_id:(\d+)/.exec(String(await frozen.call("INFO", "server")))![1]);
+  for (const [before, worker] of [frozen, live].entries()) {
+    worker.send(encodeRequest(["BLPOP", key, 0]));
+    await until(async () =>
+      String(await producer.call("INFO", "clients")).includes(`blocked_clients:${before + 1}`),
+    );
+  }
+
+  process.kill(pid, "SIGSTOP");
+  try {
+    await producer.call("RPUSH", key, "first");
+    assert.deepEqual(await live.reply(), [key, "first"]);
+    await producer.call("RPUSH", key, "second");
+    assert.equal(await producer.call("LLEN", key), 1);
+  } finally {
+    process.kill(pid, "SIGCONT");
+  }
+  assert.deepEqual(await frozen.reply(), [key, "second"]);
+});

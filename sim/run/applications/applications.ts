@@ -1,14 +1,15 @@
 import type { Engine } from "../../../src/engine/engine.ts";
 import type { Waiter } from "../../../src/engine/state/waiters/waiter.ts";
-import { groupReaders } from "../../../src/engine/state/waiters/waiter.ts";
+import { awaitedKey, groupReaders } from "../../../src/engine/state/waiters/waiter.ts";
+import { countOf } from "../../../src/engine/storage/trees/head.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import { CopyChecker } from "../../checkers/applications/copies.ts";
 import { DeliveryChecker, type GroupState } from "../../checkers/applications/deliveries.ts";
 import { ElementChecker } from "../../checkers/applications/elements.ts";
 import { ScriptChecker } from "../../checkers/applications/scripts.ts";
 import { WaitChecker } from "../../checkers/applications/waits.ts";
-import type { Violation } from "../../checkers/checker.ts";
-import type { Knobs } from "../../world/knobs.ts";
+import { type Violation, Violations } from "../../checkers/checker.ts";
+import type { SimWorld } from "../../world/world.ts";
 import { askEngine, entriesOf } from "../ask-engine.ts";
 import type { NodeProcess } from "../node.ts";
 import { areClocksRight } from "../programs/clocks.ts";
@@ -16,6 +17,7 @@ import type { Program, ProgramParts } from "../programs/program.ts";
 import type { Team } from "../programs/programs.ts";
 import { Archivist } from "./archivist.ts";
 import { Consumer, groupName, streamKey } from "./consumer.ts";
+import { LeavingWorker } from "./leaving-worker.ts";
 import { jobsKey, QueueWorker, rankedKey, takenKey } from "./queue-worker.ts";
 import { accountKeys, runsKey, ScriptRunner } from "./script-runner.ts";
 
@@ -29,19 +31,26 @@ export class Applications implements Team {
   readonly #deliveries: DeliveryChecker;
   readonly #scripts: ScriptChecker = new ScriptChecker();
   readonly #copies: CopyChecker = new CopyChecker();
+  readonly #world: SimWorld;
+  /** What `LeavingWorker` has reported. It is a violation unless keys were evicted or flushed. */
+  readonly #losses: string[] = [];
+  readonly #delivery: Violations = new Violations("absent-worker");
 
-  constructor(knobs: Knobs) {
-    this.#deliveries = new DeliveryChecker(areClocksRight(knobs));
+  constructor(world: SimWorld) {
+    this.#world = world;
+    this.#deliveries = new DeliveryChecker(areClocksRight(world.knobs));
   }
 
   programOf(i: number, parts: ProgramParts): Program {
     switch (i) {
-      case 1:
-      case 5:
+      case 0:
+        return new LeavingWorker(parts, this.#world, (text) => this.#losses.push(text));
+      case 2:
+      case 6:
         return new Consumer(parts, this.#deliveries);
-      case 3:
-        return new ScriptRunner(parts, this.#scripts);
       case 4:
+        return new ScriptRunner(parts, this.#scripts);
+      case 5:
         return new Archivist(parts, this.#copies);
       default:
         return new QueueWorker(parts, this.#elements);
@@ -66,6 +75,7 @@ export class Applications implements Team {
 
   judge(engine: Engine, isWhole: boolean): void {
     if (!isWhole) return;
+    for (const text of this.#losses) this.#delivery.add(text);
     const left = askEngine(engine, "ZRANGE", rankedKey, "0", "-1") as readonly string[];
     this.#elements.judge([...entriesOf(engine, jobsKey), ...left], entriesOf(engine, takenKey));
     this.#copies.judge();
@@ -76,7 +86,7 @@ export class Applications implements Team {
 
   finish(): readonly Violation[] {
     const checkers = [this.#waits, this.#elements, this.#deliveries, this.#scripts, this.#copies];
-    return checkers.flatMap((checker) => checker.finish());
+    return [...this.#delivery.all, ...checkers.flatMap((checker) => checker.finish())];
   }
 }
 
@@ -90,12 +100,16 @@ function isLate({ deadline }: Waiter, { now }: Engine): boolean {
 }
 
 /**
- * Whether one of a blocked command's keys has an element. Streams are excluded, since they exist even without
- * new entries.
+ * Whether one of a blocked command's keys has an element that is not reserved. Streams are excluded, since
+ * they exist even without new entries.
  */
-function hasElements(waiter: Waiter, { keyspaces }: Engine): boolean {
-  if (waiter.kind === groupReaders) return false;
-  return keysOf(waiter).some((key) => keyspaces[0]!.find(Buffer.from(key), 0, key.length) !== 0);
+function hasElements(waiter: Waiter, { keyspaces, waiters }: Engine): boolean {
+  if (waiter.kind === groupReaders || waiter.offer !== undefined) return false;
+  return keysOf(waiter).some((name) => {
+    const awaited = awaitedKey(0, name);
+    const handle = keyspaces[0]!.find(awaited.key, 0, name.length);
+    return handle !== 0 && countOf(keyspaces[0]!.arena, handle) > waiters.reserved(awaited, "");
+  });
 }
 
 type StreamEntry = readonly [id: string, fields: readonly string[]];

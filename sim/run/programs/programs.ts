@@ -16,7 +16,7 @@ import type { Program, ProgramParts } from "./program.ts";
 export interface ProgramCounts {
   /** Programs that use locks, leases and watches: see ../coordination. */
   readonly programs: number;
-  /** Programs that use blocking pops, streams and scripts (../applications). One more then uses the etcd API (../etcd). */
+  /** Programs that use blocking pops, streams and scripts (../applications). Two more then check delivery and use the etcd API (../etcd). */
   readonly applications: number;
 }
 
@@ -75,7 +75,7 @@ export class Programs {
     this.#historyBytesMax = random.pick([1 << 28, 20_000, 2_000]);
     this.#teams = [
       [new Coordination(world.knobs, world.scheduler, nodes), counts.programs],
-      [new Applications(world.knobs), counts.applications],
+      [new Applications(world), counts.applications && counts.applications + 1],
       [new EtcdUsers(world, new Prng(parts.seed ^ 0x65746364)), Math.min(counts.applications, 1)],
     ];
   }

@@ -10,7 +10,7 @@ export class Connection implements ConnectHandler {
   isOpen = true;
   /** Resolves with whether the connection could be established. */
   readonly opened: Promise<boolean>;
-  readonly #stream: DialledStream;
+  readonly stream: DialledStream;
   readonly #decoder = new ReplyDecoder("text");
   readonly #waiting: ((reply: Reply | undefined) => void)[] = [];
   #resolveOpened: (isOpen: boolean) => void = () => {};
@@ -20,18 +20,18 @@ export class Connection implements ConnectHandler {
     this.opened = new Promise((resolve) => {
       this.#resolveOpened = resolve;
     });
-    this.#stream = dialer.connect({ ...parseAddress(address)!, keepAliveMs: 0, handler: this });
+    this.stream = dialer.connect({ ...parseAddress(address)!, keepAliveMs: 0, handler: this });
   }
 
   /** Sends a command. Resolves with undefined if the connection closes before the reply. */
   send(words: readonly string[]): Promise<Reply | undefined> {
     if (!this.isOpen) return Promise.resolve(undefined);
-    this.#stream.write(encodeRequest(words));
+    this.stream.write(encodeRequest(words));
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
   close(): void {
-    this.#stream.destroy();
+    this.stream.destroy();
     this.closed();
   }
 

@@ -1,4 +1,6 @@
+import { AbsentWorker } from "../../checkers/applications/absent-worker.ts";
 import { type Commands, outcomeOfAnswer } from "../../history/wire.ts";
+import { Client } from "./client.ts";
 import { RedisClient } from "./redis-client.ts";
 import { queueKeys } from "./workload.ts";
 
@@ -20,5 +22,20 @@ export class QueueClient extends RedisClient {
       else if (!isPush && outcome === "unknown") elements.asked();
       else if (Array.isArray(answer)) elements.taken(answer[1], this.name);
     });
+  }
+}
+
+/** Runs the rounds of an `AbsentWorker`, whose blocking commands are often forwarded to another shard. */
+export class LeavingClient extends Client {
+  readonly #worker = new AbsentWorker({
+    ...this.parts,
+    process: this.process,
+    random: this.random,
+    pickAddress: () => this.pickNode().client,
+    isCutOff: (node) => this.parts.nodes.every(({ id }) => id === node || this.parts.sockets.isCut(id, node)),
+  });
+
+  protected async work(): Promise<void> {
+    await Promise.all(Array.from({ length: 6 }, () => this.#worker.round()));
   }
 }

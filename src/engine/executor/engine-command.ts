@@ -1,5 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { State } from "../state/state.ts";
+import type { Shares } from "../state/waiters/waiter.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import type { introducedIn } from "../version.ts";
 import type { Execution, Handler } from "./execution.ts";
@@ -8,7 +9,7 @@ import type { Execution, Handler } from "./execution.ts";
  * The registration of an engine command: its handler, and what must be known before and after it runs. The required fields have no
  * defaults, since a wrong one would go unnoticed until an upgrade stalls, memory is full or a subscriber misses an event.
  */
-export type EngineCommand = Registration & (Blocking | { readonly serve?: never; readonly giveBack?: never });
+export type EngineCommand = Registration & (Blocking | { readonly [Field in keyof Blocking]?: never });
 
 interface Registration {
   readonly run: Handler;
@@ -55,9 +56,14 @@ interface Registration {
 export interface Blocking {
   /**
    * Executes the blocked command for the key at argument index `key`. Returns false, without changing or
-   * replying anything, if that key has no data for it.
+   * replying anything, if that key has no data for it. With `shares`, takes at most the elements of that offer.
    */
-  readonly serve: (x: Execution, key: number) => boolean;
+  readonly serve: (x: Execution, key: number, shares?: Shares) => boolean;
+  /**
+   * Returns how many elements the command would consume from a key if `reserved` of them went to others first.
+   * Changes nothing.
+   */
+  readonly share: (x: Execution, key: number, reserved: number) => number;
   /**
    * Returns the command that restores the elements popped for a client that has since disconnected. `key` and
    * `taken` come from the RESP2 reply that it would have received. Use "nothing" if no data is lost, as with

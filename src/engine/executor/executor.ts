@@ -6,7 +6,7 @@ import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import { commandOf, execCommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { State } from "../state/state.ts";
-import type { Waiter } from "../state/waiters/waiter.ts";
+import type { Shares, Waiter } from "../state/waiters/waiter.ts";
 import type { ApplyContext } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { Demand, pagesAmple, pagesReserved, scriptPagesMaxOf } from "../storage/memory/demand.ts";
@@ -170,7 +170,7 @@ export class Executor implements NestedExecutor {
    * Retries a blocked command for the key at argument index `key`. Returns false, without changing or
    * replying anything, if the key has no data for it.
    */
-  serve({ args, db }: Waiter, key: number, out: ReplyWriter): boolean {
+  serve({ args, db }: Waiter, key: number, out: ReplyWriter, shares?: Shares): boolean {
     const x = this.#execution;
     this.#context.revision = this.state.revision + 1;
     x.maySlice = false;
@@ -180,10 +180,17 @@ export class Executor implements NestedExecutor {
     assert(serve !== undefined, "a blocking command has a serve function");
     // There is no rollback here, so the command must not stop halfway.
     x.workLeft = Number.POSITIVE_INFINITY;
-    const isServed = serve(x, key);
+    const isServed = serve(x, key, shares);
     x.workLeft = limits.transactionWorkMax;
     if (x.changed) this.#finishWrite(db);
     return isServed;
+  }
+
+  /** See `Blocking.share`. */
+  shareOf({ args, db }: Waiter, key: number, reserved: number): number {
+    const command = commandOf(args);
+    this.#prepare(command, args, db, this.#discarded);
+    return this.table.commandsById[command.id]!.share!(this.#execution, key, reserved);
   }
 
   sliceOfWrite(x: Execution, step: () => boolean): Slice {

@@ -1,6 +1,18 @@
 import { replyToWaiter } from "../state/waiters/replies.ts";
-import { type AwaitedKey, groupClaimers, groupReaders } from "../state/waiters/waiter.ts";
-import { kindOf } from "../storage/trees/head.ts";
+import {
+  type AwaitedKey,
+  awaitedKey,
+  groupClaimers,
+  groupOf,
+  groupReaders,
+  offered,
+  type QueuedWaiter,
+  type Shares,
+  type Waiter,
+} from "../state/waiters/waiter.ts";
+import type { ReadyKey } from "../state/waiters/waiters.ts";
+import { createdOf } from "../storage/memory/record.ts";
+import { kindOf, kinds } from "../storage/trees/head.ts";
 import type { Executor } from "./executor.ts";
 
 /**
@@ -11,10 +23,12 @@ export function serveWaiters(executor: Executor): void {
   const { waiters } = executor.state;
   // Serving BLMOVE pushes to another key, which may unblock more commands.
   while (waiters.hasReady) for (const ready of waiters.takeReady()) serveKey(executor, ready);
+  waiters.presence.served();
 }
 
 /** Serves the commands blocked on a key in FIFO order, until the key has no more data. */
-function serveKey(executor: Executor, ready: AwaitedKey): void {
+function serveKey(executor: Executor, ready: ReadyKey): void {
+  if (ready.offersOf !== undefined) serveFirstOffer(executor, ready, ready.offersOf);
   serveByType(executor, ready);
   for (const group of executor.state.waiters.groupsOf(ready)) {
     serveGroup(executor, ready, group, groupReaders);
@@ -24,12 +38,12 @@ function serveKey(executor: Executor, ready: AwaitedKey): void {
 
 /** Serves one queue of the blocked consumers of a stream consumer group, until its first waiter finds nothing. */
 function serveGroup(executor: Executor, ready: AwaitedKey, group: string, queue: number): void {
-  const { state } = executor;
-  const { waiters } = state;
+  const { waiters } = executor.state;
   for (;;) {
     const next = waiters.next(ready, queue, 0, group);
     if (next === undefined) return;
-    if (replyToWaiter(state, next.waiter, (out) => executor.serve(next.waiter, next.key, out))) continue;
+    waiters.servableAt = Number.POSITIVE_INFINITY;
+    if (serveOrOffer(executor, next, waiters.reserved(ready, group))) continue;
     if (queue === groupClaimers) waiters.retryBy(next.waiter, waiters.servableAt);
     return;
   }
@@ -46,6 +60,70 @@ function serveByType(executor: Executor, ready: AwaitedKey): void {
     const next = state.waiters.next(ready, kindOf(keyspace.arena, handle), after);
     if (next === undefined) return;
     after = next.waiter.id;
-    replyToWaiter(state, next.waiter, (out) => executor.serve(next.waiter, next.key, out));
+    // XREAD consumes nothing, and each reader waits for its own ID.
+    if (next.waiter.kind === kinds.stream) serve(executor, next);
+    else if (!serveOrOffer(executor, next, state.waiters.reserved(ready, ""))) return;
   }
+}
+
+function serve(executor: Executor, { waiter, key }: QueuedWaiter, shares?: Shares): boolean {
+  return replyToWaiter(executor.state, waiter, (out) => executor.serve(waiter, key, out, shares));
+}
+
+/**
+ * Serves a waiter whose client is known to be connected, unless it would overtake the offers of `reserved`
+ * elements. Otherwise makes it an offer. Returns false if the key has nothing for it.
+ */
+function serveOrOffer(executor: Executor, next: QueuedWaiter, reserved: number): boolean {
+  const { waiters, revision } = executor.state;
+  const { waiter, key } = next;
+  if (reserved === 0 && waiters.presence.proves(waiter)) return serve(executor, next);
+  const count = executor.shareOf(waiter, key, reserved);
+  // Without data, the reply can still be an error, such as that the stream was deleted.
+  if (count === 0) return reserved === 0 && serve(executor, next);
+  const readsAllKeys = waiter.kind >= groupClaimers && waiter.endKey - waiter.firstKey > 1;
+  const shares = readsAllKeys ? sharesOfAllKeys(executor, waiter) : new Map([[key, count]]);
+  waiters.offer(waiter, { revision, shares, isConfirmed: false });
+  return true;
+}
+
+function sharesOfAllKeys(executor: Executor, waiter: Waiter): Shares {
+  const shares = new Map<number, number>();
+  const names = new Set<string>();
+  for (let key = waiter.firstKey; key < waiter.endKey; key++) {
+    const awaited = keyOf(waiter, key);
+    if (names.has(awaited.name)) continue;
+    names.add(awaited.name);
+    const count = executor.shareOf(waiter, key, executor.state.waiters.reserved(awaited, groupOf(waiter)));
+    if (count > 0) shares.set(key, count);
+  }
+  return shares;
+}
+
+/** Serves the oldest offer of a key if its client is confirmed. That marks the key as ready for the next offer. */
+function serveFirstOffer(executor: Executor, ready: AwaitedKey, group: string): void {
+  const { waiters } = executor.state;
+  const first = waiters.next(ready, offered, 0, group);
+  if (first === undefined) return;
+  const { waiter } = first;
+  const { shares, isConfirmed } = waiter.offer!;
+  if (!isConfirmed && !waiters.presence.proves(waiter)) return;
+  for (const key of shares.keys())
+    if (key !== first.key && waiters.next(keyOf(waiter, key), offered, 0, group)!.waiter.id < waiter.id)
+      return;
+  const isIntact = [...shares.keys()].every((key) => hasOfferedData(executor, waiter, key));
+  if (!isIntact || !serve(executor, first, shares)) waiters.withdraw(waiter);
+}
+
+/** Whether a key still has data for a waiter, and was not emptied and filled again since the offer. */
+function hasOfferedData(executor: Executor, waiter: Waiter, key: number): boolean {
+  const { args, db, offer } = waiter;
+  const keyspace = executor.state.keyspaces[db]!;
+  const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);
+  if (handle === 0 || createdOf(keyspace.arena, handle) > offer!.revision) return false;
+  return executor.shareOf(waiter, key, 0) > 0;
+}
+
+function keyOf({ db, args }: Waiter, key: number): AwaitedKey {
+  return awaitedKey(db, args.text(key));
 }

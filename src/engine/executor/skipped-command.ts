@@ -2,7 +2,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import { findCommand } from "../../protocol/commands/table.ts";
 import type { State } from "../state/state.ts";
-import { isTransactionAt } from "./item-words.ts";
+import { isTransactionAt, waitPrefixLength } from "./item-words.ts";
 
 const skippedReply =
   "-ERR an operator skipped this command because it crashed the server: it was not applied\r\n";
@@ -39,10 +39,9 @@ export function loggedName(args: Arguments): string {
  * member adds these prefixes to client commands.
  */
 function afterMemberPrefix(args: Arguments): number {
-  const prefixLength = 4;
-  const hasPrefix =
-    args.count > prefixLength && args.is(0, "kvorum") && (args.is(1, "wait") || args.is(1, "join"));
-  return hasPrefix ? prefixLength : 0;
+  if (args.count <= 4 || !args.is(0, "kvorum")) return 0;
+  if (args.is(1, "wait")) return waitPrefixLength(args);
+  return args.is(1, "join") ? 4 : 0;
 }
 
 function isNumberedAt(args: Arguments, at: number): boolean {

@@ -40,7 +40,11 @@ export class KeyNotifier implements KeyObserver {
   get isActive(): boolean {
     const { db, candidates } = this.#keyspace;
     return (
-      this.#changes.isHeard || this.#hasHistory() || this.#leases.hasKeysIn(db) || candidates !== undefined
+      this.#changes.isHeard ||
+      this.#hasHistory() ||
+      this.#leases.hasKeysIn(db) ||
+      candidates !== undefined ||
+      this.#waiters.hasOffers
     );
   }
 
@@ -50,6 +54,8 @@ export class KeyNotifier implements KeyObserver {
   }
 
   updating(handle: number): void {
+    // A list or sorted set can have waiters although it exists, if all its elements are reserved.
+    if (this.#waiters.hasOffers && kindOf(this.#keyspace.arena, handle) !== kinds.stream) this.ready(handle);
     if (this.#isReported(handle)) this.#changes.set(this.#keyspace, handle, false);
     this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
     if (this.#hasHistory()) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));

@@ -7,7 +7,7 @@ import type { Slice } from "../../engine/executor/execution.ts";
 import { takeJoinedCommand } from "../../engine/executor/joined-write.ts";
 import { loggedName, skipCommand } from "../../engine/executor/skipped-command.ts";
 import type { Admission } from "../../engine/state/sessions/session.ts";
-import { decodeEngineVersion } from "../../engine/version.ts";
+import { decodeEngineVersion, introducedIn } from "../../engine/version.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Clock } from "../../platform/clock.ts";
@@ -104,9 +104,9 @@ export class Applier {
    */
   applyEntry(entry: Entry): void {
     const { kind, payload } = entry;
-    if (kind === entryKinds.session) outsideCommands(() => this.#openSession(payload));
+    if (kind === entryKinds.session) outsideCommands(() => this.#openSession(entry));
     if (kind === entryKinds.engineVersion) this.#engine.raiseVersion(decodeEngineVersion(payload));
-    if (kind === entryKinds.wallTime) outsideCommands(() => this.#correctWallTime(payload));
+    if (kind === entryKinds.wallTime) outsideCommands(() => this.#correctWallTime(entry));
     if (kind === entryKinds.commands || kind === entryKinds.time) this.applyBatchEntry(entry);
   }
 
@@ -156,7 +156,7 @@ export class Applier {
       this.#skippedHere = this.#skipped
         .filter((one) => one.index === index && one.term === term)
         .map(({ position }) => position);
-    this.#begin(payload, kind === entryKinds.time);
+    this.#begin(payload, term, kind === entryKinds.time);
     const { session, sequence } = this.#reader;
     return session === 0 ? "apply" : this.#engine.sessions.admit(session, sequence);
   }
@@ -168,7 +168,7 @@ export class Applier {
    */
   applyBatch(batch: Batch): boolean {
     if (!batch.isBegun && !batch.isReadOnly && !batch.isAdmitted)
-      this.#begin(batch.payload, batch.writes === 0);
+      this.#begin(batch.payload, batch.term, batch.writes === 0);
     if (!batch.isBegun && batch.tracedMs > 0) batch.committedMs = this.#clock.monotonicMs();
     batch.isBegun = true;
     while (batch.next < batch.count) {
@@ -186,9 +186,9 @@ export class Applier {
     return true;
   }
 
-  #openSession(payload: Buffer): void {
+  #openSession({ payload, term }: Entry): void {
     const { ttlMs, label } = decodeSessionEntry(payload);
-    this.#begin(payload, false);
+    this.#begin(payload, term, false);
     const id = this.#engine.openSession(ttlMs);
     if (id > 0) this.#onSession(id, label);
   }
@@ -198,19 +198,23 @@ export class Applier {
    * log). The engine ignores a change that would revive expired keys, and the leader retries after they are
    * removed.
    */
-  #correctWallTime(payload: Buffer): void {
-    this.#begin(payload, true);
+  #correctWallTime({ payload, term }: Entry): void {
+    this.#begin(payload, term, true);
     this.#engine.setWallAhead(decodeWallAhead(payload));
   }
 
-  #begin(payload: Buffer, isTime: boolean): void {
+  #begin(payload: Buffer, term: number, isTime: boolean): void {
     this.#reader.begin(payload);
     this.#position = 0;
+    const { presence } = this.#engine.waiters;
+    presence.begin(this.#engine.version >= introducedIn.confirmedDelivery ? term : 0);
     try {
       this.#engine.advance(this.#reader.timeMs, isTime ? limits.expiredPerTick : limits.expiredPerEntry);
     } catch (error) {
       throw new ApplyError(error);
     }
+    presence.proposer = this.#reader.session;
+    presence.revision = this.#engine.revision;
   }
 
   /** Applies or continues one item of a batch. Returns whether the time slice has ended. */

@@ -8,6 +8,7 @@ import { entryKinds } from "../../log/entry.ts";
 import type { EntryKind, NodeId, Refusal } from "../../raft/types.ts";
 import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
+import { type Confirmations, offerMsMax } from "../waiting/confirmations.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import { extensionCommand, needsExtension } from "./extension.ts";
 import type { Outages } from "./outages.ts";
@@ -24,6 +25,7 @@ export interface OwnEntriesParts {
   readonly progress: ApplyProgress;
   readonly outages: Outages;
   readonly condition: Pick<Condition, "trouble">;
+  readonly offers: Pick<Confirmations, "findStalled">;
 }
 
 /**
@@ -37,7 +39,7 @@ export interface OwnEntriesParts {
  * - Extend the leases and sessions that could not be renewed during a pause, and the leases after an outage.
  *
  * At most one entry of the first two kinds is in flight. The third kind precedes all client entries of a new
- * leader, because elements could otherwise be popped for clients of the dead leader. The fourth precedes all
+ * leader, because elements could otherwise be reserved for clients of the dead leader. The fourth precedes all
  * entries with a time after the pause or outage, because those would expire the leases.
  */
 export class OwnEntries {
@@ -125,10 +127,12 @@ export class OwnEntries {
     consensus.propose(entryKinds.commands, entry);
   }
 
-  /** Removes the blocked clients of members that have gone down since the last check. */
+  /** Removes the blocked clients of members that have gone down since the last check, or that confirm no offers. */
   #removeAbsent(timeMs: number): void {
-    const { consensus } = this.#parts;
-    if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#logPresent(timeMs);
+    const { consensus, offers } = this.#parts;
+    const stalled = offers.findStalled(consensus.pauses.extend(offerMsMax));
+    if (stalled !== undefined || this.#present.some((id) => consensus.roster.isAbsent(id)))
+      this.#logPresent(timeMs, stalled);
     else this.#present = this.#presentMembers();
   }
 
@@ -137,9 +141,9 @@ export class OwnEntries {
     return consensus.configuration.members.map(({ id }) => id).filter((id) => !consensus.roster.isAbsent(id));
   }
 
-  #logPresent(timeMs: number): boolean {
+  #logPresent(timeMs: number, stalled?: NodeId): boolean {
     const { consensus } = this.#parts;
-    const present = this.#presentMembers();
+    const present = this.#presentMembers().filter((id) => id !== stalled);
     const args = ["KVORUM", "PRESENT", ...present].map((word) => Buffer.from(word));
     const entry = encodeEntry(timeMs, encodeArguments(args));
     if (typeof consensus.propose(entryKinds.commands, entry) === "string") return false;

@@ -5,6 +5,11 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
 
+/** Whether `giveBack` can undo a blocking command. */
+export function canGiveBack(waiting: Arguments): boolean {
+  return typeof commandsById[commandOf(waiting).id]?.giveBack === "function";
+}
+
 /**
  * Returns the commands that restore the elements popped for a blocked client that has since disconnected.
  * `reply` is the RESP2 reply that the client would have received. Returns none if nothing was popped or

@@ -1,27 +1,25 @@
 import { u48Max } from "../../base/numbers.ts";
-import { copyBytes } from "../../base/words.ts";
-import type { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Callers } from "../../engine/state/waiters/callers.ts";
-import { firstBulk, type Waiter } from "../../engine/state/waiters/waiter.ts";
-import type { Clock } from "../../platform/clock.ts";
-import { Arguments } from "../../protocol/arguments.ts";
+import type { Waiter } from "../../engine/state/waiters/waiter.ts";
+import { introducedIn } from "../../engine/version.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { writeText } from "../../protocol/text-bytes.ts";
-import { readWholeCommand } from "../../protocol/whole-command.ts";
-import type { NodeId } from "../../raft/types.ts";
 import { Call, type CallTarget } from "../caller.ts";
 import { FULL, type Origin, type Verdict, type WaitingCommands } from "../contract.ts";
 import { unknownWait } from "../errors.ts";
 import type { Batch } from "../write/batch.ts";
-import { giveBack } from "./give-back.ts";
+import { Confirmations } from "./confirmations.ts";
+import { Departures, type DeparturesParts } from "./departures.ts";
+import { canGiveBack, giveBack } from "./give-back.ts";
 import type { KeptReplies } from "./kept-replies.ts";
+import { Probes } from "./probes.ts";
+import { WaitPrefix } from "./wait-prefix.ts";
 
-export interface WaitingClientsParts {
-  readonly id: NodeId;
-  readonly engine: Engine;
-  readonly clock: Clock;
+export interface WaitingClientsParts extends DeparturesParts {
+  /** Absent on a node without a log. */
+  readonly consensus?: { readonly leads: boolean; readonly term: number };
   /** Submits a command to the log, bypassing the checks of `Replica.submit`. */
   readonly offer: (args: Arguments, db: number, origin: Origin) => Verdict;
   /** Buffers replies that cannot be sent yet. Absent if every reply may be written immediately. */
@@ -34,11 +32,11 @@ interface Client {
   readonly batch: Batch | undefined;
 }
 
-/** A blocking command to resubmit, because the leader removed it while it considered this node down. */
+/** A blocking command to resubmit, because it was removed while its member seemed to be down. */
 interface Resubmission {
-  readonly origin: Origin;
   readonly db: number;
   readonly args: Arguments;
+  isConnected: boolean;
 }
 
 /**
@@ -48,56 +46,57 @@ interface Resubmission {
  *     BLPOP q 5 ──► KVORUM WAIT n1 0 BLPOP q 5 ──► log ──► engine creates waiter 17 ──► begun
  *     RPUSH q a, from any client on any node   ──► log ──► engine gives "a" to 17   ──► outOf, answered
  *
- * A client that disconnects is removed by a log entry too. If it was served before that, the element is put
- * back.
+ * `Confirmations` and `Departures` tell the engine which clients are connected. If a client disconnects while
+ * the entry that serves it is in flight, the element is put back.
  */
 export class WaitingClients implements Callers, WaitingCommands {
+  readonly confirmations: Confirmations;
+  readonly departures: Departures;
   readonly #parts: WaitingClientsParts;
+  readonly #prefix: WaitPrefix;
+  readonly #probes: Probes;
   readonly #clients = new Map<number, Client>();
   readonly #ids = new Map<Origin, number>();
-  /**
-   * Clients that have half-closed their connection, or that this node is about to disconnect. Their blocked
-   * commands end without a reply.
-   */
-  readonly #leaving = new WeakSet<Origin>();
-  /** Waiters of this node that have no client and must be removed. */
-  readonly #abandoned = new Set<number>();
-  /** Whether a command that removes abandoned waiters is in flight. */
-  #isRemoving = false;
+  /** The clients for which `leave` was called, and whether each would still read a reply. */
+  readonly #leaving = new WeakMap<Origin, boolean>();
   /** Internal writes rejected with CLUSTERDOWN or NOREPLICAS. The next tick resubmits them. */
   readonly #retries: Call[] = [];
   readonly #log: CallTarget = { submit: ({ args, db, origin }) => this.#parts.offer(args, db, origin) };
-  #resubmissions: Resubmission[] = [];
+  readonly #resubmissions = new Map<Origin, Resubmission>();
   /** Receives a reply that cannot be written to its client now. */
   readonly #out = new ReplyWriter();
 
-  /**
-   * The `KVORUM WAIT <node> 0` prefix with which a blocking command is logged. 0 means no absolute deadline
-   * yet.
-   */
-  readonly #waitPrefix: Arguments;
-  /** The reused result of `entryOf`, and its buffer, which fits typical commands. */
-  readonly #entry = new Arguments();
-  readonly #entryBytes = Buffer.alloc(1_024);
-
   constructor(parts: WaitingClientsParts) {
     this.#parts = parts;
-    this.#waitPrefix = command(["KVORUM", "WAIT", parts.id, 0]);
+    this.#prefix = new WaitPrefix(parts.id);
+    this.#probes = new Probes(parts.clock);
+    this.departures = new Departures(parts);
+    this.confirmations = new Confirmations({
+      ...parts,
+      log: this.#log,
+      originOf: (id) => (this.departures.has(id) ? undefined : this.#clients.get(id)?.origin),
+      probe: (origin, onConnected) => this.#probes.send(origin, onConnected),
+    });
     parts.engine.waiters.callers = this;
   }
 
+  get hasClients(): boolean {
+    return this.#clients.size > 0;
+  }
+
+  /** Whether another member's write could be served to a disconnected client if this leader appended it now. */
+  get mustPrecedeForwards(): boolean {
+    return !this.departures.areProposed && this.#prefix.term === this.#parts.consensus?.term;
+  }
+
   /** Returns the form in which a blocking command is logged. The result is valid until the next call. */
-  entryOf(args: Arguments): Arguments {
-    const head = this.#waitPrefix;
-    const headFrom = firstBulk(head);
-    const from = firstBulk(args);
-    const size = countBytesMax + head.to - headFrom + args.to - from;
-    const bytes = size > this.#entryBytes.length ? Buffer.allocUnsafe(size) : this.#entryBytes;
-    const at = writeText(bytes, 0, `*${head.count + args.count}\r\n`);
-    copyBytes(head.bytes, headFrom, head.to, bytes, at);
-    copyBytes(args.bytes, from, args.to, bytes, at + head.to - headFrom);
-    readWholeCommand(bytes, 0, this.#entry);
-    return this.#entry;
+  entryOf(args: Arguments, origin: Origin): Arguments {
+    const { engine, consensus } = this.#parts;
+    if (engine.version < introducedIn.confirmedDelivery || !isSeen(origin)) return this.#prefix.plain(args);
+    // A leader needs no revision, which keeps its prefix constant.
+    return consensus?.leads
+      ? this.#prefix.seen(args, 0, consensus.term)
+      : this.#prefix.seen(args, engine.revision, 0);
   }
 
   /**
@@ -112,74 +111,82 @@ export class WaitingClients implements Callers, WaitingCommands {
         return;
       }
     } else if (this.#parts.engine.waiters.find(id)?.member !== this.#parts.id) return;
-    this.#abandon(id);
+    this.departures.add(id);
   }
 
   // Called by the engine
 
-  outOf({ id }: Waiter): ReplyWriter {
-    const client = this.#clients.get(id);
+  outOf(waiter: Waiter): ReplyWriter {
+    const client = this.#clients.get(waiter.id);
     const out = this.#out;
     out.muted = client === undefined;
     if (client === undefined) return out;
     const { origin } = client;
-    // A disconnected client's reply is encoded in RESP2, because `giveBack` parses it to restore the popped
-    // element.
-    out.protocol = origin.isGone ? 2 : origin.out.protocol;
-    return this.#mayAnswer(client) ? origin.out : out;
+    const hasLeft = this.#hasLeft(origin, waiter);
+    // `giveBack` parses the reply as RESP2.
+    out.protocol = hasLeft ? 2 : origin.out.protocol;
+    return !hasLeft && this.#mayAnswer(client) ? origin.out : out;
   }
 
-  answered({ id, db, args, session }: Waiter): void {
-    const client = this.#clients.get(id);
+  answered(waiter: Waiter): void {
+    const { id, db, args, session } = waiter;
+    const client = this.#forget(id);
     if (client === undefined) return;
-    const mayAnswer = this.#mayAnswer(client);
-    this.#forget(id, client);
     const { origin, batch } = client;
-    if (mayAnswer) {
-      origin.answered();
-      return;
-    }
-    const reply = this.#out.cut(0);
-    if (!origin.isGone) {
-      this.#parts.kept!.keep(origin, batch!, reply, this.#parts.clock.monotonicMs());
-      return;
-    }
-    // Restore the popped element, unless the command ran in a client session, which keeps the reply until the
-    // client reconnects.
-    if (session === 0) for (const back of giveBack(args, reply)) this.#write(back, db);
+    if (this.#hasLeft(origin, waiter)) {
+      const reply = this.#out.cut(0);
+      // A session keeps the reply until the client reconnects.
+      if (session === 0) for (const back of giveBack(args, reply)) this.#write(back, db);
+      if (!origin.isGone) origin.answered();
+    } else if (this.#mayAnswer(client)) origin.answered();
+    else this.#parts.kept!.keep(origin, batch!, this.#out.cut(0), this.#parts.clock.monotonicMs());
   }
 
-  #mayAnswer({ origin, batch }: Client): boolean {
+  /** Whether a client gets no reply. One that has closed only its own side gets those that cannot be undone. */
+  #hasLeft(origin: Origin, { args }: Waiter): boolean {
+    return origin.isGone || (this.#leaving.get(origin) === false && canGiveBack(args));
+  }
+
+  #mayAnswer({ batch }: Client): boolean {
     const { kept } = this.#parts;
-    return !origin.isGone && (kept === undefined || batch === undefined || kept.mayAnswer(batch));
+    return kept === undefined || batch === undefined || kept.mayAnswer(batch);
   }
 
   removed({ id, db, args, deadline, session, sequence }: Waiter): void {
-    const client = this.#clients.get(id);
-    if (client === undefined) return;
-    const isWanted = !this.#abandoned.has(id);
-    this.#forget(id, client);
-    const { origin } = client;
-    if (origin.isGone) return;
-    if (!isWanted) {
+    const origin = this.#forget(id)?.origin;
+    if (origin === undefined || origin.isGone) return;
+    if (this.#leaving.has(origin)) {
       // The connection closes without a reply.
       origin.answered();
       return;
     }
-    // The leader considered this node down. Block the command again, invisibly to the client.
+    // This node, or the one that forwarded the command, seemed to be down. Block again, invisibly to the client.
     const whole = session === 0 ? args : command(["SESSION", "ID", session, sequence, 1], args);
-    this.#resubmissions.push({
-      origin,
+    const again = {
       db,
       args: command(["KVORUM", "WAIT", this.#parts.id, deadline], whole),
+      isConnected: false,
+    };
+    this.#resubmissions.set(origin, again);
+    this.#probes.send(origin, () => {
+      again.isConnected = true;
+      this.#blockAgain(origin);
     });
-    this.#blockAgain();
   }
 
-  #forget(id: number, { origin }: Client): void {
+  offered(waiter: Waiter): void {
+    this.confirmations.offered(waiter);
+  }
+
+  /** Drops the records of a waiter, and returns its client if it has one here. */
+  #forget(id: number): Client | undefined {
+    this.confirmations.ended(id);
+    const client = this.#clients.get(id);
+    if (client === undefined) return undefined;
     this.#clients.delete(id);
-    this.#ids.delete(origin);
-    this.#abandoned.delete(id);
+    this.#ids.delete(client.origin);
+    this.#probes.forget(client.origin);
+    return client;
   }
 
   // Called by the server
@@ -204,12 +211,16 @@ export class WaitingClients implements Callers, WaitingCommands {
     else end(() => (this.has(origin) ? end(ended) : ended(false)));
   }
 
-  leave(origin: Origin): void {
-    this.#leaving.add(origin);
+  leave(origin: Origin, isReading: boolean = false): void {
+    const hadLeft = this.#leaving.has(origin);
+    this.#leaving.set(origin, isReading);
     const id = this.#ids.get(origin);
-    if (id === undefined) return;
-    this.#ids.delete(origin);
-    this.#abandon(id);
+    if (id !== undefined) {
+      this.#ids.delete(origin);
+      this.departures.add(id);
+    } else if (this.#resubmissions.delete(origin)) {
+      if (!origin.isGone) origin.answered();
+    } else if (!hadLeft) this.departures.doubt();
   }
 
   // Called by the replication layer
@@ -220,17 +231,21 @@ export class WaitingClients implements Callers, WaitingCommands {
    */
   loaded(): void {
     const { engine, id } = this.#parts;
-    const own = engine.waiters.all().filter(({ member }) => member === id);
+    const all = engine.waiters.all();
+    const own = all.filter(({ member }) => member === id);
     const ids = new Set(own.map((waiter) => waiter.id));
     for (const [waiter, client] of [...this.#clients])
       if (!ids.has(waiter)) this.#fail(waiter, client, unknownWait);
-    for (const waiter of ids) if (!this.#clients.has(waiter)) this.#abandoned.add(waiter);
-    this.#removeAbandoned();
+    for (const waiter of ids) if (!this.#clients.has(waiter)) this.departures.add(waiter);
+    this.confirmations.loaded(all);
   }
 
   /** Answers all blocked clients with an error, because the node applies no more entries. */
   failAll(error: string): void {
     for (const [id, client] of [...this.#clients]) this.#fail(id, client, error);
+    for (const origin of this.#resubmissions.keys())
+      this.#fail(noWaiter, { origin, batch: undefined }, error);
+    this.#resubmissions.clear();
   }
 
   /**
@@ -240,17 +255,20 @@ export class WaitingClients implements Callers, WaitingCommands {
    */
   expire(beforeMs: number): void {
     const { waiters } = this.#parts.engine;
-    if (this.#clients.size === 0 || waiters.earliest > beforeMs) return;
-    for (const [id, client] of [...this.#clients]) {
+    if (this.#clients.size === 0) return;
+    // `earliest` does not cover waiters with an offer.
+    for (const id of waiters.earliest > beforeMs ? this.confirmations.ids : this.#clients.keys()) {
+      const client = this.#clients.get(id);
+      if (client === undefined) continue;
       const deadline = waiters.find(id)?.deadline ?? 0;
       if (deadline === 0 || deadline > beforeMs) continue;
       this.#fail(id, client, unknownWait);
-      this.#abandon(id);
+      this.departures.add(id);
     }
   }
 
   #fail(id: number, client: Client, error: string): void {
-    this.#forget(id, client);
+    this.#forget(id);
     const { origin } = client;
     if (origin.isGone) return;
     origin.out.error(error);
@@ -259,36 +277,28 @@ export class WaitingClients implements Callers, WaitingCommands {
 
   /** Retries the internal writes that are not applied yet. */
   tick(): void {
-    this.#removeAbandoned();
+    this.#releaseSilent();
+    this.departures.tick();
+    this.confirmations.tick();
     for (const write of this.#retries.splice(0)) write.submit();
-    if (this.#resubmissions.length > 0) this.#blockAgain();
+    for (const origin of this.#resubmissions.keys()) this.#blockAgain(origin);
   }
 
   // Internal writes
 
-  #abandon(id: number): void {
-    this.#abandoned.add(id);
-    this.#removeAbandoned();
+  /** Removes the waiters whose forwarding member does not answer. They block again when it does. */
+  #releaseSilent(): void {
+    const ids = this.#probes.takeLate().flatMap((origin) => this.#ids.get(origin) ?? []);
+    if (ids.length === 0) return;
+    for (const id of ids) this.departures.add(id);
+    // The same member may have many more waiters, which would each delay the element in turn.
+    for (const [origin, id] of this.#ids) if (!this.departures.has(id)) this.#probes.send(origin, () => {});
   }
 
-  /** Removes waiters that have no client, many in one entry. */
-  #removeAbandoned(): void {
-    if (this.#abandoned.size === 0 || this.#isRemoving) return;
-    this.#isRemoving = true;
-    const ids = [...this.#abandoned].slice(0, removalsPerEntryMax);
-    this.#write(command(["KVORUM", "UNBLOCK", "GONE", ...ids]), 0, (reply) => {
-      this.#isRemoving = false;
-      for (const id of ids) if (this.#parts.engine.waiters.find(id) === undefined) this.#abandoned.delete(id);
-      if (!(reply instanceof ReplyError)) this.#removeAbandoned();
-    });
-  }
-
-  #blockAgain(): void {
-    const again = this.#resubmissions.splice(0);
-    for (const each of again) {
-      const { origin, db, args } = each;
-      if (!origin.isGone && this.#parts.offer(args, db, origin) === FULL) this.#resubmissions.push(each);
-    }
+  #blockAgain(origin: Origin): void {
+    const again = this.#resubmissions.get(origin);
+    if (again?.isConnected && this.#parts.offer(again.args, again.db, origin) !== FULL)
+      this.#resubmissions.delete(origin);
   }
 
   /**
@@ -305,6 +315,11 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 }
 
+/** Whether this member would have noticed by now if a client had disconnected. */
+export function isSeen({ probe, wasHeld }: Origin): boolean {
+  return probe === undefined && wasHeld !== true;
+}
+
 /** Encodes a command from the arguments `head`, followed by those of `rest`. */
 function command(head: readonly (string | number)[], rest?: Arguments): Arguments {
   const buffers: Buffer[] = head.map((arg) => Buffer.from(String(arg)));
@@ -313,10 +328,6 @@ function command(head: readonly (string | number)[], rest?: Arguments): Argument
   return encodeArguments(buffers);
 }
 
-/** Maximum length of the RESP line with the number of arguments. */
-const countBytesMax = 16;
-/** Maximum number of waiters that one entry removes. Removing this many takes a few milliseconds. */
-const removalsPerEntryMax = 1_000;
 /** Maximum number of memory pages that a command allocates when it moves one element or blocks. */
 export const pagesPerWait = 2;
 

@@ -93,7 +93,7 @@ export class Proposer {
   }
 
   /** Proposes the sealed batches. Then seals the open batch, unless it should wait for more writes. */
-  run(): void {
+  run(mayWait: boolean = true): void {
     const { queue, condition } = this.#parts;
     if (this.isStopped || condition.isLoading) return;
     this.#propose();
@@ -106,7 +106,7 @@ export class Proposer {
       open.isTick = true;
     }
     if (open.isReadOnly) this.#parts.host.readsSealed(this.#seal());
-    else if (!this.#waitsForWrites(open)) this.#seal();
+    else if (!mayWait || !this.#waitsForWrites(open)) this.#seal();
   }
 
   /** Records that a batch was answered. */

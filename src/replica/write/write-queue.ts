@@ -69,8 +69,14 @@ export class WriteQueue {
     const { open } = this;
     if (this.isFull || this.isHeld || (open.writes > 0 && open.writeQuorum !== quorum))
       return this.later(origin);
+    return this.addUrgent(args, db, origin, quorum, pages);
+  }
+
+  /** Queues a write regardless of capacity. If the open batch has other writes, their quorum applies. */
+  addUrgent(args: Arguments, db: number, origin: Origin, quorum: number, pages?: number): Verdict {
+    const { open } = this;
     this.#begin();
-    open.writeQuorum = quorum;
+    if (open.writes === 0) open.writeQuorum = quorum;
     open.addWrite(args, db, origin, pages);
     this.#onOffered();
     return LATER;

@@ -93,8 +93,9 @@ export class Writes {
       origin.out.error(tooFewReplicas(wanted, this.#quorums.reachableVoters));
       return DONE;
     }
+    if (!this.#queue.isFull) this.#waiting.departures.report(writeQuorum);
     const isBlocking = mayWait(command, args);
-    const logged = isBlocking ? this.#waiting.entryOf(args) : args;
+    const logged = isBlocking ? this.#waiting.entryOf(args, origin) : args;
     const split = splitOf(command, logged, this.#engine.version);
     if (split !== undefined) return this.#longWrites.submit({ ...request, args: logged }, split, wanted);
     if (!command.isPlain) limitScriptPages(this.#engine, this.#queue, request, wanted);

@@ -40,6 +40,8 @@ export interface Port {
   readonly inlineProtocol?: "redis";
   /** Handles one command. Returns false if it has to wait; it is then decoded again later. */
   dispatch(connection: Connection, args: Arguments): boolean;
+  /** Called when input has arrived, even if it is not decoded yet. */
+  received?(connection: Connection): void;
   closed?(connection: Connection): void;
 }
 
@@ -117,6 +119,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   router: Router | undefined = undefined;
   /** Lets a local command such as WAIT reply later. */
   readonly late: DeferredReply;
+  wasHeld = false;
+  probe: Origin["probe"] = undefined;
 
   readonly #port: Port;
   readonly #input: Input;
@@ -185,6 +189,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     // Keep reading and discard the bytes: a client that cannot finish sending might never read its replies.
     if (this.isClosing) return true;
     this.state.lastActiveMs = this.server.coarseMs;
+    this.#port.received?.(this);
     if (this.#input.kept.length === 0) {
       const done = this.#processInput(buffer, 0, length);
       if (done < length) this.#bufferInput(buffer, done, length);
@@ -223,7 +228,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   ended(): void {
     this.#advanceTo(ENDING);
     this.#input.endDetection();
-    this.#endWaiting();
+    this.#endWaiting(false);
     this.flush();
   }
 
@@ -243,7 +248,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   drain(): void {
-    if (this.#waitsFor === "replica") this.#continueSoon();
+    if (this.#waitsFor !== "replica") return;
+    this.wasHeld = true;
+    this.#continueSoon();
   }
 
   answered(): void {
@@ -436,7 +443,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   /** Answers the commands that were received, then closes. */
   closeWhenAnswered(): void {
-    this.#endWaiting();
+    this.#endWaiting(true);
     this.#advanceTo(ENDING);
     this.#input.endDetection();
     this.stream.pause();
@@ -447,11 +454,11 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * Ends blocking commands when the client closes its side or the node stops. WAIT gets its reply. BLPOP does
    * not, and nothing after it is executed.
    */
-  #endWaiting(): void {
+  #endWaiting(isReading: boolean): void {
     this.late.unblock();
     if (!this.#mayWait) return;
     this.#advanceTo(CLOSING);
-    this.server.replica.waiting.leave(this);
+    this.server.replica.waiting.leave(this, isReading);
     this.state.forwarding?.leave();
   }
 
@@ -695,6 +702,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     }
     this.#waitsFor = "nothing";
     if (this.#input.kept.length > 0) this.#processBufferedInput();
+    this.wasHeld = false;
+    // A blocking command may have been buffered when the client closed its side.
+    if (this.#lifecycle === ENDING && this.#mayWait) this.#endWaiting(false);
     this.flush();
     if ((this.#waitsFor === "nothing" || this.#keepsReading()) && this.#lifecycle === OPEN)
       this.stream.resume();

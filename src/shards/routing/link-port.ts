@@ -10,7 +10,7 @@ import { dispatch, refreshFastPath } from "../../server/connection/dispatch.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Gate } from "./gate.ts";
 import type { Guests } from "./guests.ts";
-import { linkCommand, linkService, memberUnfit } from "./link-protocol.ts";
+import { linkCommand, linkService, memberUnfit, probeFrame } from "./link-protocol.ts";
 import type { Acceptor } from "./pipe.ts";
 import { Placement } from "./placement.ts";
 import { movedError } from "./redirection.ts";
@@ -64,6 +64,9 @@ class LinkPort implements Port, Router {
   #busySlots: Set<number> | undefined;
   /** The split to which `#busySlots` refers. */
   #ticket = 0;
+  /** Called by the answer to the probe in flight, and by the answer to the probe that follows it. */
+  readonly #onAnswer: (() => void)[] = [];
+  readonly #onNextAnswer: (() => void)[] = [];
 
   constructor(parts: ShardParts, gate: Gate, guests: Guests, isRemote: boolean) {
     this.#parts = parts;
@@ -78,6 +81,26 @@ class LinkPort implements Port, Router {
     connection.state.user = this.#user;
     connection.state.isAuthenticated = true;
     return dispatch(connection, args);
+  }
+
+  /** The sender of a blocked command sends nothing but answers to probes. */
+  received(connection: Connection): void {
+    if (this.#onAnswer.length === 0) return;
+    const answered = this.#onAnswer.splice(0);
+    const next = this.#onNextAnswer.splice(0);
+    if (!connection.mayWait) return;
+    if (next.length > 0) this.#probe(connection, next);
+    for (const onConnected of answered) onConnected();
+  }
+
+  #probe(connection: Connection, callbacks: readonly (() => void)[]): void {
+    if (this.#onAnswer.length > 0) {
+      this.#onNextAnswer.push(...callbacks);
+      return;
+    }
+    this.#onAnswer.push(...callbacks);
+    connection.out.raw(probeFrame);
+    connection.progressed();
   }
 
   isDirect(_connection: Connection, slot: number): boolean {
@@ -138,7 +161,10 @@ class LinkPort implements Port, Router {
   }
 
   #control(connection: Connection, args: Arguments): boolean {
-    if (args.is(1, "open")) return this.#open(connection, Number(args.text(2)));
+    if (args.is(1, "open")) {
+      if (args.count > 3) connection.probe = (onConnected) => this.#probe(connection, [onConnected]);
+      return this.#open(connection, Number(args.text(2)));
+    }
     if (args.is(1, "as")) this.#actAs(connection, args);
     else if (args.is(1, "resume")) {
       this.#freezes = this.#gate.freezes;

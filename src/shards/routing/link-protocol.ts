@@ -6,7 +6,7 @@ import type { ClientContext } from "../../server/context.ts";
 /**
  * A link carries RESP commands, and these control commands, which only a link accepts:
  *
- *     LINK OPEN shard           replies with the link's client ID, once the member serves that shard
+ *     LINK OPEN shard [PROBES]  replies with the link's client ID, once the member serves that shard
  *     LINK AS user protocol …   no reply; sets the client state for the commands that follow
  *     LINK WATCHED db key rev   no reply; adds a watched key for the next EXEC
  *     LINK MULTI slot           no reply; begins a transaction that needs the slots up to this one, and
@@ -14,7 +14,8 @@ import type { ClientContext } from "../../server/context.ts";
  *     LINK RESUME               no reply; accepts commands again after a freeze
  *     LINK SLOTS                replies with the shard's last slot, after all earlier replies
  *
- * Replies are RESP, with one more type for the refusal of a command's slots (`refusalType`).
+ * Replies are RESP, with one more type for the refusal of a command's slots (`refusalType`). With PROBES, the
+ * receiver may also send `probeFrame` while a command is blocked.
  */
 export const linkCommand = "link";
 
@@ -23,6 +24,11 @@ export const linkService = "commands";
 
 /** The refusal by a member that cannot serve its shard at the moment. Like a freeze, it lasts until LINK RESUME. */
 export const memberUnfit: string = `${slotsMoving} at another member`;
+
+/** Asks whether the client of the blocked command is still connected. No reply or refusal starts with `@`. */
+export const probeFrame: Buffer = Buffer.from("@\r\n");
+/** The positive answer to a probe. It is an empty line, so it has no effect when it is decoded later. */
+export const probeAnswer: Buffer = Buffer.from("\n");
 
 /** Encodes a command. A string has one character per byte. */
 export function encode(...words: readonly CallArgument[]): Buffer {

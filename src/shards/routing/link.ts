@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
-import { encode, linkCommand, resumeRequest } from "./link-protocol.ts";
+import { encode, linkCommand, probeAnswer, probeFrame, resumeRequest } from "./link-protocol.ts";
 import { ReplyFrames } from "./reply-frames.ts";
 
 /** The current user of a link. */
@@ -121,7 +121,15 @@ export class ShardLink implements StreamHandler {
     user?.broken();
   }
 
-  readonly #onReply = (reply: Buffer): void => this.user?.reply(reply);
+  readonly #onReply = (reply: Buffer): void => {
+    const { user } = this;
+    if (reply[0] !== probeFrame[0]) user?.reply(reply);
+    // The rest of this iteration's input may show that the client has disconnected, which ends the link.
+    else
+      this.#clock.nextTurn(() => {
+        if (user !== undefined && user === this.user && this.isReusable) this.#stream.write(probeAnswer);
+      });
+  };
 
   #flush(): void {
     const requests = this.#unsent;

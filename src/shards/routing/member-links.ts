@@ -175,6 +175,6 @@ export class MemberLinks implements LinkTarget {
       wantsMore: () => true,
       broken: () => finish(false),
     };
-    link.send(encode(linkCommand, "open", this.shard));
+    link.send(encode(linkCommand, "open", this.shard, "probes"));
   }
 }

@@ -33,6 +33,14 @@ export class WaitingClients implements Callers {
     return [...this.#names].find(([, each]) => each === name)![0];
   }
 
+  /** Confirms the offer of a client, as its member would. */
+  confirm(name: string): void {
+    const id = this.idOf(name);
+    this.engine.run("KVORUM", "CONFIRM", id, this.engine.engine.waiters.find(id)!.offer!.revision);
+  }
+
+  offered(): void {}
+
   outOf(): ReplyWriter {
     this.#out.protocol = this.engine.protocol;
     return this.#out;

@@ -1,22 +1,33 @@
+import { u48Max } from "../../../base/numbers.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
-import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { waitPrefixLength } from "../../executor/item-words.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
+import { awaitedKey } from "../../state/waiters/waiter.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
+import { createdOf, modifiedOf } from "../../storage/memory/record.ts";
+import { countOf, kindOf } from "../../storage/trees/head.ts";
 import { readCount } from "../shared/arguments.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
+import { findKey } from "../shared/lookup.ts";
 import { readLongDouble } from "../string/counters.ts";
 
 /**
  * Internal commands that cluster members write to the Raft log for blocked clients:
  *
- *     KVORUM WAIT member deadline command …        executes a blocking command for a client of `member`
+ *     KVORUM WAIT member deadline [SEEN revision term] command …
+ *                                                  executes a blocking command for a client of `member`
+ *     KVORUM CONFIRM id revision …                 confirms that the clients of these offers are connected
+ *     KVORUM DOUBT member revision                 requires a confirmation for commands that blocked after `revision`
  *     KVORUM UNBLOCK TIMEOUT | ERROR | GONE id …   ends blocked commands; GONE means the client has disconnected
  *     KVORUM PRESENT member …                      drops the blocked commands of all members not listed
  */
 export const waitCommands: EngineCommands = {
   "kvorum|wait": { run: wait, since: 7, allocates: "value", event: "none" },
+  "kvorum|confirm": { run: confirm, since: 9, allocates: "none", event: "none" },
+  "kvorum|doubt": { run: doubt, since: 9, allocates: "none", event: "none" },
   "kvorum|unblock": { run: unblock, since: 7, allocates: "none", event: "none" },
   "kvorum|present": { run: present, since: 7, allocates: "none", event: "none" },
 };
@@ -29,11 +40,30 @@ function wait(x: Execution): void {
     out.error(syntaxError);
     return;
   }
-  inner.takeRest(args, 4);
-  state.waiters.caller = { member: args.text(2), deadline, session: 0, sequence: 0 };
+  const commandAt = waitPrefixLength(args);
+  const seen = commandAt > 4 ? numberAt(args, 5) : undefined;
+  const term = commandAt > 4 ? numberAt(args, 6) : 0;
+  inner.takeRest(args, commandAt);
+  state.waiters.caller = { member: args.text(2), deadline, session: 0, sequence: 0, term, seen };
   x.executor.executeWithin(commandOf(inner), inner, out);
   state.waiters.caller = undefined;
   inner.clear();
+}
+
+function confirm({ state, args, out }: Execution): void {
+  for (let i = 2; i + 1 < args.count; i += 2) state.waiters.confirm(numberAt(args, i), numberAt(args, i + 1));
+  out.simple("OK");
+}
+
+function doubt({ state, args, out }: Execution): void {
+  state.waiters.doubt(args.text(2), numberAt(args, 3));
+  out.simple("OK");
+}
+
+/** Reads a revision or term that a member has written; 0 if it is invalid. */
+function numberAt(args: Arguments, index: number): number {
+  const value = args.integer(index);
+  return typeof value === "number" && value > 0 && value < u48Max ? value : 0;
 }
 
 function unblock(x: Execution): void {
@@ -74,6 +104,50 @@ function present({ state, args, out }: Execution): void {
  */
 export function waitFor(x: Execution, wanted: Wanted): void {
   if (!x.state.waiters.begin(x, wanted)) x.out.nullArray();
+}
+
+/** Whether a blocking command may take any data immediately, so that `needsOffer` would be false for all keys. */
+export function takesAtOnce({ state: { waiters } }: Execution): boolean {
+  return (
+    waiters.caller === undefined || (waiters.caller.term === waiters.presence.term && !waiters.hasOffers)
+  );
+}
+
+/**
+ * Whether a blocking command may take the data of an existing key only through an offer: others have offers, or the
+ * data may have been added after its client was last seen.
+ */
+export function needsOffer(x: Execution, key: number, group: string): boolean {
+  const { waiters } = x.state;
+  const { term, seen } = waiters.caller!;
+  if (waiters.hasOffers && waiters.reserved(awaitedKey(x.db, x.args.text(key)), group) > 0) return true;
+  if (term === waiters.presence.term) return false;
+  if (seen === undefined) return true;
+  const handle = findKey(x, key);
+  const { arena } = x.keyspace;
+  return modifiedOf(arena, handle) > seen && createdOf(arena, handle) <= waiters.presence.revision;
+}
+
+/** Blocks a pop, and returns true, if its first existing key has data that it may take only through an offer. */
+export function waitsForOffer(x: Execution, wanted: Wanted): boolean {
+  if (takesAtOnce(x)) return false;
+  for (let key = wanted.firstKey; key < wanted.endKey; key++) {
+    const handle = findKey(x, key);
+    if (handle === 0) continue;
+    if (kindOf(x.keyspace.arena, handle) !== wanted.kind || !needsOffer(x, key, "")) return false;
+    return x.state.waiters.begin(x, { ...wanted, needsOffer: true });
+  }
+  return false;
+}
+
+/** Returns `Blocking.share` for a command that pops up to `most` elements from a collection of this kind. */
+export function popShare(kind: number, most: (x: Execution) => number = () => 1): Blocking["share"] {
+  return (x, key, reserved) => {
+    const handle = findKey(x, key);
+    const { arena } = x.keyspace;
+    if (handle === 0 || kindOf(arena, handle) !== kind) return 0;
+    return Math.max(0, Math.min(most(x), countOf(arena, handle) - reserved));
+  };
 }
 
 /**

@@ -3,10 +3,10 @@ import type { Execution, Handler } from "../../executor/execution.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
-import { readTimeout, waitFor } from "../internal/waits.ts";
+import { popShare, readTimeout, waitFor, waitsForOffer } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
-import { readMultiPop } from "../shared/multi-pop.ts";
+import { forKey, readMultiPop } from "../shared/multi-pop.ts";
 import { replySpan } from "../shared/reply.ts";
 import { type End, ends, move, popFirst, readEnd } from "./push-pop.ts";
 
@@ -16,7 +16,8 @@ export const listWaitCommands: EngineCommands = {
   brpop: { ...popping("right"), since: 7, allocates: "elements", event: ["list", "rpop"] },
   blmpop: {
     run: blmpop,
-    serve: (x, key) => popFirst(x, { ...readMultiPop(x, 2, ends)!, firstKey: key, endKey: key + 1 }),
+    serve: (x, key, shares) => popFirst(x, forKey(readMultiPop(x, 2, ends)!, key, shares)),
+    share: popShare(kinds.list, (x) => readMultiPop(x, 2, ends)!.most),
     giveBack: (key, [elements], args) => [
       args.is(3 + Number(args.text(2)), "left") ? "LPUSH" : "RPUSH",
       key,
@@ -29,6 +30,7 @@ export const listWaitCommands: EngineCommands = {
   blmove: {
     run: blmove,
     serve: (x) => move(x, readEnd(x, 3)!, readEnd(x, 4)!),
+    share: popShare(kinds.list),
     giveBack: "nothing",
     since: 7,
     allocates: "elements",
@@ -37,6 +39,7 @@ export const listWaitCommands: EngineCommands = {
   brpoplpush: {
     run: (x) => moveOrWait(x, "right", "left"),
     serve: (x) => move(x, "right", "left"),
+    share: popShare(kinds.list),
     giveBack: "nothing",
     since: 7,
     allocates: "elements",
@@ -54,10 +57,13 @@ function popping(end: End): Blocking & { run: Handler } {
       const endKey = x.args.count - 1;
       const timeoutMs = readTimeout(x, endKey);
       if (timeoutMs === undefined) return;
+      const wanted = { kind: kinds.list, firstKey: 1, endKey, timeoutMs };
+      if (waitsForOffer(x, wanted)) return;
       for (let key = 1; key < endKey; key++) if (popOne(x, key, end)) return;
-      waitFor(x, { kind: kinds.list, firstKey: 1, endKey, timeoutMs });
+      waitFor(x, wanted);
     },
     serve: (x, key) => popOne(x, key, end),
+    share: popShare(kinds.list),
     giveBack: (key, [element]) => [end === "left" ? "LPUSH" : "RPUSH", key, element as Buffer],
   };
 }
@@ -80,10 +86,11 @@ function popOne(x: Execution, key: number, end: End): boolean {
 
 /** BLMPOP timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]. */
 function blmpop(x: Execution): void {
-  const wanted = readMultiPop(x, 2, ends);
-  const timeoutMs = wanted && readTimeout(x, 1);
-  if (timeoutMs !== undefined && !popFirst(x, wanted!))
-    waitFor(x, { ...wanted!, kind: kinds.list, timeoutMs });
+  const pop = readMultiPop(x, 2, ends);
+  const timeoutMs = pop && readTimeout(x, 1);
+  if (pop === undefined || timeoutMs === undefined) return;
+  const wanted = { kind: kinds.list, firstKey: pop.firstKey, endKey: pop.endKey, timeoutMs };
+  if (!waitsForOffer(x, wanted) && !popFirst(x, pop)) waitFor(x, wanted);
 }
 
 /** BLMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout. */
@@ -95,7 +102,8 @@ function blmove(x: Execution): void {
 
 function moveOrWait(x: Execution, from: End, to: End): void {
   const timeoutMs = readTimeout(x, x.args.count - 1);
-  if (timeoutMs === undefined || move(x, from, to)) return;
+  if (timeoutMs === undefined) return;
   const wanted = { kind: kinds.list, firstKey: 1, endKey: 2, timeoutMs };
+  if (waitsForOffer(x, wanted) || move(x, from, to)) return;
   if (!x.state.waiters.begin(x, wanted)) x.out.null();
 }

@@ -1,4 +1,5 @@
 import type { Execution } from "../../executor/execution.ts";
+import type { Shares } from "../../state/waiters/waiter.ts";
 import { readCount } from "./arguments.ts";
 import { rejectSyntax } from "./errors.ts";
 
@@ -40,4 +41,9 @@ function readCountOption(x: Execution, at: number): number | undefined {
   if (at + 1 === args.count || !args.is(at, "count")) return rejectSyntax(x);
   const most = readCount(x, at + 1, 1, "ERR count should be greater than 0");
   return most === undefined || at + 2 === args.count ? most : rejectSyntax(x);
+}
+
+/** Narrows a blocked pop to the key that is being served, and to the elements that were offered from it. */
+export function forKey<End extends string>(pop: MultiPop<End>, key: number, shares?: Shares): MultiPop<End> {
+  return { firstKey: key, endKey: key + 1, end: pop.end, most: shares?.get(key) ?? pop.most };
 }

@@ -5,10 +5,10 @@ import type { Execution, Handler } from "../../executor/execution.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { readTimeout, waitFor } from "../internal/waits.ts";
+import { popShare, readTimeout, waitFor, waitsForOffer } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
-import { readMultiPop } from "../shared/multi-pop.ts";
+import { forKey, readMultiPop } from "../shared/multi-pop.ts";
 import { replySpan } from "../shared/reply.ts";
 import { popMembers, scoreEnds } from "./pops.ts";
 
@@ -18,7 +18,8 @@ export const sortedSetWaitCommands: EngineCommands = {
   bzpopmax: { ...popping(true), since: 7, allocates: "elements", event: ["zset", "zpopmax"] },
   bzmpop: {
     run: bzmpop,
-    serve: (x, key) => popMembers(x, { ...readMultiPop(x, 2, scoreEnds)!, firstKey: key, endKey: key + 1 }),
+    serve: (x, key, shares) => popMembers(x, forKey(readMultiPop(x, 2, scoreEnds)!, key, shares)),
+    share: popShare(kinds.zset, (x) => readMultiPop(x, 2, scoreEnds)!.most),
     giveBack: (key, [pairs]) => [
       "ZADD",
       key,
@@ -41,10 +42,13 @@ function popping(isMax: boolean): Blocking & { run: Handler } {
       const endKey = x.args.count - 1;
       const timeoutMs = readTimeout(x, endKey);
       if (timeoutMs === undefined) return;
+      const wanted = { kind: kinds.zset, firstKey: 1, endKey, timeoutMs };
+      if (waitsForOffer(x, wanted)) return;
       for (let key = 1; key < endKey; key++) if (popOne(x, key, isMax)) return;
-      waitFor(x, { kind: kinds.zset, firstKey: 1, endKey, timeoutMs });
+      waitFor(x, wanted);
     },
     serve: (x, key) => popOne(x, key, isMax),
+    share: popShare(kinds.zset),
     giveBack: (key, [member, score]) => ["ZADD", key, "NX", score as Buffer, member as Buffer],
   };
 }
@@ -71,8 +75,9 @@ function popOne(x: Execution, key: number, isMax: boolean): boolean {
 
 /** BZMPOP timeout numkeys key [key ...] <MIN | MAX> [COUNT count]. */
 function bzmpop(x: Execution): void {
-  const wanted = readMultiPop(x, 2, scoreEnds);
-  const timeoutMs = wanted && readTimeout(x, 1);
-  if (timeoutMs !== undefined && !popMembers(x, wanted!))
-    waitFor(x, { ...wanted!, kind: kinds.zset, timeoutMs });
+  const pop = readMultiPop(x, 2, scoreEnds);
+  const timeoutMs = pop && readTimeout(x, 1);
+  if (pop === undefined || timeoutMs === undefined) return;
+  const wanted = { kind: kinds.zset, firstKey: pop.firstKey, endKey: pop.endKey, timeoutMs };
+  if (!waitsForOffer(x, wanted) && !popMembers(x, pop)) waitFor(x, wanted);
 }

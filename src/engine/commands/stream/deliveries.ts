@@ -11,16 +11,17 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { isOutOfWork } from "../../executor/work.ts";
-import { groupAt, groupClaimers, groupReaders } from "../../state/waiters/waiter.ts";
+import { groupAt, groupClaimers, groupReaders, type Shares } from "../../state/waiters/waiter.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
+import { isBackfilled } from "../../structures/streams/backfill.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
-import { waitFor } from "../internal/waits.ts";
+import { needsOffer, takesAtOnce, waitFor } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { reject } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
@@ -36,6 +37,7 @@ export const streamDeliveryCommands: EngineCommands = {
   xreadgroup: {
     run: xreadgroup,
     serve,
+    share,
     giveBack: "nothing",
     since: 7,
     newArguments: { since: 8, areIn: hasClaimOption },
@@ -69,19 +71,20 @@ function xreadgroup(x: Execution): void {
     releaseIds();
     return;
   }
+  const isDeferred = options.blockMs >= 0 && waitsForOffer(x, options, after);
   let served = 0;
   let retryAt = Number.POSITIVE_INFINITY;
   for (const [i, from] of after.entries()) {
     openConsumer(x, options.firstKey + i);
     const claimTime = from === undefined ? nextClaim(x, options) : Number.POSITIVE_INFINITY;
     retryAt = Math.min(retryAt, claimTime);
-    if (from !== undefined || claimTime <= x.now || hasNew()) {
+    if (!isDeferred && (from !== undefined || claimTime <= x.now || hasNew())) {
       served++;
       if (!isMap) out.array(2);
       replySpan(x, readArgument(x, options.firstKey + i, keyName));
       const most = options.most || Number.POSITIVE_INFINITY;
-      const share = Math.ceil(x.state.limits.deliveredMax / after.length);
-      if (from === undefined) deliver(x, Math.min(most, share), options);
+      const perStream = Math.ceil(x.state.limits.deliveredMax / after.length);
+      if (from === undefined) deliver(x, Math.min(most, perStream), options);
       else redeliver(x, from, most);
     }
     consumer.write(stream, group.number, consumerName);
@@ -94,8 +97,55 @@ function xreadgroup(x: Execution): void {
     const { firstKey, keys, blockMs, minIdle } = options;
     const args = withGroupFirst(x, options.group);
     const kind = minIdle < 0 ? groupReaders : groupClaimers;
-    waitFor(x, { kind, firstKey, endKey: firstKey + keys, timeoutMs: blockMs, args, minIdle, retryAt });
+    const endKey = firstKey + keys;
+    waitFor(x, {
+      kind,
+      firstKey,
+      endKey,
+      timeoutMs: blockMs,
+      args,
+      minIdle,
+      retryAt,
+      needsOffer: isDeferred,
+    });
   }
+}
+
+/** Whether a stream has entries that the command may take only through an offer. A read of pending entries never blocks. */
+function waitsForOffer(
+  x: Execution,
+  options: Readonly<ReadOptions>,
+  after: readonly (StreamId | undefined)[],
+): boolean {
+  if (takesAtOnce(x) || after.some((from) => from !== undefined)) return false;
+  return after.some((_, i) => {
+    const key = options.firstKey + i;
+    return countDeliverable(x, key, options, 1) > 0 && needsOffer(x, key, x.args.text(options.group));
+  });
+}
+
+function share(x: Execution, key: number, reserved: number): number {
+  // Entries are counted one by one after each XADD, so large offers are served before the next one is made.
+  if (reserved > limits.elementsAtOnce) return 0;
+  const options = readReadOptions(x)!;
+  const most = Math.min(
+    options.most || Number.POSITIVE_INFINITY,
+    Math.ceil(limits.atOnceWorkMax / stepsPerChange),
+  );
+  return Math.max(0, countDeliverable(x, key, options, reserved + most) - reserved);
+}
+
+/** Counts the new entries of a stream, up to `most`. Returns at least 1 if CLAIM would find a pending entry. */
+function countDeliverable(x: Execution, key: number, options: Readonly<ReadOptions>, most: number): number {
+  if (!stream.open(x, key) || !group.find(stream, readArgument(x, options.group, groupName))) return 0;
+  if (!hasNew()) {
+    // `nextClaim` would change a group whose delivery order is incomplete.
+    const mayClaim = options.minIdle >= 0 && isBackfilled(stream, group.number);
+    return mayClaim && nextClaim(x, options) <= x.now ? 1 : 0;
+  }
+  let count = 1;
+  while (count < most && walk.next()) count++;
+  return count;
 }
 
 /**
@@ -134,10 +184,10 @@ function withGroupFirst({ args }: Execution, group: number): Arguments {
 }
 
 /**
- * Serves a blocked XREADGROUP with the new or claimed entries of one stream, or with an error if the stream or the group
- * no longer exists.
+ * Serves a blocked XREADGROUP with the new or claimed entries of one stream or of all offered ones, or with an
+ * error if the stream or the group no longer exists.
  */
-function serve(x: Execution, key: number): boolean {
+function serve(x: Execution, key: number, shares?: Shares): boolean {
   const options = readReadOptions(x)!;
   const { most, group: nameAt } = options;
   const { out } = x;
@@ -157,14 +207,21 @@ function serve(x: Execution, key: number): boolean {
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, nameAt + 1, consumerName);
-  openConsumer(x, key);
-  if (!isMap) out.array(2);
-  replySpan(x, readArgument(x, key, keyName));
-  deliver(x, Math.min(most || Number.POSITIVE_INFINITY, x.state.limits.deliveredMax), options);
-  consumer.write(stream, group.number, consumerName);
-  stream.save();
+  for (const each of shares?.keys() ?? [key]) {
+    openConsumer(x, each);
+    if (!isMap) out.array(2);
+    replySpan(x, readArgument(x, each, keyName));
+    deliver(
+      x,
+      Math.min(most || Number.POSITIVE_INFINITY, x.state.limits.deliveredMax),
+      options,
+      shares?.get(each),
+    );
+    consumer.write(stream, group.number, consumerName);
+    stream.save();
+  }
   releaseIds();
-  out.enclose(start, 1, isMap);
+  out.enclose(start, shares?.size ?? 1, isMap);
   return true;
 }
 
@@ -220,12 +277,12 @@ function hasNew(): boolean {
   return id.assign(group.lastId).forward() && walk.seek(stream, id);
 }
 
-/** Delivers up to `most` entries to the consumer: first those that CLAIM finds, then new ones. */
-function deliver(x: Execution, most: number, options: Readonly<ReadOptions>): void {
+/** Delivers up to `most` entries to the consumer: first those that CLAIM finds, then up to `newMax` new ones. */
+function deliver(x: Execution, most: number, options: Readonly<ReadOptions>, newMax: number = most): void {
   const { minIdle } = options;
   const start = x.out.length;
   let count = minIdle < 0 ? 0 : claimIdle(x, stream, group.number, consumer, minIdle, most);
-  if (count < most && seekNew()) count += deliverNew(x, most - count, options);
+  if (count < most && seekNew()) count += deliverNew(x, Math.min(most - count, newMax), options);
   x.out.enclose(start, count);
 }
 

@@ -19,7 +19,15 @@ import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry } from "./reply.ts";
 
 export const streamReadCommands: EngineCommands = {
-  xread: { run: xread, serve, giveBack: "nothing", since: 7, allocates: "none", event: "none" },
+  xread: {
+    run: xread,
+    serve,
+    share: () => 0,
+    giveBack: "nothing",
+    since: 7,
+    allocates: "none",
+    event: "none",
+  },
 };
 
 const stream = new Stream();

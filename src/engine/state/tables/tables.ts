@@ -42,6 +42,8 @@ export const tables = {
   sessionOwners: 15,
   /** The time limits of scripts: ../scripts/script-time.ts. */
   scriptTime: 16,
+  /** The number of elements of a key that are offered to blocked commands: ../waiters/stored-waiters.ts. */
+  reserved: 17,
   /**
    * The last revision before etcd puts began to flag their keys as exempt from eviction:
    * ../eviction/unmarked-keys.ts.

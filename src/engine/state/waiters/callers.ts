@@ -12,9 +12,11 @@ export interface Callers {
   answered(waiter: Waiter): void;
   /** Called when a waiter was removed without a reply, because its member or client seemed to be gone. */
   removed(waiter: Waiter): void;
+  /** Called when a waiter has received an offer, which its member must confirm. */
+  offered(waiter: Waiter): void;
 }
 
 const nowhere: ReplyWriter = new ReplyWriter();
 nowhere.muted = true;
 
-export const noCallers: Callers = { outOf: () => nowhere, answered() {}, removed() {} };
+export const noCallers: Callers = { outOf: () => nowhere, answered() {}, removed() {}, offered() {} };

@@ -3,9 +3,12 @@ import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import {
   type AwaitedKey,
+  awaitedKey,
   groupAt,
   groupClaimers,
+  groupOf,
   groupReaders,
+  offered,
   type QueuedWaiter,
   readWaiter,
   type Waiter,
@@ -18,6 +21,8 @@ import {
  */
 export class StoredWaiters {
   count = 0;
+  /** Whether any waiter has an offer. */
+  hasOffers = false;
   /** Cluster time at which the next waiter times out or is retried; Infinity if there is none. */
   earliest: number = Number.POSITIVE_INFINITY;
 
@@ -29,13 +34,10 @@ export class StoredWaiters {
     this.#rows = new Rows(store);
   }
 
+  /** Adds a waiter. With an offer, it is only in the queues of the offered keys, and cannot time out. */
   add(waiter: Waiter): void {
     const { id, deadline, session, sequence, firstKey, endKey } = waiter;
-    this.#tables.set(tables.waiters, row.clear().number(id), writeWaiter(value, waiter));
-    for (let key = firstKey; key < endKey; key++)
-      for (const kind of queuesOf(waiter))
-        this.#tables.add(tables.awaited, keyOf(waiter, key, kind), value.clear().number(key));
-    if (deadline > 0) this.#tables.set(tables.waitEnds, row.clear().number(deadline).number(id), nothing);
+    this.update(waiter);
     if (session > 0)
       this.#tables.set(
         tables.numberedWaits,
@@ -43,28 +45,63 @@ export class StoredWaiters {
         value.clear().number(id),
       );
     this.count++;
-    if (deadline > 0) this.earliest = Math.min(this.earliest, deadline);
+    if (waiter.offer !== undefined) {
+      this.#reserve(waiter, 1);
+      return;
+    }
+    for (let key = firstKey; key < endKey; key++)
+      for (const kind of queuesOf(waiter))
+        this.#tables.add(tables.awaited, keyOf(waiter, key, kind), value.clear().number(key));
+    if (deadline === 0) return;
+    this.#tables.set(tables.waitEnds, row.clear().number(deadline).number(id), nothing);
+    this.earliest = Math.min(this.earliest, deadline);
   }
 
   remove(waiter: Waiter): void {
     const { id, deadline, session, sequence, firstKey, endKey } = waiter;
     this.#tables.delete(tables.waiters, row.clear().number(id));
+    if (session > 0) this.#tables.delete(tables.numberedWaits, row.clear().number(session).number(sequence));
+    this.count--;
+    if (waiter.offer !== undefined) {
+      this.#reserve(waiter, -1);
+      return;
+    }
     for (let key = firstKey; key < endKey; key++)
       for (const kind of queuesOf(waiter)) this.#tables.delete(tables.awaited, keyOf(waiter, key, kind));
     if (deadline > 0) this.#tables.delete(tables.waitEnds, row.clear().number(deadline).number(id));
-    if (session > 0) this.#tables.delete(tables.numberedWaits, row.clear().number(session).number(sequence));
-    this.count--;
     if (deadline > 0 && deadline <= this.earliest) this.#readEarliest();
     if (waiter.kind === groupClaimers) this.#moveRetry(waiter, 0);
   }
 
+  /** Writes a waiter's own row, without the rows that index it. */
+  update(waiter: Waiter): void {
+    this.#tables.set(tables.waiters, row.clear().number(waiter.id), writeWaiter(value, waiter));
+  }
+
+  /** Adds a waiter's offer to the queues and totals of its keys, or removes it if `sign` is -1. */
+  #reserve(waiter: Waiter, sign: 1 | -1): void {
+    const group = groupOf(waiter);
+    for (const [index, count] of waiter.offer!.shares) {
+      const key = awaitedKey(waiter.db, waiter.args.text(index));
+      const total = this.reserved(key, group) + sign * count;
+      const queue = queueOf(key, offered, group);
+      if (total === 0) this.#tables.delete(tables.reserved, queue);
+      else this.#tables.set(tables.reserved, queue, value.clear().number(total));
+      if (sign < 0) this.#tables.delete(tables.awaited, queue.number(waiter.id));
+      else this.#tables.add(tables.awaited, queue.number(waiter.id), value.clear().number(index));
+    }
+    this.#readHasOffers();
+  }
+
+  /** See `Waiters.reserved`. */
+  reserved(key: AwaitedKey, group: string): number {
+    const exists = this.#rows.seek(tables.reserved, queueOf(key, offered, group));
+    return exists ? readNumber(this.#rows.readValue(found), 0) : 0;
+  }
+
   /** Changes `Waiter.retryAt`. */
   setRetry(waiter: Waiter, retryAt: number): void {
-    this.#tables.set(
-      tables.waiters,
-      row.clear().number(waiter.id),
-      writeWaiter(value, { ...waiter, retryAt }),
-    );
+    this.update({ ...waiter, retryAt });
     this.#moveRetry(waiter, retryAt);
   }
 
@@ -126,12 +163,10 @@ export class StoredWaiters {
   }
 
   /** See `Waiters.next`. */
-  next({ db, key }: AwaitedKey, kind: number, after: number, group: string): QueuedWaiter | undefined {
+  next(key: AwaitedKey, kind: number, after: number, group: string): QueuedWaiter | undefined {
     if (this.count === 0) return undefined;
     const rows = this.#rows;
-    row.clear().byte(db).text(key, 0, key.length).byte(kind);
-    if (kind >= groupClaimers) row.text(Buffer.from(group, "latin1"), 0, group.length);
-    const { length } = row;
+    const { length } = queueOf(key, kind, group);
     rows.seek(tables.awaited, kind === groupClaimers ? row : row.number(after + 1));
     if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, length)) return undefined;
     const id = readNumber(found, found.length - 6);
@@ -139,12 +174,12 @@ export class StoredWaiters {
     return { waiter: this.find(id)!, key: index };
   }
 
-  /** All waiters, in the order of their IDs. */
-  all(): Waiter[] {
+  /** The waiters with an ID above `after`, in the order of their IDs. */
+  all(after: number): Waiter[] {
     const ids: number[] = [];
     const rows = this.#rows;
     if (this.count > 0)
-      for (rows.seek(tables.waiters, row.clear()); rows.isAt(tables.waiters); rows.next())
+      for (rows.seek(tables.waiters, row.clear().number(after + 1)); rows.isAt(tables.waiters); rows.next())
         ids.push(readNumber(rows.readKey(found), 0));
     return ids.map((id) => this.find(id)!);
   }
@@ -155,7 +190,7 @@ export class StoredWaiters {
     return this.find(readNumber(this.#rows.readKey(found), 6));
   }
 
-  /** Rebuilds `count` and `earliest` from the rows. */
+  /** Rebuilds the public fields from the rows. */
   reload(): void {
     const rows = this.#rows;
     rows.seek(tables.waiters, row.clear());
@@ -163,6 +198,12 @@ export class StoredWaiters {
     rows.seek(tables.awaited, row.clear());
     this.count = rows.rank - before;
     this.#readEarliest();
+    this.#readHasOffers();
+  }
+
+  #readHasOffers(): void {
+    this.#rows.seek(tables.reserved, row.clear());
+    this.hasOffers = this.#rows.isAt(tables.reserved);
   }
 
   #readEarliest(): void {
@@ -191,6 +232,12 @@ function keyOf({ id, db, args, minIdle }: Waiter, key: number, kind: number): Ro
   if (kind >= groupClaimers) row.text(args.bytes, args.start[groupAt]!, args.end[groupAt]!);
   if (kind === groupClaimers) row.number(minIdle);
   return row.number(id);
+}
+
+/** The prefix that the row keys of one queue share. */
+function queueOf({ db, key }: AwaitedKey, kind: number, group: string): RowKey {
+  row.clear().byte(db).text(key, 0, key.length).byte(kind);
+  return kind >= offered ? row.text(Buffer.from(group, "latin1"), 0, group.length) : row;
 }
 
 const row: RowKey = new RowKey();

@@ -11,6 +11,8 @@ import { type RowKey, readNumber } from "../tables/row-key.ts";
 export const groupReaders = 254;
 /** Like `groupReaders`, for XREADGROUP CLAIM, which also waits for a pending entry to become idle. */
 export const groupClaimers = 253;
+/** Selects the queue of a key's waiters that have an `Offer`, in place of their kind. */
+export const offered = 252;
 
 /** The index of the group name in the stored arguments of a blocked XREADGROUP. */
 export const groupAt = 2;
@@ -57,6 +59,31 @@ export interface Waiter {
   readonly minIdle: number;
   /** Cluster time before `deadline` at which the command is retried even if no key changes; 0 for never. */
   readonly retryAt: number;
+  /** The term in which `member` leads, or 0. Entries of that term prove that the client is connected. */
+  readonly term: number;
+  /** The session of `member`'s batches, which prove the same for the elements that they add; 0 for none. */
+  readonly proposer: number;
+  readonly offer: Offer | undefined;
+}
+
+/** The number of elements for each key of a blocked command, by the key's argument index. */
+export type Shares = ReadonlyMap<number, number>;
+
+/** Elements that are reserved for a waiter, and stay in their keys until its member has confirmed the client. */
+export interface Offer {
+  /** The revision at which the elements were reserved. */
+  readonly revision: number;
+  readonly shares: Shares;
+  readonly isConfirmed: boolean;
+}
+
+/** The consumer group of a blocked XREADGROUP as a latin1 string; "" for other commands. */
+export function groupOf({ kind, args }: Waiter): string {
+  return kind >= groupClaimers ? args.text(groupAt) : "";
+}
+
+export function awaitedKey(db: number, name: string): AwaitedKey {
+  return { db, name, key: Buffer.from(name, "latin1") };
 }
 
 /**
@@ -67,6 +94,8 @@ export interface Waiter {
  *     member                                          UTF-8
  *     minIdle, retryAt                                6-byte integers, only for `groupClaimers`
  *     command                                         RESP
+ *     term, proposer                                  6-byte integers, omitted if both are 0 and nothing follows
+ *     revision, isConfirmed, (key, count) …           6-byte integers, only with an offer
  */
 export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
   const { deadline, session, sequence, firstKey, endKey, db, kind, args, member } = waiter;
@@ -75,7 +104,13 @@ export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
   into.byte(db).byte(kind).byte(name.length).rest(name, 0, name.length);
   if (kind === groupClaimers) into.number(waiter.minIdle).number(waiter.retryAt);
   into.rest(head, 0, writeText(head, 0, `*${args.count}\r\n`));
-  return into.rest(args.bytes, firstBulk(args), args.to);
+  into.rest(args.bytes, firstBulk(args), args.to);
+  const { term, proposer, offer } = waiter;
+  if (term > 0 || proposer > 0 || offer !== undefined) into.number(term).number(proposer);
+  if (offer === undefined) return into;
+  into.number(offer.revision).number(Number(offer.isConfirmed));
+  for (const [key, count] of offer.shares) into.number(key).number(count);
+  return into;
 }
 
 export function readWaiter(id: number, row: Span): Waiter {
@@ -97,7 +132,17 @@ export function readWaiter(id: number, row: Span): Waiter {
     endKey: readNumber(row, 24),
     minIdle: isClaimer ? readNumber(row, nameEnd) : 0,
     retryAt: isClaimer ? readNumber(row, nameEnd + 6) : 0,
+    term: args.to < bytes.length ? readNumber(row, args.to) : 0,
+    proposer: args.to < bytes.length ? readNumber(row, args.to + 6) : 0,
+    offer: args.to + 12 < bytes.length ? readOffer(row, args.to + 12) : undefined,
   };
+}
+
+function readOffer(row: Span, from: number): Offer {
+  const shares = new Map<number, number>();
+  for (let at = from + 12; at < row.length; at += 12)
+    shares.set(readNumber(row, at), readNumber(row, at + 6));
+  return { revision: readNumber(row, from), isConfirmed: readNumber(row, from + 6) === 1, shares };
 }
 
 /**

@@ -9,9 +9,18 @@ import type { PagePool } from "../../storage/memory/pages.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import type { Tables } from "../tables/tables.ts";
 import { type Callers, noCallers } from "./callers.ts";
+import { Presence } from "./presence.ts";
 import { RecentWaiters } from "./recent-waiters.ts";
 import { StoredWaiters } from "./stored-waiters.ts";
-import { type AwaitedKey, groupClaimers, type QueuedWaiter, type Waiter } from "./waiter.ts";
+import {
+  type AwaitedKey,
+  awaitedKey,
+  groupClaimers,
+  groupOf,
+  type Offer,
+  type QueuedWaiter,
+  type Waiter,
+} from "./waiter.ts";
 
 /** The parts of the running command that `Waiters.begin` needs. `Execution` satisfies this interface. */
 interface BlockingCommand {
@@ -34,6 +43,16 @@ export interface Caller {
   /** The session and sequence number of the command. Session 0 means that it has none. */
   readonly session: number;
   readonly sequence: number;
+  /** See `Waiter.term`. */
+  readonly term: number;
+  /** A revision after which the member saw the client connected; undefined if it cannot see the connection. */
+  readonly seen: number | undefined;
+}
+
+/** A key whose waiters are to be retried. */
+export interface ReadyKey extends AwaitedKey {
+  /** If set, the first offer for this consumer group ("" for none) may have become servable. */
+  readonly offersOf?: string;
 }
 
 /** What a command waits for: keys at [firstKey, endKey) of its arguments that hold a value of this kind. */
@@ -48,6 +67,8 @@ export interface Wanted {
   /** For `groupClaimers`: the min-idle-time, and the cluster time at which an entry will have reached it. */
   readonly minIdle?: number;
   readonly retryAt?: number;
+  /** Whether a key has data, which the command may take only through an offer. */
+  readonly needsOffer?: boolean;
 }
 
 /**
@@ -74,18 +95,19 @@ export class Waiters {
   servableAt: number = Number.POSITIVE_INFINITY;
   /** Delivers the replies of waiters to this member's clients. Not replicated. */
   callers: Callers = noCallers;
+  readonly presence: Presence = new Presence();
 
   readonly #context: ApplyContext;
   readonly #pages: PagePool;
   readonly #stored: StoredWaiters;
-  /** The waiters with higher IDs than all stored ones. */
+  /** The waiters with higher IDs than all stored ones that have no offer. */
   readonly #recent = new RecentWaiters();
   /**
    * The waiters that `flush` wrote as rows during the running transaction, as DEBUG RELOAD does. An undo
    * removes those rows, so `reload` puts the waiters back into `#recent`.
    */
   #flushedInTransaction: readonly Waiter[] | undefined;
-  #ready: AwaitedKey[] = [];
+  #ready: ReadyKey[] = [];
 
   constructor(store: Tables, context: ApplyContext, pages: PagePool) {
     this.#pages = pages;
@@ -133,6 +155,9 @@ export class Waiters {
       endKey,
       minIdle,
       retryAt: 0,
+      term: caller.term,
+      proposer: caller.seen === undefined ? 0 : this.presence.proposer,
+      offer: undefined,
     };
     if (!this.#recent.accepts(waiter)) this.flush();
     const isRecent = this.#recent.accepts(waiter);
@@ -141,7 +166,11 @@ export class Waiters {
       this.#recent.add(waiter);
     } else this.#stored.add(waiter);
     this.count++;
-    if (kind === groupClaimers) this.retryBy(waiter, wanted.retryAt!);
+    if (wanted.needsOffer) {
+      this.presence.arriving = id;
+      this.presence.hasOlderData = true;
+      this.#markKeysReady(waiter);
+    } else if (kind === groupClaimers) this.retryBy(waiter, wanted.retryAt!);
     // The waiter's ID is this command's revision, so the command must advance the revision.
     x.changed = true;
     this.begun = id;
@@ -174,8 +203,13 @@ export class Waiters {
 
   /** Removes a waiter that was served or has timed out. */
   remove(waiter: Waiter): void {
-    if (!this.#recent.remove(waiter.id)) this.#stored.remove(waiter);
+    this.#unlink(waiter);
     this.count--;
+  }
+
+  #unlink(waiter: Waiter): void {
+    if (!this.#recent.remove(waiter.id)) this.#stored.remove(waiter);
+    if (waiter.offer !== undefined) this.#markOffersReady(waiter);
     // Only the first claimer (blocked XREADGROUP CLAIM) of a group is sure to have a retry time, so retry the
     // next one to give it its own.
     if (waiter.kind === groupClaimers) this.#markKeysReady(waiter);
@@ -198,6 +232,58 @@ export class Waiters {
   #markKeysReady({ db, args, firstKey, endKey }: Waiter): void {
     for (let key = firstKey; key < endKey; key++) this.#ready.push(awaitedKey(db, args.text(key)));
   }
+
+  // Offers
+
+  get hasOffers(): boolean {
+    return this.#stored.hasOffers;
+  }
+
+  /** The number of a key's elements that are offered to the waiters of a consumer group ("" for none). */
+  reserved(key: AwaitedKey, group: string): number {
+    return this.hasOffers ? this.#stored.reserved(key, group) : 0;
+  }
+
+  /** Reserves elements for a waiter, and asks its member to confirm the client. */
+  offer(waiter: Waiter, offer: Offer): void {
+    this.callers.offered(this.#replace(waiter, offer));
+  }
+
+  /** Returns a waiter to its position in the queues of its keys, because the offered elements were removed. */
+  withdraw(waiter: Waiter): void {
+    this.flush();
+    this.#markKeysReady(this.#replace(waiter, undefined));
+  }
+
+  #replace(waiter: Waiter, offer: Offer | undefined): Waiter {
+    const changed = { ...waiter, retryAt: 0, offer };
+    this.#unlink(waiter);
+    this.#stored.add(changed);
+    return changed;
+  }
+
+  /** Records that a waiter's client was connected after its offer of this revision. Ignores any other offer. */
+  confirm(id: number, revision: number): void {
+    const waiter = this.#stored.find(id);
+    if (waiter?.offer?.revision !== revision) return;
+    this.#stored.update({ ...waiter, offer: { ...waiter.offer, isConfirmed: true } });
+    this.#markOffersReady(waiter);
+  }
+
+  /** Makes the waiters of a member that have an ID above `after` depend on a confirmation. */
+  doubt(member: string, after: number): void {
+    const doubted = this.all(after).filter((waiter) => waiter.member === member);
+    if (doubted.length > 0) this.flush();
+    for (const waiter of doubted) this.#stored.update({ ...waiter, term: 0, proposer: 0 });
+  }
+
+  #markOffersReady(waiter: Waiter): void {
+    this.presence.hasOlderData = true;
+    for (const key of waiter.offer!.shares.keys())
+      this.#ready.push({ ...awaitedKey(waiter.db, waiter.args.text(key)), offersOf: groupOf(waiter) });
+  }
+
+  // Lookups
 
   find(id: number): Waiter | undefined {
     return this.#recent.find(id) ?? this.#stored.find(id);
@@ -223,9 +309,10 @@ export class Waiters {
     return this.#stored.next(key, kind, after, group) ?? this.#recent.next(key, kind, after, group);
   }
 
-  /** All waiters, in the order in which they began. */
-  all(): Waiter[] {
-    return this.#stored.all().concat(this.#recent.all());
+  /** All waiters, or those with an ID above `after`, in the order in which they began. */
+  all(after: number = 0): Waiter[] {
+    const all = this.#stored.all(after).concat(this.#recent.all().filter(({ id }) => id > after));
+    return this.hasOffers ? all.sort((a, b) => a.id - b.id) : all;
   }
 
   /** The waiter whose timeout or retry time came first; undefined if none has come. */
@@ -260,7 +347,7 @@ export class Waiters {
     return this.#ready.length > 0;
   }
 
-  takeReady(): readonly AwaitedKey[] {
+  takeReady(): readonly ReadyKey[] {
     const ready = this.#ready;
     this.#ready = [];
     return ready;
@@ -282,10 +369,6 @@ export class Waiters {
   clear(): void {
     this.#recent.clear();
   }
-}
-
-function awaitedKey(db: number, name: string): AwaitedKey {
-  return { db, name, key: Buffer.from(name, "latin1") };
 }
 
 /** Merges two lists of names, of which the first is sorted, into a sorted list without duplicates. */

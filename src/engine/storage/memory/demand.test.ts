@@ -192,6 +192,8 @@ test("every write either declares a memory demand or is known to add nothing", (
     "function|flush",
     "getdel",
     "kvorum|abort",
+    "kvorum|confirm",
+    "kvorum|doubt",
     "kvorum|dropuser",
     "kvorum|evict",
     "kvorum|extend",

@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
+import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
+import { stateHash } from "../../snapshot/state-hash.ts";
+
+/** An engine that applies entries of term 1, with clients a, b, c … that have sent these commands. */
+function start(...lines: string[]) {
+  const clients = new WaitingClients();
+  const { engine } = clients.engine;
+  engine.waiters.presence.begin(1);
+  const call = (name: string, line: string) => clients.call(name, line.split(" "));
+  const run = (line: string) => clients.engine.run(...line.split(" "));
+  for (const key of ["s", "t"]) run(`XGROUP CREATE ${key} g 0 MKSTREAM`);
+  for (const [i, line] of lines.entries()) assert.equal(call("abc"[i]!, line), "waits");
+  return { clients, engine, call, run, replies: () => [...clients.replies.values()] };
+}
+
+test("offers are served in the order of their waiters, whichever is confirmed first", () => {
+  const { clients, run, replies } = start("BLPOP l 0", "BLPOP l 0", "SEEN 0 1 BLPOP l 0");
+  for (const element of "xyz") run(`RPUSH l ${element}`);
+  clients.confirm("b");
+  assert.equal(run("LLEN l"), "3");
+  clients.confirm("a");
+  assert.deepEqual(replies(), ['["l", "x"]', '["l", "y"]', '["l", "z"]']);
+});
+
+test("the offer of a waiter that is removed passes to the next one", () => {
+  const { clients, engine, run, replies } = start("BZPOPMIN z 0", "BZPOPMIN z 0");
+  run("ZADD z 1 x");
+  run(`KVORUM UNBLOCK GONE ${clients.idOf("a")}`);
+  clients.confirm("b");
+  assert.deepEqual(replies(), ["removed", '["z", "x", "1"]']);
+  assert.equal(engine.waiters.hasOffers, false);
+});
+
+test("a confirmation does not cover elements that were added after the offer", () => {
+  const { clients, run, replies } = start(
+    "BLMPOP 0 1 l LEFT COUNT 9",
+    "XREADGROUP GROUP g c BLOCK 0 STREAMS s >",
+    "BLPOP m 0",
+  );
+  for (const line of [
+    "RPUSH l x",
+    "RPUSH l y",
+    "XADD s 1 f x",
+    "XADD s 2 f y",
+    "RPUSH m x",
+    "LPOP m",
+    "RPUSH m y",
+  ])
+    run(line);
+  for (const name of "abc") clients.confirm(name);
+  assert.deepEqual(replies(), ['["l", ["x"]]', '[["s", [["1-0", ["f", "x"]]]]]', "waits"]);
+  clients.confirm("c");
+  assert.equal(replies()[2], '["m", "y"]');
+});
+
+test("a command in flight takes only data that its member has seen, and does not time out beside newer data", () => {
+  const { clients, engine, call, run } = start();
+  run("RPUSH l x y");
+  const { revision } = engine;
+  assert.equal(call("a", `SEEN ${revision} 0 BLPOP l 0.001`), '["l", "x"]');
+  assert.equal(call("b", `SEEN ${revision - 1} 0 BLPOP l 0.001`), "waits");
+  engine.advance(engine.now + 1_000, 10);
+  clients.confirm("b");
+  assert.equal(clients.replies.get("b"), '["l", "y"]');
+});
+
+test("an offer to XREADGROUP covers each of its streams once", () => {
+  const { clients, call, run, replies } = start();
+  for (const key of "st") run(`XADD ${key} 1 f x`);
+  call("a", "XREADGROUP GROUP g c BLOCK 0 STREAMS s t s > > >");
+  clients.confirm("a");
+  assert.deepEqual(replies(), ['[["s", [["1-0", ["f", "x"]]]], ["t", [["1-0", ["f", "x"]]]]]']);
+});
+
+test("a waiter whose offered key changes its type waits for its other keys", () => {
+  const { clients, run, replies } = start("BLPOP l m 0");
+  for (const line of ["RPUSH l x", "RPUSH m y", "SET l text"]) run(line);
+  clients.confirm("a");
+  clients.confirm("a");
+  assert.deepEqual(replies(), ['["m", "y"]']);
+});
+
+test("DOUBT makes the leader's newest waiters depend on a confirmation", () => {
+  const { clients, run, replies } = start("SEEN 0 1 BLPOP l 0", "SEEN 0 1 BLPOP l 0");
+  run(`KVORUM DOUBT n1 ${clients.idOf("a")}`);
+  run("RPUSH l x y");
+  assert.deepEqual(replies(), ['["l", "x"]', "waits"]);
+});
+
+test("offers survive a snapshot", () => {
+  const { clients, engine, run } = start("BLPOP l 0", "BLMOVE l m LEFT LEFT 0", "BLPOP l 0");
+  run("RPUSH l x y");
+  clients.confirm("b");
+  const copy = new WaitingClients(loadedCopy(engine));
+  copy.engine.engine.waiters.presence.begin(1);
+  const confirmation = ["KVORUM", "CONFIRM", clients.idOf("a"), engine.revision];
+  for (const each of [clients, copy]) each.engine.run(...confirmation);
+  assert.equal(copy.engine.run("LRANGE", "m", 0, -1), '["y"]');
+  assert.equal(stateHash(copy.engine.engine), stateHash(engine));
+});

@@ -1,0 +1,39 @@
+/**
+ * What the log entry that is being applied proves about blocked clients. A member logs a disconnect before any
+ * later write that it proposes or appends, so such a write shows that its other clients were still connected.
+ * All fields are derived from the entry, so none is part of a snapshot.
+ */
+export class Presence {
+  /**
+   * The entry's term. It is 0 before `introducedIn.confirmedDelivery`, where waiters have
+   * term 0 too and are therefore served at once.
+   */
+  term = 0;
+  /** The session of the member that proposed the entry; 0 if it has none. */
+  proposer = 0;
+  /** The revision before the entry's first command. */
+  revision: number = Number.POSITIVE_INFINITY;
+  /** Whether the ready keys may hold elements that earlier entries have added. */
+  hasOlderData = false;
+  /** The waiter that the running command has created. Its member cannot receive its reply yet. */
+  arriving = 0;
+
+  /** Called before an entry advances the time. */
+  begin(term: number): void {
+    this.term = term;
+    this.proposer = 0;
+    this.served();
+  }
+
+  /** Whether a waiter's client is known to have been connected after the elements of the ready keys were added. */
+  proves({ id, term, proposer }: { id: number; term: number; proposer: number }): boolean {
+    if (id === this.arriving) return false;
+    return term === this.term || (proposer > 0 && proposer === this.proposer && !this.hasOlderData);
+  }
+
+  /** Called when all ready keys have been served. */
+  served(): void {
+    this.hasOlderData = false;
+    this.arriving = 0;
+  }
+}

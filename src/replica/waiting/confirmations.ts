@@ -1,0 +1,109 @@
+import type { Engine } from "../../engine/engine.ts";
+import type { Waiter } from "../../engine/state/waiters/waiter.ts";
+import type { Clock } from "../../platform/clock.ts";
+import { ReplyError } from "../../protocol/reply.ts";
+import type { NodeId } from "../../raft/types.ts";
+import { Call, type CallTarget, encodeCall } from "../caller.ts";
+import type { Origin } from "../contract.ts";
+
+export interface ConfirmationsParts {
+  readonly id: NodeId;
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly log: CallTarget;
+  /** The connected client of one of this node's waiters. */
+  readonly originOf: (id: number) => Origin | undefined;
+  /** Calls `onConnected` once a client is known to have been connected after this call. */
+  readonly probe: (origin: Origin, onConnected: () => void) => void;
+}
+
+interface OpenOffer {
+  readonly id: number;
+  readonly revision: number;
+  readonly member: NodeId;
+  sinceMs: number;
+}
+
+/** Time for which an unconfirmed offer may delay the clients of other members. It exceeds a slow commit. */
+export const offerMsMax = 1_000;
+/** Maximum number of offers that one command confirms. Serving this many takes some milliseconds. */
+const offersPerCommandMax = 500;
+
+/** Confirms the offers to this node's blocked clients, and notices other members that do not confirm theirs. */
+export class Confirmations {
+  readonly #parts: ConfirmationsParts;
+  /** The offers of all members by waiter ID. */
+  readonly #open = new Map<number, OpenOffer>();
+  /** This node's offers whose clients are to be checked, have been checked, or whose confirmation has failed. */
+  readonly #unchecked: OpenOffer[] = [];
+  readonly #checked: OpenOffer[] = [];
+  readonly #failed: OpenOffer[] = [];
+  #isScheduled = false;
+
+  constructor(parts: ConfirmationsParts) {
+    this.#parts = parts;
+  }
+
+  /** The IDs of the waiters that have an offer. */
+  get ids(): Iterable<number> {
+    return this.#open.keys();
+  }
+
+  offered({ id, member, offer }: Waiter): void {
+    const open = { id, member, revision: offer!.revision, sinceMs: this.#parts.clock.monotonicMs() };
+    this.#open.set(id, open);
+    if (member === this.#parts.id) this.#schedule(this.#unchecked, open);
+  }
+
+  ended(id: number): void {
+    if (this.#open.size > 0) this.#open.delete(id);
+  }
+
+  /** Replaces the known offers with those of a state that was loaded from disk. */
+  loaded(waiters: readonly Waiter[]): void {
+    this.#open.clear();
+    for (const waiter of waiters) if (waiter.offer !== undefined) this.offered(waiter);
+  }
+
+  tick(): void {
+    for (const offer of this.#failed.splice(0)) this.#schedule(this.#unchecked, offer);
+  }
+
+  /** Returns a member that has not confirmed an offer for `timeoutMs`, while other members have blocked clients. */
+  findStalled(timeoutMs: number): NodeId | undefined {
+    const { engine, clock } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    for (const { id, member, sinceMs } of this.#open.values()) {
+      if (nowMs - sinceMs < timeoutMs) continue;
+      if (engine.waiters.find(id)?.offer?.isConfirmed !== false) continue;
+      for (const offer of this.#open.values()) offer.sinceMs = nowMs;
+      if (engine.waiters.all().every((waiter) => waiter.member === member)) return undefined;
+      return member;
+    }
+    return undefined;
+  }
+
+  /** Defers the next step until the input of this event loop iteration is read, which may include a disconnect. */
+  #schedule(step: OpenOffer[], offer: OpenOffer): void {
+    step.push(offer);
+    if (!this.#isScheduled) this.#parts.clock.nextTurn(() => this.#confirm());
+    this.#isScheduled = true;
+  }
+
+  #confirm(): void {
+    const { originOf, probe, log } = this.#parts;
+    for (const offer of this.#unchecked.splice(0)) {
+      const origin = originOf(offer.id);
+      if (origin !== undefined) probe(origin, () => this.#schedule(this.#checked, offer));
+    }
+    this.#isScheduled = false;
+    const confirmed = this.#checked.splice(0).filter(({ id }) => originOf(id) !== undefined);
+    while (confirmed.length > 0) {
+      const offers = confirmed.splice(0, offersPerCommandMax);
+      const args = encodeCall(["KVORUM", "CONFIRM", ...offers.flatMap(({ id, revision }) => [id, revision])]);
+      new Call(log, args, {}, (reply) => {
+        if (reply instanceof ReplyError) this.#failed.push(...offers);
+      }).submit();
+    }
+  }
+}
