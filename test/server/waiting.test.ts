@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, late, local, openDurably } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
@@ -95,6 +96,26 @@ test("a client that disconnects while CLIENT PAUSE holds its command takes no el
     ]);
     assert.deepEqual((await worker.rest()).replies, []);
     assert.equal(await operator.call("LPOP", "l"), "job");
+  }
+});
+
+test("a disconnect is noticed after a long pipeline, and a reset before the next push", async () => {
+  await using live = await LiveServer.start();
+  using producer = await RawClient.connect(live.port);
+  for (const isReset of [true, false]) {
+    using worker = await RawClient.connect(live.port);
+    worker.send(pipeline("BLMOVE l taken LEFT LEFT 0"));
+    await blocked(producer, 1);
+    // After an idle iteration, the kernel reports the two sockets in the order of their events.
+    await setImmediate();
+    await setImmediate();
+    if (isReset) worker.socket.resetAndDestroy();
+    else {
+      worker.socket.end(encodeRequest(["SET", "k", "v".repeat(1_000_000)]));
+      await worker.rest();
+    }
+    await producer.call("RPUSH", "l", "job");
+    assert.equal(await producer.call("LPOP", "l"), "job");
   }
 });
 

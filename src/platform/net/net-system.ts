@@ -166,13 +166,15 @@ class SocketStream implements Stream {
   start(handler: StreamHandler, first?: Buffer): void {
     this.#handler = handler;
     const socket = this.#socket;
+    // "close" follows only at the end of the iteration, after the commands that arrived later than a reset.
     socket.on("error", (error) => {
-      this.#error = error;
+      if (socket.destroyed) this.#reportClosed(error);
+      else this.#error = error;
     });
     socket.on("end", () => this.#handler.ended());
     socket.on("close", () => {
       accepted.remove(this);
-      this.#handler.closed(this.#error);
+      this.#reportClosed(this.#error);
     });
     if (first === undefined || deliverInChunks(first, (length) => handler.received(receiveBuffer, length)))
       socket.resume();
@@ -234,8 +236,7 @@ class SocketStream implements Stream {
   #linger(): void {
     const socket = this.#socket;
     accepted.end(this);
-    this.#handler.closed(undefined);
-    this.#handler = noHandler;
+    this.#reportClosed(undefined);
     if (socket.readableEnded) {
       socket.destroy();
       return;
@@ -244,6 +245,11 @@ class SocketStream implements Stream {
     socket.once("end", () => socket.destroy());
     socket.once("close", () => timer.cancel());
     socket.resume();
+  }
+
+  #reportClosed(error: Error | undefined): void {
+    this.#handler.closed(error);
+    this.#handler = noHandler;
   }
 
   #awaitDrain(): void {

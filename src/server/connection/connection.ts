@@ -199,8 +199,16 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     }
     this.#flushSoon();
     if (this.isClosing) return true;
-    if (this.#keepsReading()) return this.#input.kept.length < limits.turnBytesMax;
-    if (this.#waitsFor !== "nothing") return false;
+    if (this.#mayWait) {
+      if (this.#input.kept.length > limits.commandBytesMax)
+        this.cutOff(`it has sent more than ${limits.commandBytesMax} bytes while it was blocked`);
+      return true;
+    }
+    if (this.late.isBlocked) return this.#input.kept.length < limits.turnBytesMax;
+    if (this.#waitsFor !== "nothing") {
+      this.wasHeld ||= this.#waitsFor !== "turn";
+      return false;
+    }
     this.#iterationBytes += length;
     if (this.#iterationBytes < limits.turnBytesMax) return true;
     // More input is probably waiting. Serve the other connections first.
@@ -209,8 +217,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   /**
-   * Whether to keep reading, within a limit, although the client is blocked. This detects a disconnect during
-   * an indefinite wait.
+   * Whether to keep reading although the client is blocked, because a disconnect is noticed only after all
+   * earlier input.
    */
   #keepsReading(): boolean {
     return this.late.isBlocked || this.#mayWait;
@@ -675,6 +683,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       return;
     }
     this.#waitsFor = "nothing";
+    this.wasHeld = false;
     this.stream.resume();
   }
 
