@@ -97,7 +97,7 @@ function Member({ member, info, colorIndex, choose }: MemberProps) {
       )}
       {info.isDurable && info.members.length > 1 && (
         <div class="buttons">
-          {isVoter && !leads && isUp && (
+          {isVoter && !leads && isUp && info.leader !== undefined && (
             <button type="button" onClick={() => choose({ what: "lead", id })}>
               Make leader
             </button>
