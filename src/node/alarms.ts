@@ -45,6 +45,8 @@ export class LocalAlarms {
       backupAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
+      sessionAlarm(server),
+      leaseAlarm(server),
       etcdDatabaseAlarm(server),
       etcdQuotaAlarm(server),
       ...certificateAlarms(server),
@@ -68,7 +70,9 @@ export class LocalAlarms {
     const advice = settings.hasDefaultLimit
       ? containerAdvice
       : "Raise maxmemory on all members, or delete keys.";
-    if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && (isNearlyFull || budget.freeBytes() < 0)) {
+    // A lease grant gets OOM before memory is full.
+    const isFull = (isNearlyFull && !budget.hasTooManyLeases) || budget.freeBytes() < 0;
+    if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && isFull) {
       const detail = `Writes were refused with OOM in the last minute (maxmemory-policy ${maxmemoryPolicy}). ${advice}`;
       return { severity: "critical", summary: "memory is full", detail };
     }
@@ -84,6 +88,20 @@ function hasEvictionCandidates({ replica }: ServerContext): boolean {
   for (let db = 0; db < limits.databases; db++)
     if ((db === 0 || db !== etcdDatabase) && replica.store.keyspace(db).expires > 0) return true;
   return false;
+}
+
+function sessionAlarm({ replica }: ServerContext): Alarm | undefined {
+  if (replica.store.admitsSession) return undefined;
+  const detail =
+    "New clients cannot open a session, so they cannot retry writes safely. Stop the client that leaks them; they expire on their own.";
+  return { severity: "warning", summary: "too many sessions", detail };
+}
+
+function leaseAlarm({ replica, budget }: ServerContext): Alarm | undefined {
+  if (replica.store.admitsLease && !budget.hasTooManyLeases) return undefined;
+  const detail =
+    "New leases, and locks that need one, are refused. Stop the client that leaks them, and revoke them or wait until they expire.";
+  return { severity: "warning", summary: "too many leases", detail };
 }
 
 function etcdDatabaseAlarm({ etcdDatabase: { conflict } }: ServerContext): Alarm | undefined {

@@ -382,6 +382,9 @@ export interface Store {
   readonly etcdMemory: Readonly<Record<"keyBytes" | "gapBytes" | "historyBytes", number>>;
   /** The approximate memory of all leases, in bytes. */
   readonly leaseBytes: number;
+  /** Whether the numbers of sessions and of leases are below their limits. */
+  readonly admitsSession: boolean;
+  readonly admitsLease: boolean;
   /** The approximate memory of all sessions, their stored replies and the script cache, in bytes. */
   readonly sessionAndScriptBytes: number;
   readonly revision: number;

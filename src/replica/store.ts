@@ -93,6 +93,14 @@ export class EngineStore implements Store {
     return this.#engine.sessions.residentBytes + this.#engine.scripts.bytes;
   }
 
+  get admitsSession(): boolean {
+    return this.#engine.sessions.openRefusal === "";
+  }
+
+  get admitsLease(): boolean {
+    return this.#engine.leaseRefusal === "";
+  }
+
   get leaseBytes(): number {
     return this.#engine.leases.bytes;
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
+import { LocalAlarms } from "../../src/node/alarms.ts";
 import { encodeRequest, type RequestArgument } from "../../src/protocol/request-encoder.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
@@ -36,6 +37,10 @@ async function checkOtherClient({ redis }: Front): Promise<void> {
   assert.equal(await client.call("EVAL", "return redis.call('incr', 'n')", 0), 4);
 }
 
+function alarmsOf({ redis }: Front): string[] {
+  return new LocalAlarms(redis.server).current().map(({ summary }) => summary);
+}
+
 function grant(etcd: GrpcClient): Promise<unknown> {
   return etcd.call("Lease/LeaseGrant", ["LeaseGrantRequest", { TTL: 600n }], "LeaseGrantResponse");
 }
@@ -45,6 +50,7 @@ test("sessions", async () => {
   await using front = await startSmall();
   using greedy = await RawClient.connect(front.redis.port);
   assert.match(await flood(greedy, 11, () => ["SESSION", "OPEN", 600_000]), /^-BUSY 10 sessions are open/);
+  assert.deepEqual(alarmsOf(front), ["too many sessions"]);
   await checkOtherClient(front);
 });
 
@@ -67,6 +73,7 @@ test("leases, by their share of maxmemory", async () => {
   using greedy = await RawClient.connect(front.redis.port);
   await using etcd = await GrpcClient.connect(front.port);
   assert.match(await flood(greedy, 50_000, () => ["LEASE", "GRANT", 600_000]), /^-OOM too many leases/);
+  assert.ok(alarmsOf(front).includes("too many leases") && !alarmsOf(front).includes("memory is full"));
   await assert.rejects(grant(etcd), { code: 8, message: /^etcdserver: too many leases/ });
   await checkOtherClient(front);
 });
@@ -93,8 +100,10 @@ test("loaded scripts, beyond maxmemory", async () => {
   await using front = await startSmall();
   using greedy = await RawClient.connect(front.redis.port);
   const load = (i: number) => ["SCRIPT", "LOAD", `return ${i} -- ${"x".repeat(100_000)}`];
-  assert.match(await flood(greedy, 110, load), /^-TOO_LARGE the loaded scripts/);
-  assert.match(await flood(greedy, 1, load), /^[\da-f]{40}$/);
+  const first = await flood(greedy, 1, load);
+  const evicted = await flood(greedy, 110, load);
+  const last = await flood(greedy, 300, load);
+  assert.deepEqual(await greedy.call("SCRIPT", "EXISTS", first, evicted, last), [1, 0, 1]);
   await checkOtherClient(front);
 });
 

@@ -90,7 +90,7 @@ export const commandLimits = {
   scriptsEvaluatedBytesMax: 16_777_216, // 16 MiB
   /**
    * Maximum total size of the scripts added with SCRIPT LOAD, which are never evicted. Applications need far
-   * less.
+   * less. Further ones are cached like those of EVAL.
    */
   scriptsBytesMax: 67_108_864, // 64 MiB
   /**

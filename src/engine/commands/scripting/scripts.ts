@@ -128,14 +128,14 @@ function load(x: Execution): void {
   const name = nameOfScript(text);
   const { scripts } = x.state;
   if (compile(x, name, text) === undefined) return;
-  const needsNoSpace = x.state.version >= introducedIn.isolatedLimits && scripts.isLoaded(name);
-  if (!needsNoSpace && !scripts.canLoad(text.length)) {
+  const isPermanent = scripts.canLoad(text.length);
+  if (!isPermanent && x.state.version < introducedIn.isolatedLimits) {
     x.out.error(
       `TOO_LARGE the loaded scripts have ${x.state.limits.scriptsBytesMax} bytes: use SCRIPT FLUSH, and pass what changes as arguments`,
     );
     return;
   }
-  scripts.add(name, text, true);
+  scripts.add(name, text, isPermanent);
   x.out.bulkText(name);
 }
 

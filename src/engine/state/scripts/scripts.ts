@@ -50,11 +50,6 @@ export class Scripts {
     return this.#loadedBytes + this.#evaluatedBytes;
   }
 
-  /** Whether SCRIPT LOAD has added this script. */
-  isLoaded(name: string): boolean {
-    return this.#known.get(name)?.isLoaded === true;
-  }
-
   has(name: string): boolean {
     return this.#known.has(name);
   }
@@ -67,7 +62,7 @@ export class Scripts {
     return bytes.toString("latin1", from + headBytes, to);
   }
 
-  /** Whether SCRIPT LOAD may add another script of this length. */
+  /** Whether SCRIPT LOAD may keep another script of this length permanently. */
   canLoad(bytes: number): boolean {
     return this.#loadedBytes + bytes + overheadBytes <= this.#state.limits.scriptsBytesMax;
   }
