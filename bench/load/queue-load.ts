@@ -23,9 +23,10 @@ export function elementsOf(kind: "list" | "stream", workers: number, batches: nu
 /**
  * A load of BullMQ jobs, for a cluster that shares its cores with the generator: see programs/job-load.ts.
  */
-export function jobsOf(jobs: number): QueueLoad {
+export function jobsOf(jobs: number, workerPort?: number): QueueLoad {
   return {
-    command: (port) => programOf("job-load", { "--port": port, "--jobs": jobs }),
+    command: (port) =>
+      programOf("job-load", { "--port": port, "--worker-port": workerPort ?? port, "--jobs": jobs }),
     elements: jobs,
     cores: sharedCores,
   };

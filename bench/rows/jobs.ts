@@ -35,7 +35,22 @@ async function measure(bench: Bench): Promise<Findings> {
     async () => queueLoad(await leaderOf(ours), load),
     async () => queueLoad(await leaderOf(peer), load),
   );
-  const cases: Case[] = [{ label: "jobs", runs }];
+  // A follower confirms its blocked worker before each wakeup.
+  const atFollower = await bench.inPairs(
+    "worker at a follower",
+    async () => {
+      const leader = await leaderOf(ours);
+      return queueLoad(
+        leader,
+        jobsOf(load.elements, ours.specs.find(({ port }) => port !== leader.port)!.port),
+      );
+    },
+    async () => queueLoad(await leaderOf(peer), load),
+  );
+  const cases: Case[] = [
+    { label: "jobs", runs },
+    { label: "worker at a follower", runs: atFollower },
+  ];
   const findings = findingsOf(cases, [sharedCoresRemark(cases, "Redis")]);
   const memberCpu: Figure = {
     name: "jobs CPU of one node",

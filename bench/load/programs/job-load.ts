@@ -5,11 +5,13 @@ import { Stopwatch } from "../stopwatch.ts";
 /**
  * A BullMQ load: 50 callers add jobs one at a time, while a worker processes 50 concurrently.
  *
- *     node dist/bench/load/programs/job-load.js --port 6379 --jobs 2000
+ *     node dist/bench/load/programs/job-load.js --port 6379 --worker-port 6380 --jobs 2000
  *
  * Prints the jobs completed per second and the latency from adding a job to its completion, as JSON.
  */
-const { values: options } = parseArgs({ options: { port: { type: "string" }, jobs: { type: "string" } } });
+const { values: options } = parseArgs({
+  options: { port: { type: "string" }, "worker-port": { type: "string" }, jobs: { type: "string" } },
+});
 const connection = { host: "127.0.0.1", port: Number(options.port) };
 const jobs = Number(options.jobs);
 const callers = 50;
@@ -20,7 +22,10 @@ const callers = 50;
 const warmUpPart = 0.2;
 
 const queue = new Queue("bench", { connection, defaultJobOptions: { removeOnComplete: true } });
-const worker = new Worker("bench", async () => {}, { connection, concurrency: callers });
+const worker = new Worker("bench", async () => {}, {
+  connection: { ...connection, port: Number(options["worker-port"]) },
+  concurrency: callers,
+});
 // A job whose completion the server did not acknowledge would never finish here, so fail the load.
 worker.on("error", (error) => {
   throw error;
