@@ -101,7 +101,7 @@ export interface Replica {
 }
 
 export interface Stall {
-  /** For how long the node has tried in vain. */
+  /** For how long the node has been unable to complete requests. */
   readonly ms: number;
   /** What the node is waiting for. */
   readonly cause: "disk" | "leader" | "snapshot" | "quorum" | "apply" | "replication" | "requests";

@@ -15,6 +15,9 @@ import { createdOf } from "../storage/memory/record.ts";
 import { kindOf, kinds } from "../storage/trees/head.ts";
 import type { Executor } from "./executor.ts";
 
+/** The waiters whose offers were checked for the current batch of ready keys. Any change starts another batch. */
+const checked = new Set<number>();
+
 /**
  * Serves the blocked commands whose keys are ready. Called after a command or a whole transaction, so no
  * client sees an element that a transaction added and removed again.
@@ -22,7 +25,10 @@ import type { Executor } from "./executor.ts";
 export function serveWaiters(executor: Executor): void {
   const { waiters } = executor.state;
   // Serving BLMOVE pushes to another key, which may unblock more commands.
-  while (waiters.hasReady) for (const ready of waiters.takeReady()) serveKey(executor, ready);
+  while (waiters.hasReady) {
+    for (const ready of waiters.takeReady()) serveKey(executor, ready);
+    if (checked.size > 0) checked.clear();
+  }
   waiters.presence.served();
 }
 
@@ -83,7 +89,7 @@ function serveOrOffer(executor: Executor, next: QueuedWaiter, reserved: number):
   if (count === 0) return reserved === 0 && serve(executor, next);
   const readsAllKeys = waiter.kind >= groupClaimers && waiter.endKey - waiter.firstKey > 1;
   const shares = readsAllKeys ? sharesOfAllKeys(executor, waiter) : new Map([[key, count]]);
-  waiters.offer(waiter, { revision, shares, isConfirmed: false });
+  waiters.offer(waiter, { revision, shares, isConfirmed: false, isRenewed: false });
   return true;
 }
 
@@ -102,26 +108,29 @@ function sharesOfAllKeys(executor: Executor, waiter: Waiter): Shares {
 
 /** Serves the oldest offer of a key if its client is confirmed. That marks the key as ready for the next offer. */
 function serveFirstOffer(executor: Executor, ready: AwaitedKey, group: string): void {
-  const { waiters } = executor.state;
+  const { waiters, revision } = executor.state;
   const first = waiters.next(ready, offered, 0, group);
-  if (first === undefined) return;
+  if (first === undefined || checked.has(first.waiter.id)) return;
   const { waiter } = first;
-  const { shares, isConfirmed } = waiter.offer!;
+  const { shares, isConfirmed, isRenewed } = waiter.offer!;
+  checked.add(waiter.id);
   if (!isConfirmed && !waiters.presence.proves(waiter)) return;
-  for (const key of shares.keys())
+  const keys = [...shares.keys()];
+  for (const key of keys)
     if (key !== first.key && waiters.next(keyOf(waiter, key), offered, 0, group)!.waiter.id < waiter.id)
       return;
-  const isIntact = [...shares.keys()].every((key) => hasOfferedData(executor, waiter, key));
-  if (!isIntact || !serve(executor, first, shares)) waiters.withdraw(waiter);
+  if (keys.some((key) => executor.shareOf(waiter, key, 0) === 0)) waiters.withdraw(waiter);
+  // An offer is renewed only once, or a producer that keeps replacing the key would starve the client.
+  else if (!isRenewed && keys.some((key) => isRecreated(executor, waiter, key)))
+    waiters.offer(waiter, { revision, shares, isConfirmed: false, isRenewed: true });
+  else if (!serve(executor, first, shares)) waiters.withdraw(waiter);
 }
 
-/** Whether a key still has data for a waiter, and was not emptied and filled again since the offer. */
-function hasOfferedData(executor: Executor, waiter: Waiter, key: number): boolean {
-  const { args, db, offer } = waiter;
-  const keyspace = executor.state.keyspaces[db]!;
+/** Whether an existing key was emptied and filled again since the offer, so that the confirmation may predate its data. */
+function isRecreated({ state }: Executor, { args, db, offer }: Waiter, key: number): boolean {
+  const keyspace = state.keyspaces[db]!;
   const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);
-  if (handle === 0 || createdOf(keyspace.arena, handle) > offer!.revision) return false;
-  return executor.shareOf(waiter, key, 0) > 0;
+  return createdOf(keyspace.arena, handle) > offer!.revision;
 }
 
 function keyOf({ db, args }: Waiter, key: number): AwaitedKey {

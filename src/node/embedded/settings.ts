@@ -196,7 +196,7 @@ export interface NodeSettings {
    */
   readonly tlsAuthClients?: OptionValue<"tlsAuthClients">;
   /**
-   * `tls-auth-clients-user MODE`: cn: a client certificate authenticates the user that its common name names;
+   * `tls-auth-clients-user MODE`: cn: a client certificate authenticates the user given by its common name;
    * off: the password is still required
    */
   readonly tlsAuthClientsUser?: OptionValue<"tlsAuthClientsUser">;

@@ -1,5 +1,5 @@
 import type { Engine } from "../../engine/engine.ts";
-import type { Waiter } from "../../engine/state/waiters/waiter.ts";
+import { groupOf, type Waiter } from "../../engine/state/waiters/waiter.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { NodeId } from "../../raft/types.ts";
@@ -26,6 +26,7 @@ interface OpenOffer {
 
 /** Time for which an unconfirmed offer may delay the clients of other members. It exceeds a slow commit. */
 export const offerMsMax = 1_000;
+const backoffMax = 4;
 /** Maximum number of offers that one command confirms. Serving this many takes some milliseconds. */
 const offersPerCommandMax = 500;
 
@@ -38,6 +39,8 @@ export class Confirmations {
   readonly #unchecked: OpenOffer[] = [];
   readonly #checked: OpenOffer[] = [];
   readonly #failed: OpenOffer[] = [];
+  /** The factor of the timeout for each member that has stalled since it last confirmed an offer. */
+  readonly #backoff = new Map<NodeId, number>();
   #isScheduled = false;
 
   constructor(parts: ConfirmationsParts) {
@@ -55,6 +58,10 @@ export class Confirmations {
     if (member === this.#parts.id) this.#schedule(this.#unchecked, open);
   }
 
+  served({ member, offer }: Waiter): void {
+    if (offer?.isConfirmed) this.#backoff.delete(member);
+  }
+
   ended(id: number): void {
     if (this.#open.size > 0) this.#open.delete(id);
   }
@@ -69,17 +76,30 @@ export class Confirmations {
     for (const offer of this.#failed.splice(0)) this.#schedule(this.#unchecked, offer);
   }
 
-  /** Returns a member that has not confirmed an offer for `timeoutMs`, while other members have blocked clients. */
+  /**
+   * Returns a member that has not confirmed an offer for `timeoutMs`, while clients of other members wait for the
+   * same key. The timeout of a member doubles each time, so that a slow one is served eventually.
+   */
   findStalled(timeoutMs: number): NodeId | undefined {
+    if (this.#open.size === 0) return undefined;
     const { engine, clock } = this.#parts;
     const nowMs = clock.monotonicMs();
-    for (const { id, member, sinceMs } of this.#open.values()) {
-      if (nowMs - sinceMs < timeoutMs) continue;
-      if (engine.waiters.find(id)?.offer?.isConfirmed !== false) continue;
-      for (const offer of this.#open.values()) offer.sinceMs = nowMs;
-      if (engine.waiters.all().every((waiter) => waiter.member === member)) return undefined;
-      return member;
+    const holders = new Map<string, NodeId>();
+    for (const offer of this.#open.values()) {
+      if (nowMs - offer.sinceMs < timeoutMs * (this.#backoff.get(offer.member) ?? 1)) continue;
+      offer.sinceMs = nowMs;
+      const waiter = engine.waiters.find(offer.id);
+      if (waiter?.offer?.isConfirmed !== false || waiter.term === engine.waiters.presence.term) continue;
+      for (const key of waiter.offer.shares.keys())
+        if (!holders.has(queueOf(waiter, key))) holders.set(queueOf(waiter, key), waiter.member);
     }
+    for (const waiter of holders.size > 0 ? engine.waiters.all() : [])
+      for (let key = waiter.firstKey; key < waiter.endKey; key++) {
+        const holder = holders.get(queueOf(waiter, key));
+        if (holder === undefined || holder === waiter.member) continue;
+        this.#backoff.set(holder, Math.min(2 * (this.#backoff.get(holder) ?? 1), backoffMax));
+        return holder;
+      }
     return undefined;
   }
 
@@ -106,4 +126,8 @@ export class Confirmations {
       }).submit();
     }
   }
+}
+
+function queueOf(waiter: Waiter, key: number): string {
+  return `${waiter.db} ${groupOf(waiter)} ${waiter.args.text(key)}`;
 }

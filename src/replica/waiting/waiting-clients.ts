@@ -73,7 +73,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     this.departures = new Departures(parts);
     this.confirmations = new Confirmations({
       ...parts,
-      log: this.#log,
+      log: parts.queue === undefined ? this.#log : parts.urgent,
       originOf: (id) => (this.departures.has(id) ? undefined : this.#clients.get(id)?.origin),
       probe: (origin, onConnected) => this.#probes.send(origin, onConnected),
     });
@@ -130,6 +130,7 @@ export class WaitingClients implements Callers, WaitingCommands {
 
   answered(waiter: Waiter): void {
     const { id, db, args, session } = waiter;
+    this.confirmations.served(waiter);
     const client = this.#forget(id);
     if (client === undefined) return;
     const { origin, batch } = client;

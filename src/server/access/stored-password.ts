@@ -7,7 +7,7 @@ const replacedMax = 8;
 const replacedDigits = 16;
 
 /**
- * Makes CONFIG SET requirepass outlast the process. The cluster stores the hash of the new password, followed by
+ * Makes CONFIG SET requirepass persist across restarts. The cluster stores the hash of the new password, followed by
  * those of the passwords that it replaced. A member that starts with one of the latter, or with none, requires
  * the new password instead. Members that are already running keep theirs, so that an operator can change one
  * after another.

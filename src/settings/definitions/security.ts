@@ -54,7 +54,7 @@ export class SecuritySettings {
     type: types.oneOf(["cn", "off"]),
     default: "cn",
     scope: "start",
-    help: "cn: a client certificate authenticates the user that its common name names; off: the password is still required",
+    help: "cn: a client certificate authenticates the user given by its common name; off: the password is still required",
   };
   readonly tlsPlain: Definition<"yes" | "local" | "no"> = {
     name: "tls-plain",

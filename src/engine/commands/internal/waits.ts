@@ -106,11 +106,11 @@ export function waitFor(x: Execution, wanted: Wanted): void {
   if (!x.state.waiters.begin(x, wanted)) x.out.nullArray();
 }
 
-/** Whether a blocking command may take any data immediately, so that `needsOffer` would be false for all keys. */
-export function takesAtOnce({ state: { waiters } }: Execution): boolean {
-  return (
-    waiters.caller === undefined || (waiters.caller.term === waiters.presence.term && !waiters.hasOffers)
-  );
+/** Whether a blocking command takes any data immediately: it cannot block, or `needsOffer` is false for all keys. */
+export function takesAtOnce({ state: { waiters, limits }, args }: Execution): boolean {
+  const { caller } = waiters;
+  if (caller === undefined || (caller.term === waiters.presence.term && !waiters.hasOffers)) return true;
+  return args.to - args.from > limits.waiterBytesMax;
 }
 
 /**
@@ -123,6 +123,8 @@ export function needsOffer(x: Execution, key: number, group: string): boolean {
   if (waiters.hasOffers && waiters.reserved(awaitedKey(x.db, x.args.text(key)), group) > 0) return true;
   if (term === waiters.presence.term) return false;
   if (seen === undefined) return true;
+  // The earlier commands of this entry were submitted before the client was last seen.
+  if (seen >= waiters.presence.revision) return false;
   const handle = findKey(x, key);
   const { arena } = x.keyspace;
   return modifiedOf(arena, handle) > seen && createdOf(arena, handle) <= waiters.presence.revision;

@@ -207,16 +207,12 @@ function serve(x: Execution, key: number, shares?: Shares): boolean {
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, nameAt + 1, consumerName);
+  const perStream = Math.ceil(x.state.limits.deliveredMax / (shares?.size ?? 1));
   for (const each of shares?.keys() ?? [key]) {
     openConsumer(x, each);
     if (!isMap) out.array(2);
     replySpan(x, readArgument(x, each, keyName));
-    deliver(
-      x,
-      Math.min(most || Number.POSITIVE_INFINITY, x.state.limits.deliveredMax),
-      options,
-      shares?.get(each),
-    );
+    deliver(x, Math.min(most || Number.POSITIVE_INFINITY, perStream), options, shares?.get(each));
     consumer.write(stream, group.number, consumerName);
     stream.save();
   }

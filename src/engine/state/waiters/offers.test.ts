@@ -2,12 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
+import { engineVersionMax } from "../../version.ts";
 
 /** An engine that applies entries of term 1, with clients a, b, c … that have sent these commands. */
 function start(...lines: string[]) {
   const clients = new WaitingClients();
   const { engine } = clients.engine;
+  engine.raiseVersion(engineVersionMax);
   engine.waiters.presence.begin(1);
   const call = (name: string, line: string) => clients.call(name, line.split(" "));
   const run = (line: string) => clients.engine.run(...line.split(" "));
@@ -56,7 +59,7 @@ test("a confirmation does not cover elements that were added after the offer", (
   assert.equal(replies()[2], '["m", "y"]');
 });
 
-test("a command in flight takes only data that its member has seen, and does not time out beside newer data", () => {
+test("a command in flight takes only data that its member has seen, and does not time out while newer data exists", () => {
   const { clients, engine, call, run } = start();
   run("RPUSH l x y");
   const { revision } = engine;
@@ -100,4 +103,47 @@ test("offers survive a snapshot", () => {
   for (const each of [clients, copy]) each.engine.run(...confirmation);
   assert.equal(copy.engine.run("LRANGE", "m", 0, -1), '["y"]');
   assert.equal(stateHash(copy.engine.engine), stateHash(engine));
+});
+
+test("a producer that keeps replacing a key does not starve its waiter", () => {
+  const { clients, run, replies } = start("BLPOP l 0");
+  run("RPUSH l x");
+  for (const element of "yz") {
+    run("DEL l");
+    run(`RPUSH l ${element}`);
+    clients.confirm("a");
+  }
+  assert.deepEqual(replies(), ['["l", "z"]']);
+});
+
+test("a pop needs no offer after a push in its own entry", () => {
+  const { engine, call, run } = start();
+  run("RPUSH l x");
+  const { revision } = engine;
+  engine.waiters.presence.revision = revision;
+  run("RPUSH l y");
+  assert.equal(call("a", `SEEN ${revision} 0 BLPOP l 0`), '["l", "x"]');
+});
+
+test("a pop that finds data succeeds beyond the limits on waiters", () => {
+  using _ = lowerLimits({ waitersMax: 1, waiterBytesMax: 200 });
+  const { clients, call, run, replies } = start("BLPOP other 0");
+  run("RPUSH l x y");
+  call("b", "BLPOP l 0");
+  clients.confirm("b");
+  call("c", `BLPOP l ${"k".repeat(200)} 0`);
+  assert.deepEqual(replies(), ["waits", '["l", "x"]', '["l", "y"]']);
+});
+
+test("a confirmation takes a number of lookups that is linear in its streams", ({ mock }) => {
+  const { clients, engine, call, run } = start();
+  const keys = Array.from({ length: 100 }, (_, i) => `s${i}`);
+  for (const key of keys)
+    for (const line of [`XADD ${key} 1 f x`, `XADD ${key} 2 f y`, `XGROUP CREATE ${key} g 0`]) run(line);
+  call("a", "XREADGROUP GROUP g a COUNT 1 BLOCK 0 STREAMS s99 >");
+  call("b", `XREADGROUP GROUP g b BLOCK 0 STREAMS ${keys.join(" ")}${" >".repeat(100)}`);
+  const lookups = mock.method(engine.waiters, "next").mock;
+  for (const name of "ba") clients.confirm(name);
+  assert.match(clients.replies.get("b")!, /"s99", \[\["2-0"/);
+  assert.ok(lookups.callCount() < 10 * keys.length, `${lookups.callCount()} lookups`);
 });

@@ -28,6 +28,8 @@ export class StoredWaiters {
 
   readonly #tables: Tables;
   readonly #rows: Rows;
+  /** Avoids parsing a command with many keys once for each of them. */
+  #lastFound: Waiter | undefined;
 
   constructor(store: Tables) {
     this.#tables = store;
@@ -59,6 +61,7 @@ export class StoredWaiters {
 
   remove(waiter: Waiter): void {
     const { id, deadline, session, sequence, firstKey, endKey } = waiter;
+    this.#lastFound = undefined;
     this.#tables.delete(tables.waiters, row.clear().number(id));
     if (session > 0) this.#tables.delete(tables.numberedWaits, row.clear().number(session).number(sequence));
     this.count--;
@@ -75,6 +78,7 @@ export class StoredWaiters {
 
   /** Writes a waiter's own row, without the rows that index it. */
   update(waiter: Waiter): void {
+    this.#lastFound = undefined;
     this.#tables.set(tables.waiters, row.clear().number(waiter.id), writeWaiter(value, waiter));
   }
 
@@ -113,8 +117,10 @@ export class StoredWaiters {
   }
 
   find(id: number): Waiter | undefined {
+    if (this.#lastFound?.id === id) return this.#lastFound;
     if (this.count === 0 || !this.#rows.seek(tables.waiters, row.clear().number(id))) return undefined;
-    return readWaiter(id, this.#rows.readValue(found));
+    this.#lastFound = readWaiter(id, this.#rows.readValue(found));
+    return this.#lastFound;
   }
 
   findNumbered(session: number, sequence: number): Waiter | undefined {
@@ -192,6 +198,7 @@ export class StoredWaiters {
 
   /** Rebuilds the public fields from the rows. */
   reload(): void {
+    this.#lastFound = undefined;
     const rows = this.#rows;
     rows.seek(tables.waiters, row.clear());
     const before = rows.rank;

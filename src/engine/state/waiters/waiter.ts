@@ -75,6 +75,8 @@ export interface Offer {
   readonly revision: number;
   readonly shares: Shares;
   readonly isConfirmed: boolean;
+  /** Whether this offer replaces a confirmed one whose key was emptied and filled again. */
+  readonly isRenewed: boolean;
 }
 
 /** The consumer group of a blocked XREADGROUP as a latin1 string; "" for other commands. */
@@ -95,7 +97,7 @@ export function awaitedKey(db: number, name: string): AwaitedKey {
  *     minIdle, retryAt                                6-byte integers, only for `groupClaimers`
  *     command                                         RESP
  *     term, proposer                                  6-byte integers, omitted if both are 0 and nothing follows
- *     revision, isConfirmed, (key, count) …           6-byte integers, only with an offer
+ *     revision, flags, (key, count) …                 6-byte integers, only with an offer; 1 confirmed, 2 renewed
  */
 export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
   const { deadline, session, sequence, firstKey, endKey, db, kind, args, member } = waiter;
@@ -108,7 +110,7 @@ export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
   const { term, proposer, offer } = waiter;
   if (term > 0 || proposer > 0 || offer !== undefined) into.number(term).number(proposer);
   if (offer === undefined) return into;
-  into.number(offer.revision).number(Number(offer.isConfirmed));
+  into.number(offer.revision).number(Number(offer.isConfirmed) + 2 * Number(offer.isRenewed));
   for (const [key, count] of offer.shares) into.number(key).number(count);
   return into;
 }
@@ -142,7 +144,13 @@ function readOffer(row: Span, from: number): Offer {
   const shares = new Map<number, number>();
   for (let at = from + 12; at < row.length; at += 12)
     shares.set(readNumber(row, at), readNumber(row, at + 6));
-  return { revision: readNumber(row, from), isConfirmed: readNumber(row, from + 6) === 1, shares };
+  const flags = readNumber(row, from + 6);
+  return {
+    revision: readNumber(row, from),
+    isConfirmed: (flags & 1) > 0,
+    isRenewed: (flags & 2) > 0,
+    shares,
+  };
 }
 
 /**

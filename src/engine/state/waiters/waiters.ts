@@ -133,7 +133,8 @@ export class Waiters {
       x.out.error(`TOO_LARGE a command that waits may have ${limits.waiterBytesMax} bytes`);
       return true;
     }
-    if (this.count >= limits.waitersMax) {
+    // A command that has found data must succeed even if another client has exhausted the limit.
+    if (this.count >= limits.waitersMax * (wanted.needsOffer ? 2 : 1)) {
       x.out.error(`BUSY ${limits.waitersMax} commands wait already, and no more may: try again later`);
       return true;
     }
