@@ -1,7 +1,8 @@
-import { type ChildProcess, execFileSync, type StdioOptions, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, type StdioOptions } from "node:child_process";
 import { accessSync, constants } from "node:fs";
 import { availableParallelism, homedir } from "node:os";
 import { delimiter, join } from "node:path";
+import { ManagedProcess } from "../test/support/managed-process.ts";
 
 /** A CPU list in the format of `taskset -c`. */
 export type Cores = string;
@@ -20,13 +21,6 @@ const debianPackages = {
   "redis-server": "redis-server",
   "redis-benchmark": "redis-tools",
 } as const;
-
-/** Child processes that have not exited yet. */
-const running = new Set<ChildProcess>();
-
-process.once("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-});
 
 /** Returns why the benchmark cannot run on this machine, or undefined if it can. */
 export function whyImpossible(): string | undefined {
@@ -57,10 +51,7 @@ export function leaveServerCore(): void {
 
 /** Starts a program pinned to `cores`. taskset execs the program, so the child's pid is the program's. */
 export function spawnPinned(cores: Cores, command: readonly string[], stdio: StdioOptions): ChildProcess {
-  const child = spawn("taskset", pinned(cores, command).slice(1), { stdio });
-  running.add(child);
-  child.once("exit", () => running.delete(child));
-  return child;
+  return new ManagedProcess(pinned(cores, command), { stdio }).process;
 }
 
 /** Prefixes a command with the taskset call that pins it to `cores`. */

@@ -75,11 +75,11 @@ export class Cluster implements AsyncDisposable {
   async serves(spec: MemberSpec): Promise<void> {
     await this.#programs
       .get(spec)!
-      .answers(`${this.#kind.name} ${spec.id}`, () => this.#kind.serves(spec.port));
+      .untilReady(`${this.#kind.name} ${spec.id}`, () => this.#kind.serves(spec.port));
   }
 
   async kill(spec: MemberSpec): Promise<void> {
-    await this.#programs.get(spec)!.end("SIGKILL");
+    await this.#programs.get(spec)!.kill();
     this.#programs.delete(spec);
   }
 
@@ -93,6 +93,6 @@ export class Cluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     // Use SIGKILL, since nothing needs the data that a graceful shutdown would write.
-    await Promise.all([...this.#programs.values()].map((program) => program.end("SIGKILL")));
+    await Promise.all([...this.#programs.values()].map((program) => program.kill()));
   }
 }

@@ -1,75 +1,32 @@
-import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import net from "node:net";
-import { setTimeout as pause } from "node:timers/promises";
-import { type Cores, spawnPinned } from "../programs.ts";
+import { ManagedProcess } from "../../test/support/managed-process.ts";
+import { type Cores, pinned } from "../programs.ts";
 
-/** The startup timeout, long enough to load millions of keys. A server that exits is detected immediately. */
-const readyMsMax = 120_000;
 const stopMsMax = 10_000;
-/** The delay between attempts to reach a starting server. */
-const retryMs = 20;
 /** How many characters from the end of the server's output are shown if it fails to start. */
 const complaintCharacters = 2_000;
 
 /** A server process. */
-export class Program {
-  readonly #child: ChildProcess;
+export class Program extends ManagedProcess {
   #output = "";
 
   constructor(cores: Cores, command: readonly string[]) {
-    this.#child = spawnPinned(cores, command, ["ignore", "pipe", "pipe"]);
-    for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
+    super(pinned(cores, command), { stdio: ["ignore", "pipe", "pipe"] });
+    for (const stream of [this.process.stdout!, this.process.stderr!]) {
       stream.on("data", (chunk: Buffer) => {
         this.#output = `${this.#output}${chunk}`.slice(-complaintCharacters);
       });
     }
   }
 
-  get pid(): number {
-    return this.#child.pid!;
+  /** Stops the server. A slow shutdown ends with SIGKILL and is no error, since the measurement is complete. */
+  async shutDown(): Promise<void> {
+    await this.stop(stopMsMax).catch(() => {});
   }
 
-  /**
-   * Retries `ask` until it resolves. If the server exits or times out, kills it and throws an error with its
-   * last output.
-   */
-  async answers(name: string, ask: () => Promise<unknown>): Promise<void> {
-    const deadline = performance.now() + readyMsMax;
-    for (;;) {
-      const ending = this.#ending;
-      const reason = ending ?? (await failureOf(ask));
-      if (reason === undefined) return;
-      if (ending !== undefined || performance.now() > deadline) {
-        await this.end("SIGKILL");
-        throw new Error(`${name} does not start: ${reason}\n${this.#output}`);
-      }
-      await pause(retryMs);
-    }
-  }
-
-  /** Sends the signal, and resolves when the process is gone. */
-  async end(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
-    if (this.#ending !== undefined) return;
-    const ended = once(this.#child, "exit");
-    this.#child.kill(signal);
-    const timer = setTimeout(() => this.#child.kill("SIGKILL"), stopMsMax);
-    await ended;
-    clearTimeout(timer);
-  }
-
-  get #ending(): string | undefined {
-    const how = this.#child.exitCode ?? this.#child.signalCode;
-    return how === null ? undefined : `it ended with ${how}`;
-  }
-}
-
-async function failureOf(ask: () => Promise<unknown>): Promise<string | undefined> {
-  try {
-    await ask();
-    return undefined;
-  } catch (error) {
-    return (error as Error).message;
+  protected override recentOutput(): string {
+    return this.#output;
   }
 }
 

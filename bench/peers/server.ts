@@ -28,13 +28,13 @@ export async function startServer(
   const words = command.map((word) => word.replace("PORT", String(port)).replace("DATA", folder ?? "DATA"));
   const startedMs = performance.now();
   const program = new Program(serverCore, words);
-  await program.answers(name, () => ask(port, "PING"));
+  await program.untilReady(name, () => ask(port, "PING"));
   return {
     name,
     port,
     pids: [program.pid],
     command: shown(pinned(serverCore, command)),
     readyMs: performance.now() - startedMs,
-    [Symbol.asyncDispose]: () => program.end(folder === undefined ? "SIGTERM" : "SIGKILL"),
+    [Symbol.asyncDispose]: () => (folder === undefined ? program.shutDown() : program.kill()),
   };
 }

@@ -44,7 +44,7 @@ export async function startShards(count: number, folder?: string): Promise<Shard
   const ranges = async (): Promise<ShardRange[]> =>
     isAlone ? [{ first: 0, last: slotCount - 1, port }] : rangesAt(port);
   const program = start(command, port, folder);
-  await program.answers("kvorum", async () => {
+  await program.untilReady("kvorum", async () => {
     const found = await ranges();
     if (found.length !== count) throw new Error(`${found.length} of ${count} shards are ready`);
     for (const shard of found) await ask(shard.port, "DBSIZE");
@@ -55,7 +55,7 @@ export async function startShards(count: number, folder?: string): Promise<Shard
     pids: [program.pid],
     command: shownCommand,
     ranges,
-    [Symbol.asyncDispose]: () => program.end("SIGTERM"),
+    [Symbol.asyncDispose]: () => program.shutDown(),
   };
 }
 
@@ -69,7 +69,7 @@ export async function startValkeyCluster(count: number, folder: string): Promise
   const ports = Array.from({ length: count }, (_, i) => port + i);
   const programs = ports.map((own) => start(command, own, folder));
   for (const [i, own] of ports.entries()) {
-    await programs[i]!.answers("Valkey", () => ask(own, "PING"));
+    await programs[i]!.untilReady("Valkey", () => ask(own, "PING"));
     const slots = [evenFirstSlot(i, count), evenFirstSlot(i + 1, count) - 1].map(String);
     await ask(own, "CLUSTER", "ADDSLOTSRANGE", ...slots);
     await ask(own, "CLUSTER", "SET-CONFIG-EPOCH", String(i + 1));
@@ -78,7 +78,7 @@ export async function startValkeyCluster(count: number, folder: string): Promise
     for (const other of ports.filter((one) => one < own))
       await ask(own, "CLUSTER", "MEET", "127.0.0.1", String(other));
   for (const [i, own] of ports.entries())
-    await programs[i]!.answers("Valkey Cluster", async () => {
+    await programs[i]!.untilReady("Valkey Cluster", async () => {
       if (textOf(String(await ask(own, "CLUSTER", "INFO")), "cluster_state") === "ok") return;
       await pause(100);
       throw new Error("the nodes have not agreed on the slots");
@@ -88,7 +88,7 @@ export async function startValkeyCluster(count: number, folder: string): Promise
     pids: programs.map(({ pid }) => pid),
     command: shown(pinned(sharedCores, command)),
     ranges: () => rangesAt(port),
-    [Symbol.asyncDispose]: async () => void (await Promise.all(programs.map((one) => one.end("SIGKILL")))),
+    [Symbol.asyncDispose]: async () => void (await Promise.all(programs.map((one) => one.kill()))),
   };
 }
 

@@ -1,10 +1,9 @@
-import { type ChildProcess, fork } from "node:child_process";
-import { once } from "node:events";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
 import type { Change } from "../../src/raft/configuration.ts";
 import type { NodeId } from "../../src/raft/types.ts";
 import { bundled } from "../support/bundled.ts";
+import { ManagedProcess } from "../support/managed-process.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import type { Namespaces } from "./namespaces.ts";
 import type { Answer, DiskState, NodeState, Order } from "./orders.ts";
@@ -18,10 +17,9 @@ const timeoutMs = 60_000;
 
 /** One process of a node, from start to exit. */
 interface ProcessRun {
-  readonly process: ChildProcess;
+  readonly child: ManagedProcess;
   readonly serves: Promise<void>;
   readonly ended: Promise<void>;
-  isPaused: boolean;
   /** Whether the exit was intended. */
   isEnding: boolean;
   hasServed: boolean;
@@ -63,12 +61,12 @@ export class Fleet {
   }
 
   get alive(): NodeId[] {
-    return [...this.#processRuns].filter(([, run]) => isAlive(run)).map(([id]) => id);
+    return [...this.#processRuns].filter(([, run]) => run.child.isAlive).map(([id]) => id);
   }
 
   /** The nodes that have neither exited nor been paused. */
   get awake(): NodeId[] {
-    return this.alive.filter((id) => !this.#processRuns.get(id)!.isPaused);
+    return this.alive.filter((id) => !this.#processRuns.get(id)!.child.isPaused);
   }
 
   /** The advertised peer address of a node. */
@@ -93,30 +91,25 @@ export class Fleet {
     const log = openSync(`${data}.log`, "a");
     const place = this.#places.get(id) ?? (joins.length > 0 ? joins : ["--cluster", this.#list()]);
     this.#places.set(id, place);
-    const [launcher, ...before] = this.#namespaces?.launcher(id) ?? [];
-    const inside = launcher === undefined ? [] : [...before, process.execPath];
-    const child = fork(
-      program,
+    const child = new ManagedProcess(
       [
+        ...(this.#namespaces?.launcher(id) ?? []),
+        ...[process.execPath, program],
         ...["--id", id, "--data", data, ...this.#addresses(id)],
         // Small enough for many snapshots in a run.
         ...["--loglevel", "debug", "--snapshot-log-size", "256kb", ...place],
       ],
-      {
-        stdio: ["ignore", log, log, "ipc"],
-        execPath: launcher ?? process.execPath,
-        execArgv: inside,
-      },
+      { stdio: ["ignore", log, log, "ipc"] },
     );
     closeSync(log);
-    child.on("message", (answer: Answer) => this.#orders.get(answer.number)?.(answer));
-    const ended = once(child, "exit").then(([code, signal]) => this.#ended(id, run, code ?? signal));
+    child.process.on("message", (answer: Answer) => this.#orders.get(answer.number)?.(answer));
+    const ended = child.exited.then((status) => this.#ended(id, run, status));
     const serves = new Promise<void>((resolve) => {
-      child.on("message", (answer: Answer) => answer.number === 0 && resolve());
+      child.process.on("message", (answer: Answer) => answer.number === 0 && resolve());
     });
     const run: ProcessRun = {
-      ...{ process: child, serves, ended },
-      ...{ isPaused: false, isEnding: false, hasServed: false, hadDiskFault: false },
+      ...{ child, serves, ended },
+      ...{ isEnding: false, hasServed: false, hadDiskFault: false },
     };
     void serves.then(() => {
       run.hasServed = true;
@@ -150,13 +143,11 @@ export class Fleet {
   }
 
   pause(id: NodeId): void {
-    this.#processRuns.get(id)!.isPaused = true;
-    this.#processRuns.get(id)!.process.kill("SIGSTOP");
+    this.#processRuns.get(id)!.child.pause();
   }
 
   resume(id: NodeId): void {
-    this.#processRuns.get(id)!.process.kill("SIGCONT");
-    this.#processRuns.get(id)!.isPaused = false;
+    this.#processRuns.get(id)!.child.resume();
   }
 
   /** Blocks traffic between these nodes and all others, in the given directions. */
@@ -240,9 +231,7 @@ export class Fleet {
   async #end(id: NodeId, signal: "SIGKILL" | "SIGTERM"): Promise<void> {
     const run = this.#processRuns.get(id)!;
     run.isEnding = true;
-    if (run.isPaused && signal === "SIGTERM") this.resume(id);
-    run.process.kill(signal);
-    await within(timeoutMs, run.ended, `${id} does not end: see ${id}.log`);
+    await (signal === "SIGTERM" ? run.child.stop(timeoutMs) : run.child.kill());
   }
 
   #ended(id: NodeId, run: ProcessRun, how: number | NodeJS.Signals): void {
@@ -263,10 +252,10 @@ export class Fleet {
 
   async #order(id: NodeId, order: Order, waitMs: number = timeoutMs): Promise<NodeState | undefined> {
     const run = this.#processRuns.get(id)!;
-    if (!isAlive(run)) throw new Error(`${id} is not running`);
+    if (!run.child.isAlive) throw new Error(`${id} is not running`);
     const number = ++this.#orderNumber;
     const answered = new Promise<Answer>((resolve) => this.#orders.set(number, resolve));
-    run.process.send({ ...order, number }, () => {});
+    run.child.process.send({ ...order, number }, () => {});
     const end = run.ended.then((): Answer => ({ number, error: `${id} has ended` }));
     try {
       const answer = await within(waitMs, Promise.race([answered, end]), `${id} does not answer`);
@@ -306,10 +295,6 @@ export class Fleet {
   #list(): string {
     return this.#founders.map((id) => `${id}=${this.peerOf(id)}`).join(",");
   }
-}
-
-function isAlive({ process }: ProcessRun): boolean {
-  return process.exitCode === null && process.signalCode === null;
 }
 
 function numberOf(id: NodeId): number {

@@ -1,9 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
-import { runKvorum } from "../support/command-line.ts";
+import { Running, runKvorum } from "../support/command-line.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { endpoint, endpoints, etcdPort, ids, startMembers } from "../support/etcd/members.ts";
 import { requireProgram } from "../support/programs.ts";
@@ -13,39 +11,13 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const etcdctl = requireProgram("etcdctl");
 
-class Running {
-  readonly child: ChildProcess;
-  output = "";
-  errors = "";
-  readonly ended: Promise<number>;
-
-  constructor(args: readonly string[]) {
-    this.child = spawn(etcdctl.path, args, { env: { ...process.env, ETCDCTL_API: "3" } });
-    this.child.stdout!.on("data", (part) => {
-      this.output += part;
-    });
-    this.child.stderr!.on("data", (part) => {
-      this.errors += part;
-    });
-    this.ended = once(this.child, "close").then(([code]) => code);
-  }
-
-  /** Resolves when etcdctl has printed this. Rejects if it ends before. */
-  async sees(text: string): Promise<void> {
-    let hasEnded = false;
-    void this.ended.then(() => {
-      hasEnded = true;
-    });
-    while (!this.output.includes(text)) {
-      if (hasEnded) throw new Error(`etcdctl has ended: ${this.output}${this.errors}`);
-      await Promise.race([once(this.child.stdout!, "data"), this.ended]);
-    }
-  }
+function start(args: readonly string[]): Running {
+  return new Running(etcdctl.path, args, { environment: { ETCDCTL_API: "3" } });
 }
 
-async function run(...args: readonly string[]): Promise<{ code: number; output: string }> {
-  const running = new Running(args);
-  return { code: await running.ended, output: running.output };
+async function run(...args: readonly string[]): Promise<{ code: number | string; output: string }> {
+  const { code, stdout } = await start(args).ended;
+  return { code, output: stdout };
 }
 
 test("every member serves, and reports the addresses of the others", etcdctl, async () => {
@@ -84,9 +56,9 @@ test("a watch misses and repeats nothing while the leader is killed", etcdctl, a
   const leader = await cluster.leader("n1");
   // The watch and the writer begin at the member that is to die.
   const all = endpoints(cluster, leader).join(",");
-  const watching = new Running(["watch", "--prefix", "w/", "--endpoints", all]);
+  const watching = start(["watch", "--prefix", "w/", "--endpoints", all]);
   // The watch is established once it reports a write.
-  while (!watching.output.includes("w/begin")) await run("put", "w/begin", "1", "--endpoints", all);
+  while (!watching.stdout.includes("w/begin")) await run("put", "w/begin", "1", "--endpoints", all);
   const acknowledged: string[] = [];
   const killed = cluster.kill(leader);
   for (let i = 0; acknowledged.length < 20 && i < 200; i++) {
@@ -96,9 +68,9 @@ test("a watch misses and repeats nothing while the leader is killed", etcdctl, a
   await killed;
   equal(acknowledged.length, 20);
   const last = acknowledged.at(-1)!;
-  await watching.sees(`${last}\n`);
-  watching.child.kill();
-  const received: readonly string[] = watching.output.match(/^w\/\d+$/gm) ?? [];
+  await watching.sees(new RegExp(`${last}\n`));
+  watching.process.kill();
+  const received: readonly string[] = watching.stdout.match(/^w\/\d+$/gm) ?? [];
   deepEqual(received, [...new Set(received)], "nothing twice");
   for (const key of acknowledged) ok(received.includes(key), `${key} was delivered`);
 });
@@ -108,17 +80,17 @@ test("a lock has one holder at a time, even while the leader is killed", etcdctl
   const leader = await cluster.leader("n1");
   const survivor = ids.find((id) => id !== leader)!;
   const at = ["--endpoints", endpoint(cluster, survivor)];
-  const first = new Running(["lock", "door", "--ttl", "20", ...at]);
-  await first.sees("door/");
-  const second = new Running(["lock", "door", "--ttl", "20", ...at]);
+  const first = start(["lock", "door", "--ttl", "20", ...at]);
+  await first.sees(/door\//);
+  const second = start(["lock", "door", "--ttl", "20", ...at]);
   while ((await run("get", "--prefix", "--keys-only", "door/", ...at)).output.match(/^door/gm)?.length !== 2);
   await cluster.kill(leader);
   equal((await run("put", "after", "1", ...at)).output, "OK\n");
-  equal(second.output, "");
+  equal(second.stdout, "");
   // Ctrl-C releases the lock.
-  first.child.kill("SIGINT");
-  await second.sees("door/");
-  second.child.kill("SIGINT");
+  first.process.kill("SIGINT");
+  await second.sees(/door\//);
+  second.process.kill("SIGINT");
   await second.ended;
 });
 

@@ -117,9 +117,7 @@ export class Cluster {
    * leader.
    */
   someoneLogs(pattern: RegExp): Promise<string> {
-    const alive = [...this.#nodes.values()].filter(
-      ({ process }) => process.exitCode === null && process.signalCode === null,
-    );
+    const alive = [...this.#nodes.values()].filter((node) => node.isAlive);
     return Promise.any(alive.map((node) => node.sees(pattern, "stderr")));
   }
 
@@ -130,23 +128,19 @@ export class Cluster {
 
   /** Suspends a node, to simulate a hung machine: it stops responding, but its connections stay open. */
   pause(id: string): void {
-    this.#nodes.get(id)!.process.kill("SIGSTOP");
+    this.#nodes.get(id)!.pause();
   }
 
   resume(id: string): void {
-    this.#nodes.get(id)!.process.kill("SIGCONT");
+    this.#nodes.get(id)!.resume();
   }
 
-  async kill(id: string): Promise<void> {
-    const node = this.#nodes.get(id)!;
-    node.process.kill("SIGKILL");
-    await node.ended;
+  kill(id: string): Promise<void> {
+    return this.#nodes.get(id)!.kill();
   }
 
-  async stop(id: string): Promise<number | string> {
-    const node = this.#nodes.get(id)!;
-    node.process.kill("SIGTERM");
-    return (await node.ended).code;
+  stop(id: string): Promise<number | string> {
+    return this.#nodes.get(id)!.stop();
   }
 
   loseDisk(id: string): void {

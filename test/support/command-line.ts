@@ -1,8 +1,8 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { type ExitStatus, ManagedProcess } from "./managed-process.ts";
 
 export const program: string = join(import.meta.dirname, "../../../bin/kvorum.js");
 
@@ -12,10 +12,10 @@ export const program: string = join(import.meta.dirname, "../../../bin/kvorum.js
 const waitMsMax = 60_000;
 /** The default time after which a process is considered hung and is killed. */
 const runMsMax = 90_000;
+const recentOutputLength = 4_000;
 
 export interface Ending {
-  /** The exit code, or the signal that ended the process. */
-  readonly code: number | NodeJS.Signals;
+  readonly code: ExitStatus;
   readonly stdout: string;
   readonly stderr: string;
 }
@@ -38,17 +38,17 @@ export interface RunOptions {
 }
 
 /** A child process, with the output that it has written so far. */
-export class Running {
-  readonly process: ChildProcess;
+export class Running extends ManagedProcess {
   stdout = "";
   stderr = "";
+  /** Resolves when the process has exited and all output has arrived. `stop` and `kill` wait for it too. */
   readonly ended: Promise<Ending>;
   /** Callbacks that wake the callers of `sees` when there is new output or the process exits. */
   readonly #waiting: (() => void)[] = [];
 
   constructor(command: string, args: readonly string[], options: RunOptions) {
     const home = options.home ?? mkdtempSync(join(tmpdir(), "kvorum-home-"));
-    this.process = spawn(command, args, {
+    super([command, ...args], {
       cwd: options.directory,
       ...(options.uid === undefined ? {} : { uid: options.uid, gid: options.gid }),
       timeout: options.runMsMax ?? runMsMax,
@@ -78,7 +78,7 @@ export class Running {
       this.#changed();
     }, waitMsMax);
     while (!pattern.test(this[stream])) {
-      if (isLate || this.process.exitCode !== null || this.process.signalCode !== null) {
+      if (isLate || !this.isAlive) {
         clearTimeout(timer);
         this.process.kill("SIGKILL");
         throw new Error(`waited in vain for ${pattern}:\n${this.stdout}\n${this.stderr}`);
@@ -98,6 +98,20 @@ export class Running {
     this.stdout = "";
     this.process.stdin!.write(keys);
     return this.sees(pattern);
+  }
+
+  override async stop(timeoutMs?: number): Promise<ExitStatus> {
+    await super.stop(timeoutMs);
+    return (await this.ended).code;
+  }
+
+  override async kill(): Promise<void> {
+    await super.kill();
+    await this.ended;
+  }
+
+  override recentOutput(): string {
+    return this.stderr.slice(-recentOutputLength);
   }
 
   #changed(): void {

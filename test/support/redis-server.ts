@@ -1,9 +1,9 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import net from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ManagedProcess } from "./managed-process.ts";
 import { requireProgram } from "./programs.ts";
 
 /** Options for the tests that start a real Redis. */
@@ -26,11 +26,15 @@ export async function startRedisFrom(program: string, ...options: readonly strin
     const port = await freePort();
     // Use a temporary directory, so that a test that runs SAVE leaves no file in the source tree.
     const folder = mkdtempSync(join(tmpdir(), "kvorum-redis-"));
-    const child = spawn(program, [...inMemory, "--dir", folder, "--port", String(port), ...options], {
-      stdio: ["ignore", "pipe", "ignore"],
-    });
+    const server = new ManagedProcess(
+      [program, ...inMemory, "--dir", folder, "--port", String(port), ...options],
+      {
+        stdio: ["ignore", "pipe", "ignore"],
+      },
+    );
+    const child = server.process;
     child.once("exit", () => rmSync(folder, { recursive: true, force: true }));
-    if (await isReady(child)) return { port, process: child, [Symbol.asyncDispose]: () => stop(child) };
+    if (await isReady(child)) return { port, process: child, [Symbol.asyncDispose]: () => server.kill() };
   }
   throw new Error("redis-server does not start");
 }
@@ -46,12 +50,6 @@ function isReady(child: ChildProcess): Promise<boolean> {
     });
     child.once("exit", () => resolve(false));
   });
-}
-
-async function stop(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  child.kill("SIGKILL");
-  await once(child, "exit");
 }
 
 /**

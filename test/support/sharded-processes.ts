@@ -23,8 +23,6 @@ export interface ShardedOptions {
 const basePort = 7000;
 /** The timeout for a condition. It allows for several splits on a busy machine. */
 const waitMsMax = 120_000;
-/** The number of characters of each machine's log that a timeout error includes. */
-const logTailLength = 4_000;
 
 /**
  * A sharded cluster of real processes: one `kvorum start --shards` for each of the machines n1, n2, …. Each has
@@ -97,8 +95,7 @@ export class ShardedProcesses {
   /** Stops a machine gracefully. */
   async stopMachine(id: string): Promise<Ending> {
     const running = this.machines.get(id)!;
-    running.process.kill("SIGTERM");
-    await this.until(() => (running.process.exitCode ?? running.process.signalCode) !== null);
+    await running.stop();
     this.machines.delete(id);
     return running.ended;
   }
@@ -107,11 +104,10 @@ export class ShardedProcesses {
   async killMachine(id: string): Promise<void> {
     const running = this.machines.get(id)!;
     // A stopped supervisor starts no further member.
-    running.process.kill("SIGSTOP");
+    running.pause();
     for (const pid of this.#pidsOf(id).values()) process.kill(pid, "SIGKILL");
     this.machines.delete(id);
-    running.process.kill("SIGKILL");
-    await running.ended;
+    await running.kill();
   }
 
   /** Kills the process of a member. Its supervisor restarts it. */
@@ -176,7 +172,7 @@ export class ShardedProcesses {
       if (await condition()) return true;
       if (performance.now() < endMs) return false;
       const state = await Promise.all([this.list().catch(String), this.control("STATUS").catch(String)]);
-      const logs = [...this.machines].map(([id, { stderr }]) => `${id}:\n${stderr.slice(-logTailLength)}`);
+      const logs = [...this.machines].map(([id, running]) => `${id}:\n${running.recentOutput()}`);
       throw new Error([`timed out waiting for ${condition}`, JSON.stringify(state), ...logs].join("\n"));
     }, intervalMs);
   }
@@ -210,9 +206,9 @@ export class ShardedProcesses {
 
   /** Returns the process IDs of a machine's members, by shard. */
   #pidsOf(machine: string): Map<number, number> {
-    const { pid } = this.machines.get(machine)!.process;
+    const { pid } = this.machines.get(machine)!;
     const pids = new Map<number, number>();
-    for (const child of childrenOf(pid!)) {
+    for (const child of childrenOf(pid)) {
       const shard = /\{"shard":(\d+)/.exec(readProcFile(`${child}/cmdline`))?.[1];
       if (shard) pids.set(Number(shard), child);
     }

@@ -1,8 +1,9 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+import assert from "node:assert/strict";
+import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ManagedProcess } from "../managed-process.ts";
 import { requireProgram } from "../programs.ts";
 import { freePort } from "../redis-server.ts";
 
@@ -34,32 +35,22 @@ export async function startEtcd(urls: readonly string[] = [], ...options: string
   return {
     port,
     get process() {
-      return running.child;
+      return running.process;
     },
     async restart() {
-      running.child.kill("SIGTERM");
-      await running.ended;
+      await running.stop();
       running = await run(flags, client);
     },
     async [Symbol.asyncDispose]() {
-      running.child.kill("SIGKILL");
-      await running.ended;
+      await running.kill();
       rmSync(folder, { recursive: true, force: true });
     },
   };
 }
 
 /** Starts the process, and waits until it is healthy at the URL `client`. */
-async function run(flags: readonly string[], client: string) {
-  const child = spawn(etcd.path, flags, { stdio: "ignore" });
-  const ended = once(child, "exit");
-  const isHealthy = async (): Promise<boolean> => {
-    const response = await fetch(`${client}/health`).catch(() => undefined);
-    return response?.ok ?? false;
-  };
-  while (!(await isHealthy())) {
-    if (child.exitCode !== null) throw new Error("etcd does not start");
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  return { child, ended };
+async function run(flags: readonly string[], client: string): Promise<ManagedProcess> {
+  const server = new ManagedProcess([etcd.path, ...flags], { stdio: "ignore" });
+  await server.untilReady("etcd", async () => assert.equal((await fetch(`${client}/health`)).status, 200));
+  return server;
 }

@@ -1,8 +1,6 @@
 import { readFileSync } from "node:fs";
 import { type Running, type RunOptions, startKvorum } from "../command-line.ts";
 
-const lastWordsMax = 4_000;
-
 /** A node in its own process, started with `kvorum start`. Dispose of it to stop it. */
 export class SpawnedNode {
   readonly running: Running;
@@ -51,21 +49,19 @@ export class SpawnedNode {
 
   /** Returns the exit status and the end of standard error, or "" while the process is running. */
   lastWords(): string {
-    const { process, stderr } = this.running;
+    const { process } = this.running;
     const ending = process.exitCode ?? process.signalCode;
-    return ending === null ? "" : `the node has ended: ${ending}\n${stderr.slice(-lastWordsMax)}`;
+    return ending === null ? "" : `the node has ended: ${ending}\n${this.running.recentOutput()}`;
   }
 
   /** Kills the process with SIGKILL. */
-  async kill(): Promise<void> {
-    this.running.process.kill("SIGKILL");
-    await this.running.ended;
+  kill(): Promise<void> {
+    return this.running.kill();
   }
 
   /** Sends SIGTERM and waits for the process to exit. Resolves with the exit code. */
-  async stop(): Promise<number | string> {
-    this.running.process.kill("SIGTERM");
-    return (await this.running.ended).code;
+  stop(): Promise<number | string> {
+    return this.running.stop();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
