@@ -131,9 +131,9 @@ export class TestReport {
     this.#enter(undefined);
   }
 
-  /** Reports a file that the runner has killed, with the tests that it had not finished. */
-  cancelled(file: string, reason: string): void {
-    const state = this.#state(file);
+  /** Reports that the runner has killed the process of these files, and the tests that had not finished. */
+  cancelled(path: string, files: readonly string[], reason: string): void {
+    const state = this.#state(files.find((file) => this.#state(file).unfinished.size > 0) ?? path);
     this.#fail(state, [], `${reason}; ${whatHangs(state)}`);
   }
 

@@ -140,7 +140,7 @@ function runJob(job: Job): Promise<void> {
       clearTimeout(timer);
       clearInterval(sampler);
       for (const event of events) reportEvent(event);
-      if (failure !== undefined) report.cancelled(job.path, failure);
+      if (failure !== undefined) report.cancelled(job.path, shared.filesOf(job.path), failure);
       report.endFile();
       done();
     };

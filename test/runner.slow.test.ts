@@ -123,6 +123,15 @@ test("a file that hangs is ended, and the test that hangs is named", () => {
   assert.equal(status, 1);
 });
 
+test("a test that hangs in a shared process is named", () => {
+  const files = {
+    "src/base/a": "test('fine', () => {});",
+    "src/base/b": "test('hangs', () => new Promise(() => setInterval(() => {}, 1000)));",
+  };
+  const { lines } = runOn(files, { timeoutMs: 4_000 });
+  assert.match(lines.join("\n"), /FAILED src\/base\/b.test.ts\n.*not finished: hangs/);
+});
+
 test("words choose files, and a choice that matches nothing fails", () => {
   const files = { ring: "test('r', () => {});", arena: "test('a', () => {});" };
   assert.deepEqual(runOn(files, { words: ["ring"] }).lines, [
