@@ -48,6 +48,17 @@ export const time: readonly Mutant[] = [
     },
   },
   {
+    name: "downtime-logged-late",
+    bug: "A new leader treats downtime like a clock that was set, and logs it after three seconds.",
+    rule: "Absolute expiry times are on time as soon as there is a leader.",
+    point: 18,
+    foundBy: ["simulator"],
+    run: { faults: ["machine off", "transfer"] },
+    file: "replica/apply/outages.js",
+    right: "downtimeMs > 0",
+    wrong: "false",
+  },
+  {
     name: "sleep-not-counted",
     bug: "The monotonic clock is trusted although it stops while a machine is suspended.",
     rule: "Leases, election timeouts and TTLs keep running while a machine is suspended.",

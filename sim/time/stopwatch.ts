@@ -28,7 +28,7 @@ export async function checkDeadlines(cluster: TimedCluster): Promise<void> {
   await call("HSET", "hash", "field", 1);
 
   const startMs = Math.floor(cluster.nowMs);
-  const { slew, lateMs, wallSettleMs, roundingMs } = timeTolerance;
+  const { slew, lateMs, roundingMs } = timeTolerance;
   const expect = async (what: string, end: Promise<unknown>, minMs: number, maxMs: number): Promise<void> => {
     await end;
     const tookMs = Math.round(cluster.nowMs - startMs);
@@ -46,6 +46,6 @@ export async function checkDeadlines(cluster: TimedCluster): Promise<void> {
     ...Object.entries(relative).map(([what, end]) =>
       expect(what, end, durationMs * (1 - slew), durationMs * (1 + slew) + lateMs),
     ),
-    expect("an absolute expiry", absolute, durationMs, wallSettleMs),
+    expect("an absolute expiry", absolute, durationMs, durationMs + lateMs),
   ]);
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testSize } from "../../test/support/test-size.ts";
 import { timeTolerance } from "../checkers/cluster/true-time.ts";
+import { epochMs } from "../machine/machine.ts";
 import { checkDeadlines } from "./stopwatch.ts";
 import { TimedCluster } from "./timed-cluster.ts";
 
@@ -39,6 +40,41 @@ test("the idle time before a crash of all members counts toward a TTL, and the d
     const afterMs = Number(await cluster.call(cluster.pickNode(), "PTTL", "key"));
     const gainedMs = afterMs + (cluster.nowMs - restartMs) - beforeMs;
     assert.ok(gainedMs >= 0 && gainedMs <= timeTolerance.lostMs, `the TTL gained ${gainedMs} ms`);
+  }));
+
+for (const replace of ["restore", "recover"] as const)
+  for (const downMs of [0, 100_000])
+    test(`${replace} keeps a TTL that was set just after a downtime of ${downMs} ms`, () =>
+      simulate(1, async (cluster) => {
+        await cluster.call(cluster.pickNode(), "SET", "key", 1);
+        await cluster.pause(700);
+        await cluster.crashAll(downMs);
+        const endMs = cluster.nowMs + 60_000;
+        await cluster.call(cluster.pickNode(), "SET", "key", 1, "PX", 60_000);
+        await cluster[replace](0);
+        const leftMs = Number(await cluster.call(cluster.pickNode(), "PTTL", "key"));
+        const earlyMs = endMs - cluster.nowMs - leftMs;
+        assert.ok(earlyMs <= timeTolerance.roundingMs, `the TTL lost ${earlyMs} ms`);
+      }));
+
+for (const wrong of [undefined, 0, 1, 2])
+  test(`absolute expiry times pass during downtime, with a wrong clock on machine ${wrong ?? "none"}`, () =>
+    simulate(1, async (cluster) => {
+      const nowMs = epochMs + Math.floor(cluster.nowMs);
+      await cluster.call(cluster.pickNode(), "SET", "past", 1, "PXAT", nowMs + 50_000);
+      await cluster.call(cluster.pickNode(), "SET", "future", 1, "PXAT", nowMs + 150_000);
+      if (wrong !== undefined) cluster.setClocks(3_600_000, [wrong]);
+      await cluster.crashAll(100_000);
+      assert.equal(await cluster.call(cluster.pickNode(), "DEL", "past"), 0);
+      assert.equal(await cluster.call(cluster.pickNode(), "DEL", "future"), 1);
+    }));
+
+test("clocks that are set just before an election are not mistaken for downtime", () =>
+  simulate(1, async (cluster) => {
+    await cluster.call(cluster.pickNode(), "SET", "key", 1, "PXAT", epochMs + 60_000);
+    cluster.setClocks(3_600_000);
+    await cluster.crashLeader(1_000);
+    assert.equal(await cluster.call(cluster.pickNode(), "DEL", "key"), 1);
   }));
 
 test("a member that outlived the others does not advance the time when it becomes leader", () =>

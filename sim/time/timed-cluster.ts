@@ -83,8 +83,8 @@ export class TimedCluster {
     return reply;
   }
 
-  setClocks(byMs: number): void {
-    for (const { time } of this.#world.machines) time.jumpWall(byMs);
+  setClocks(byMs: number, machines: readonly number[] = [0, 1, 2]): void {
+    for (const index of machines) this.#nodes[index]!.machine.time.jumpWall(byMs);
   }
 
   async crashLeader(downMs: number): Promise<void> {
@@ -97,7 +97,7 @@ export class TimedCluster {
     await this.#settled();
   }
 
-  /** Restarts all but one follower, which counts the downtime. It misses the election, and leads afterwards. */
+  /** Restarts all but one follower, which counts the downtime. That follower misses the election, and leads afterwards. */
   async crashMajority(downMs: number): Promise<void> {
     const survivor = this.#nodes.find((node) => node !== this.#leader)!;
     const others = this.#nodes.filter((node) => node !== survivor);

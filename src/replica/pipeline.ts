@@ -322,6 +322,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.changes.tick(writeTimeoutMs);
     this.holders.tick();
     this.ownEntries.tick();
+    this.#appendEarlyForwards();
     const leaderlessMs = this.#clock.monotonicMs() - this.#leaderlessSinceMs;
     const isLeaderless = leaderlessMs > 0 && leaderlessMs > pauses.extend(this.#settings.leaderWaitMs);
     const isHopeless = this.isStopping && leaderlessMs > 0 && this.consensus.roster.hasQuorumExited;

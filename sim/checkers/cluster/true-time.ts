@@ -1,6 +1,6 @@
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** The tolerances in docs/operations/cluster.md, "Accuracy". They are not derived from the limits under test. */
+/** The tolerances in docs/operations/cluster.md, "Accuracy", independent of the limits under test. */
 export const timeTolerance = {
   /** The fraction by which a duration may differ from true time. */
   slew: 0.1,
@@ -8,14 +8,11 @@ export const timeTolerance = {
   lateMs: 500,
   /** The time with a leader that may not count after a leader change. */
   lostMs: 1_500,
-  /** How late an absolute expiry may be, once a leader has been serving for `wallSettleMs`. */
-  wallLateMs: 1_500,
-  wallSettleMs: 5_000,
   /** Clocks and offsets are rounded to whole ms. */
   roundingMs: 3,
 } as const;
 
-/** How far the machines' clocks are from true time. Cluster time cannot be more accurate than they are. */
+/** How far the machines' clocks are from true time. Cluster time cannot be more accurate than these clocks. */
 export interface ClockErrors {
   /** The lowest and highest speed that any clock has had, where true time has 1. */
   readonly rateMin: number;
@@ -43,14 +40,14 @@ export interface TimeSample {
   readonly isSoleVoter: boolean;
   /** For how long the leader has been able to write without interruption. */
   readonly servingMs: number;
-  /** Whether it has applied its whole log, so that neither a disk nor the network delays anything. */
+  /** Whether the leader has applied its whole log, so that neither a disk nor the network delays anything. */
   readonly isIdle: boolean;
   readonly clocks: ClockErrors;
 }
 
 /**
  * Invariant 32: deadlines in one Raft group pass on time by the simulator's true clock. The checkers of
- * invariant 12 prove that everything ends at its deadline in cluster time. This one treats each sample as the
+ * invariant 12 prove that everything ends at its deadline in cluster time. This checker treats each sample as the
  * start of a TTL of any length, and so compares cluster time with true time.
  */
 export class TrueTime implements Checker {
@@ -83,13 +80,6 @@ export class TrueTime implements Checker {
       this.#fastestSince = undefined;
       this.#lastWithTtls = undefined;
     }
-    // It also counts an earlier downtime by which the replicated wall time had not been corrected yet.
-    const since = this.#fastestSince;
-    if (sample.isSoleVoter && since !== undefined)
-      this.#fastestSince = {
-        ...since,
-        timeMs: Math.max(since.timeMs, since.clocks.wallMaxMs - sample.wallAheadMs),
-      };
     const lostMs = (this.#lastWithTtls?.timeMs ?? 0) - sample.timeMs;
     if (lostMs > timeTolerance.lostMs) this.#report(sample, "extends running TTLs", lostMs);
   }
@@ -126,9 +116,9 @@ export class TrueTime implements Checker {
     const wallMs = sample.timeMs + sample.wallAheadMs;
     const earlyMs = wallMs - clocks.wallMaxMs - clocks.stoppedMs * clocks.rateMax;
     if (earlyMs > timeTolerance.roundingMs) this.#report(sample, "advances absolute expiry times", earlyMs);
-    const isSettled = sample.isIdle && sample.servingMs > timeTolerance.wallSettleMs;
+    const isSettled = sample.isIdle && sample.servingMs > timeTolerance.lateMs;
     const lateMs = clocks.wallMinMs - wallMs;
-    if (isSettled && areSynchronized(clocks) && lateMs > timeTolerance.wallLateMs)
+    if (isSettled && areSynchronized(clocks) && lateMs > timeTolerance.lateMs)
       this.#report(sample, "delays absolute expiry times", lateMs);
   }
 

@@ -10,6 +10,10 @@ import { sleepMsMax } from "../tick.ts";
 const tickGapMsMax = 2 * sleepMsMax;
 /** The fraction by which the speeds of two working clocks can differ: NTP adjusts each by up to 500 ppm. */
 const driftMax = 0.001;
+/** The longest that a new leader delays writes to learn the voters' clocks, which arrive with heartbeat replies. */
+const clockWaitMsMax = 1_000;
+/** The same once a majority has reported clocks that disagree. The remaining voters may be down. */
+const minorityWaitMsMax = 250;
 
 /**
  * Estimates cluster time, the timestamp in log entries. It advances with the leader's monotonic clock and
@@ -33,7 +37,8 @@ const driftMax = 0.001;
  *
  * A follower uses the highest time that its latest leader has sent it, plus the monotonic time since then. It
  * ignores its own wall clock, which may be far off, even at the moment when it becomes leader. After a restart,
- * it continues from the last time in its log.
+ * it continues from the last time in its log. Cluster time then lacks the downtime, which the next leader adds
+ * to the offset before its first write.
  */
 export class ClusterTime {
   readonly #clock: Clock;
@@ -57,12 +62,18 @@ export class ClusterTime {
   #clockErrorMs = 0;
   /** What each other member's wall clock showed at a monotonic time, as reported to this leader. */
   readonly #otherClocks = new Map<NodeId, { readonly wallMs: number; readonly atMs: number }>();
+  /** When this node became the leader, in monotonic ms. */
+  #electedMs = 0;
+  /** Whether `downtimeLogged` has been called since then, and the offset that it awaits in the engine's state. */
+  #isDowntimeLogged: boolean;
+  #pendingAheadMs: number | undefined;
 
   /** Starts from this machine's wall clock. */
   constructor(clock: Clock, engine: Pick<Engine, "version" | "wallAheadMs">, leads: boolean) {
     this.#clock = clock;
     this.#engine = engine;
     this.#leads = leads;
+    this.#isDowntimeLogged = leads;
     this.#timeMs = clock.wallMs();
     this.#monotonicMs = clock.monotonicMs();
   }
@@ -74,17 +85,58 @@ export class ClusterTime {
     if (!this.#leads) return Math.floor(this.#timeMs + passedMs);
     const aheadMs = this.#timeMs + passedMs;
     const offMs = this.#clock.wallMs() - this.#clockErrorMs - this.#engine.wallAheadMs - aheadMs;
-    let maxSlewMs = passedMs * limits.clusterTimeSlew;
-    if (Math.abs(offMs) > limits.wallClockOffMsMax) {
-      reached("wall-clock-far-off");
-      if (this.#engine.version >= introducedIn.calendarDeadlines) maxSlewMs = 0;
-    }
+    if (this.#pendingAheadMs === this.#engine.wallAheadMs) this.#pendingAheadMs = undefined;
+    const isFarOff = Math.abs(offMs) > limits.wallClockOffMsMax;
+    if (isFarOff) reached("wall-clock-far-off");
+    // Slewing while the offset is about to change would correct the same difference twice.
+    const awaitsOffset = isFarOff || !this.#isDowntimeLogged || this.#pendingAheadMs !== undefined;
+    const hasOffset = this.#engine.version >= introducedIn.calendarDeadlines;
+    const maxSlewMs = awaitsOffset && hasOffset ? 0 : passedMs * limits.clusterTimeSlew;
     // The wall clock has a resolution of 1 ms, so cluster time agrees with it while both show the same
     // millisecond.
     const missingMs = offMs > 0 ? offMs : Math.min(0, offMs + 0.999);
     this.#timeMs = aheadMs + Math.max(-maxSlewMs, Math.min(maxSlewMs, missingMs));
     this.#monotonicMs = monotonicMs;
     return Math.floor(this.#timeMs);
+  }
+
+  /**
+   * Returns the time that cluster time has missed before this node became the leader: 0 if there is none to log,
+   * or undefined while more voters must report their clocks. The entries of earlier terms must be applied.
+   *
+   * A difference to wall time counts as downtime unless this node's clock was just set. Above a second, a majority
+   * of the clocks must agree on it. All other differences are left to `correctedWallAheadMs`.
+   */
+  downtimeMs(otherVoters: readonly NodeId[]): number | undefined {
+    const { version, wallAheadMs } = this.#engine;
+    if (!this.#leads) return undefined;
+    if (version < introducedIn.calendarDeadlines) return 0;
+    this.estimate();
+    const stableMs = this.#monotonicMs - (this.#clock.movedMs ?? Number.NEGATIVE_INFINITY);
+    if (stableMs < limits.wallClockSteadyMs) return 0;
+    const ownMs = this.#clock.wallMs() - this.#timeMs - wallAheadMs;
+    const hasRestarted = this.#leaderTerm === 0;
+    // Small differences are rounding errors, or the usual skew between this clock and the previous leader's.
+    const significant = (ms: number): number =>
+      ms > (hasRestarted ? 2 : limits.wallClockUnsteadyMs) ? Math.floor(ms) : 0;
+    if (areClose(ownMs, 0)) return significant(ownMs);
+    const others = otherVoters.flatMap((id) => this.#aheadMsOf(id) ?? []).map((ms) => ms - wallAheadMs);
+    const all = [ownMs, ...others];
+    const isMajority = ({ length }: readonly number[]): boolean => 2 * length > otherVoters.length + 1;
+    // Another member's clock may have just been set, so only a restart justifies overruling this node's clock.
+    const agreedMs = (hasRestarted ? all : [ownMs]).find((ms) =>
+      isMajority(all.filter((other) => areClose(ms, other))),
+    );
+    if (agreedMs !== undefined) return significant(agreedMs);
+    const isRefuted = others.length === otherVoters.length || others.some((ms) => areClose(ms, 0));
+    const waitMsMax = isMajority(all) ? minorityWaitMsMax : clockWaitMsMax;
+    return isRefuted || this.#monotonicMs - this.#electedMs > waitMsMax ? 0 : undefined;
+  }
+
+  /** Records that the result of `downtimeMs` is in the log, as the offset `wallAheadMs` unless it was 0. */
+  downtimeLogged(wallAheadMs?: number): void {
+    this.#isDowntimeLogged = true;
+    this.#pendingAheadMs = wallAheadMs;
   }
 
   /**
@@ -95,6 +147,7 @@ export class ClusterTime {
     const { version, wallAheadMs } = this.#engine;
     if (!this.#leads || version < introducedIn.calendarDeadlines) return undefined;
     this.estimate();
+    if (this.#pendingAheadMs !== undefined) return undefined;
     const ownAheadMs = this.#clock.wallMs() - this.#timeMs;
     const medianMs = this.#medianAheadMs(ownAheadMs, otherVoters);
     const isWrong = Math.abs(ownAheadMs - medianMs) > limits.wallClockOffMsMax;
@@ -120,15 +173,16 @@ export class ClusterTime {
   #medianAheadMs(ownAheadMs: number, otherVoters: readonly NodeId[]): number {
     if (otherVoters.length === 0) return ownAheadMs;
     const { wallAheadMs } = this.#engine;
-    const all = otherVoters.map((id) => {
-      const other = this.#otherClocks.get(id);
-      return other === undefined
-        ? wallAheadMs
-        : other.wallMs + (this.#monotonicMs - other.atMs) - this.#timeMs;
-    });
+    const all = otherVoters.map((id) => this.#aheadMsOf(id) ?? wallAheadMs);
     all.push(ownAheadMs);
     if (all.length % 2 === 0) all.push(wallAheadMs);
     return all.sort((a, b) => a - b)[(all.length - 1) / 2]!;
+  }
+
+  /** Returns the offset from cluster time to another member's wall clock, if that member has reported it. */
+  #aheadMsOf(id: NodeId): number | undefined {
+    const other = this.#otherClocks.get(id);
+    return other && other.wallMs + (this.#monotonicMs - other.atMs) - this.#timeMs;
   }
 
   /**
@@ -156,6 +210,9 @@ export class ClusterTime {
     this.#steadyMs = undefined;
     this.#clockErrorMs = 0;
     this.#otherClocks.clear();
+    this.#electedMs = this.#monotonicMs;
+    this.#isDowntimeLogged = false;
+    this.#pendingAheadMs = undefined;
   }
 
   /**
@@ -192,4 +249,8 @@ export class ClusterTime {
     this.#timeMs = timeMs;
     this.#monotonicMs = this.#clock.monotonicMs();
   }
+}
+
+function areClose(aMs: number, bMs: number): boolean {
+  return Math.abs(aMs - bMs) <= limits.wallClockOffMsMax;
 }

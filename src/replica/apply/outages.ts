@@ -10,6 +10,7 @@ import type { Consensus } from "../consensus/consensus.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import { outageCommand } from "./extension.ts";
 import type { ApplyProgress } from "./progress.ts";
+import { encodeWallTimeEntry } from "./wall-time-entry.ts";
 
 export interface OutagesParts {
   readonly engine: Engine;
@@ -24,9 +25,12 @@ export interface OutagesParts {
  * cluster last had one. A new leader logs a lease extension for the time since then, before any entry of its
  * term advances cluster time (the clock that timestamps log entries):
  *
- *     last contact ──── outage ──── elected, no-op applied ─► KVORUM EXTEND ─► clients' entries
+ *     last contact ──── outage ──── elected, no-op applied ─► KVORUM EXTEND ─► wall time ─► clients' entries
  *
  * Only the outage is added, and not a full TTL as in etcd, so frequent elections cannot keep a lease alive.
+ *
+ * If cluster time stood still during the outage, the leader also corrects its offset to wall time. Absolute expiry
+ * times would otherwise be late, and a restore would subtract the outage from TTLs that were set after it.
  */
 export class Outages {
   readonly #parts: OutagesParts;
@@ -34,6 +38,8 @@ export class Outages {
   #servedUntilMs: number | undefined;
   /** The last term in which this node, as the leader, proposed the extension or found it unnecessary. */
   #compensatedTerm = 0;
+  /** The same for the wall time entry. */
+  #correctedTerm = 0;
 
   constructor(parts: OutagesParts) {
     this.#parts = parts;
@@ -42,14 +48,16 @@ export class Outages {
   /**
    * Whether this node is a new leader that must apply the entries of earlier terms before it appends others.
    * Until then it does not know the leases, and the outage has not ended because a quorum may be missing.
+   * After downtime, the leader also waits for the voters' clocks.
    */
   get isTakingOver(): boolean {
-    const { engine, consensus, progress } = this.#parts;
+    const { engine, time, consensus, progress } = this.#parts;
     const { applied } = progress;
-    if (this.#compensatedTerm === consensus.term || applied.term === consensus.term || !consensus.leads)
-      return false;
+    if (this.#compensatedTerm === consensus.term || !consensus.leads) return false;
     // Unapplied entries may grant leases too. One of them does not count: the no-op that began this term.
-    return hasLeases(engine) || consensus.status().lastIndex - applied.index > 1;
+    const mayHaveLeases = hasLeases(engine) || consensus.status().lastIndex - applied.index > 1;
+    if (mayHaveLeases && applied.term !== consensus.term) return true;
+    return time.downtimeMs(consensus.otherVoters) === undefined;
   }
 
   /** Records that the cluster has a leader, if it does. Called at each tick. */
@@ -63,13 +71,35 @@ export class Outages {
   }
 
   /**
-   * Proposes the extension for an outage that ended at cluster time `timeMs`, once in each term that this node
+   * Proposes the entries for an outage that ended at cluster time `timeMs`, once in each term that this node
    * leads. Returns a refusal if no entry that advances cluster time may be appended yet.
    */
   compensate(timeMs: number): Refusal | undefined {
+    if (!this.#parts.consensus.leads) return undefined;
+    return this.#extendLeases(timeMs) ?? this.#correctWallTime(timeMs);
+  }
+
+  #correctWallTime(timeMs: number): Refusal | undefined {
+    const { engine, time, consensus } = this.#parts;
+    if (this.#correctedTerm === consensus.term) return undefined;
+    const downtimeMs = time.downtimeMs(consensus.otherVoters);
+    if (downtimeMs === undefined) return "notLeader";
+    const wallAheadMs = downtimeMs > 0 ? engine.wallAheadMs + downtimeMs : undefined;
+    this.#correctedTerm = consensus.term;
+    if (wallAheadMs !== undefined) {
+      const index = consensus.propose(entryKinds.wallTime, encodeWallTimeEntry(timeMs, wallAheadMs));
+      if (typeof index === "string") {
+        this.#correctedTerm = 0;
+        return index;
+      }
+    }
+    time.downtimeLogged(wallAheadMs);
+    return undefined;
+  }
+
+  #extendLeases(timeMs: number): Refusal | undefined {
     const { engine, consensus } = this.#parts;
     const { term, pauses } = consensus;
-    if (!consensus.leads) return undefined;
     // A leader that does not hear from a quorum may already be in an outage. An entry appended now could be
     // committed afterwards, and would expire leases that could not be renewed.
     if (this.#compensatedTerm === term)
