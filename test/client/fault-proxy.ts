@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import net from "node:net";
+import type { Address } from "../../src/base/address.ts";
 
 /**
  * The faults: connections are killed, closed in the middle of a reply, or refused; replies are garbage, late
@@ -14,19 +15,22 @@ const slowMs = 40;
 export class FaultProxy implements AsyncDisposable {
   readonly port: number;
   fault: ProxyFault = "none";
+  /** The node that receives new connections. */
+  target: Address;
   readonly #server: net.Server;
   readonly #pairs = new Set<[net.Socket, net.Socket]>();
 
-  private constructor(server: net.Server) {
+  private constructor(server: net.Server, target: Address) {
+    this.target = target;
     this.#server = server;
     this.port = (server.address() as net.AddressInfo).port;
   }
 
   static async before(port: number, host: string = "127.0.0.1"): Promise<FaultProxy> {
-    const server = net.createServer((client) => proxy.#join(client, net.connect(port, host)));
+    const server = net.createServer((client) => proxy.#join(client, net.connect(proxy.target)));
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
-    const proxy: FaultProxy = new FaultProxy(server);
+    const proxy: FaultProxy = new FaultProxy(server, { host, port });
     return proxy;
   }
 
