@@ -95,6 +95,10 @@ test("freeze: wall time stops while monotonic time continues, then it catches up
   assert.deepEqual([clock.wallMs(), clock.monotonicMs()], [1_005, 105]);
   time.thawWall();
   assert.equal(clock.wallMs(), 1_105);
+  time.freezeWall();
+  await scheduler.run(600);
+  time.thawWall();
+  assert.equal(time.wallSetMs, Number.NEGATIVE_INFINITY, "a clock that catches up was not set");
 });
 
 test("pause: timers wait, clocks keep running, and missed ticks are not repeated", async () => {

@@ -35,6 +35,8 @@ export class MachineTime {
   /** The true time at which the machine went to sleep, or undefined if it is awake. */
   #asleepSinceMs: number | undefined;
   #sleptMs = 0;
+  /** The monotonic time to which `spend` has advanced the clocks. */
+  #spentToMs = 0;
   readonly #errors: Errors;
   /** The uptime in ms at which the wall clock last jumped significantly. */
   wallSetMs: number = Number.NEGATIVE_INFINITY;
@@ -55,7 +57,14 @@ export class MachineTime {
   }
 
   monotonicMs(): number {
-    return this.#isStopped ? this.#atMs : this.#atMs + (this.#scheduler.nowMs - this.#sinceMs) * this.#rate;
+    const passedMs = this.#isStopped ? 0 : (this.#scheduler.nowMs - this.#sinceMs) * this.#rate;
+    return Math.max(this.#atMs + passedMs, this.#spentToMs);
+  }
+
+  /** Advances the clocks within one event. The process must be paused for the returned true time. */
+  spend(ms: number): number {
+    this.#spentToMs = this.monotonicMs() + ms;
+    return this.#sinceMs + (this.#spentToMs - this.#atMs) / this.#rate - this.#scheduler.nowMs;
   }
 
   wallMs(): number {
@@ -89,12 +98,10 @@ export class MachineTime {
     this.#frozenWallMs = this.wallMs();
   }
 
-  /** Unfreezes the wall clock, which jumps to where it would have been. */
+  /** Unfreezes the wall clock, which jumps to where it would have been. That does not count as setting it. */
   thawWall(): void {
     this.#recordErrors();
-    const frozenMs = this.wallMs();
     this.#frozenWallMs = undefined;
-    if (this.wallMs() - frozenMs > limits.wallClockUnsteadyMs) this.wallSetMs = this.upMs();
   }
 
   /**

@@ -1,9 +1,12 @@
+import { readBatchTime } from "../../src/engine/executor/batch.ts";
+import { entryKinds } from "../../src/log/entry.ts";
 import type { Busy } from "../../src/peers/message.ts";
 import type { Configuration } from "../../src/raft/configuration.ts";
 import type { Config } from "../../src/raft/index.ts";
 import type { Message, PreVoteReply, ReadIndexReply } from "../../src/raft/message.ts";
 import type { NodeStatus } from "../../src/raft/raw-node.ts";
-import type { LogIndex, NodeId, Term } from "../../src/raft/types.ts";
+import type { Entry, LogIndex, NodeId, Term } from "../../src/raft/types.ts";
+import { decodeWallAhead } from "../../src/replica/apply/wall-time-entry.ts";
 import { tickMs } from "../../src/replica/tick.ts";
 import type { Violation } from "../checkers/checker.ts";
 import { Elected } from "../checkers/cluster/elected.ts";
@@ -38,6 +41,8 @@ export class RaftObserver {
   /** When each process last heard from a leader, and the shortest time after which it may give up on one. */
   readonly #lastContactMs: WeakMap<NodeProcess, number> = new WeakMap();
   readonly #timeoutMs: number;
+  /** The end of each leader's log at its last step. */
+  readonly #lastIndex: WeakMap<NodeProcess, LogIndex> = new WeakMap();
 
   readonly #machines: () => readonly SimMachine[];
 
@@ -112,13 +117,14 @@ export class RaftObserver {
     );
     const { time } = nodeProcess.node.machine;
     const upMs = time.upMs();
-    this.leadersTime.reported(nodeProcess, id, { term, timeMs, upMs, sleptMs: upMs - time.monotonicMs() });
-    const { wallAheadMs } = nodeProcess.engine!;
-    const clocks = this.#machines().map((machine) => ({
-      offMs: timeMs + wallAheadMs - machine.time.wallMs(),
-      stoodMs: machine.time.upMs() - machine.time.wallSetMs,
-    }));
-    this.wallTime.reported(nodeProcess, id, { term, wallAheadMs, clocks });
+    this.leadersTime.reported(nodeProcess, id, {
+      term,
+      timeMs,
+      upMs,
+      sleptMs: upMs - time.monotonicMs(),
+      appliedMs: nodeProcess.engine!.now,
+      isCatchingUp: nodeProcess.member!.appliedTerm < term,
+    });
     const { role, configuration, configurationIndex, commitIndex } = nodeProcess.member!.status;
     if (role === "leader" && configurationIndex <= commitIndex && !votersOf(configuration).includes(id))
       this.leadership.leadsWithoutVote(id, term);
@@ -131,7 +137,8 @@ export class RaftObserver {
   }
 
   /** Records that a node has just become leader. */
-  wins(nodeProcess: NodeProcess, { id, term, configuration }: NodeStatus): void {
+  wins(nodeProcess: NodeProcess, { id, term, configuration, commitIndex }: NodeStatus): void {
+    this.#lastIndex.set(nodeProcess, commitIndex);
     this.elected.leads(nodeProcess, id, term, votersOf(configuration));
   }
 
@@ -139,6 +146,25 @@ export class RaftObserver {
   led(nodeProcess: NodeProcess, { id: node, term, successor: to, lastIndex }: NodeStatus): void {
     if (to === undefined) this.succession.leadsOn(nodeProcess);
     else this.succession.handsOver(nodeProcess, { node, term, to, lastIndex, atMs: nodeProcess.awakeMs });
+    for (let index = this.#lastIndex.get(nodeProcess)! + 1; index <= lastIndex; index++) {
+      const entry = nodeProcess.log!.cached(index, 0)?.[0];
+      if (entry?.kind === entryKinds.wallTime && entry.term === term)
+        this.#appendedWallTime(nodeProcess, entry);
+    }
+    this.#lastIndex.set(nodeProcess, lastIndex);
+  }
+
+  #appendedWallTime({ id, log, monotonicMs }: NodeProcess, { payload, index, term }: Entry): void {
+    const wallMs = readBatchTime(payload) + decodeWallAhead(payload);
+    // Downtime is logged after the no-op and the lease extension. The leader then knows only whether its own
+    // clock was set, and only since its start.
+    const mayBeDowntime = log!.termOf(index - 3) !== term;
+    const clocks = this.#machines().map((machine) => {
+      const stoodMs = machine.time.upMs() - machine.time.wallSetMs;
+      const isKnown = !mayBeDowntime || (machine.id === id && stoodMs < monotonicMs);
+      return { offMs: wallMs - machine.time.wallMs(), stoodMs: isKnown ? stoodMs : Number.POSITIVE_INFINITY };
+    });
+    this.wallTime.appended(id, clocks);
   }
 
   #sentTimeoutNow(nodeProcess: NodeProcess, term: Term, to: NodeId): void {

@@ -135,7 +135,7 @@ test("a leader's time goes with its monotonic clock, and never back", () => {
   const checker = new LeadersTime();
   const process = {};
   const report = (upMs: number, timeMs: number, term = 3, sleptMs = 0) =>
-    checker.reported(process, "n1", { term, timeMs, upMs, sleptMs });
+    checker.reported(process, "n1", { term, timeMs, upMs, sleptMs, appliedMs: 0, isCatchingUp: false });
   report(0, 1_000);
   report(100, 1_110);
   report(200, 1_200);
@@ -161,19 +161,25 @@ test("a leader's time goes with its monotonic clock, and never back", () => {
   assert.equal(checker.finish().length, 3);
 });
 
+test("a new leader's time may jump to that of an inherited entry, and no further", () => {
+  const violations = (timeMs: number, isCatchingUp: boolean): number => {
+    const checker = new LeadersTime();
+    const process = {};
+    const first = { term: 3, timeMs: 1_000, upMs: 0, sleptMs: 0, appliedMs: 900, isCatchingUp };
+    checker.reported(process, "n1", first);
+    checker.reported(process, "n1", { ...first, timeMs, upMs: 50, appliedMs: 2_000 });
+    return checker.finish().length;
+  };
+  assert.deepEqual([violations(2_020, true), violations(2_100, true), violations(2_020, false)], [0, 1, 1]);
+});
+
 test("a wall clock is followed when it has stood for a while, and not before", () => {
   const checker = new WallTime();
-  const process = {};
-  const report = (upMs: number, wallAheadMs: number, offMs = 0) =>
-    checker.reported(process, "n1", { term: 3, wallAheadMs, clocks: [{ offMs, stoodMs: upMs - 10_000 }] });
-  report(9_000, 0);
-  report(11_000, 0, -60_000);
-  report(13_100, 60_000);
-  assert.deepEqual(checker.finish(), []);
+  checker.appended("n1", [{ offMs: 0, stoodMs: 3_100 }]);
   // The offset follows an earlier reading of the clock, not its current one.
-  report(10_500, 90_000, 30_000);
+  checker.appended("n1", [{ offMs: 30_000, stoodMs: 500 }]);
   assert.deepEqual(checker.finish(), []);
-  report(10_500, 60_000);
+  checker.appended("n1", [{ offMs: 0, stoodMs: 500 }]);
   assert.match(checker.finish()[0]!.text, /^n1 follows a wall clock 500 ms after that was set/);
 });
 

@@ -8,6 +8,9 @@ interface Reported {
   /** The machine's uptime including sleep, and how much of it was sleep. */
   readonly upMs: number;
   readonly sleptMs: number;
+  /** The cluster time of the applied state, and whether entries of earlier terms remain to be applied. */
+  readonly appliedMs: number;
+  readonly isCatchingUp: boolean;
 }
 
 /**
@@ -40,7 +43,9 @@ export class LeadersTime implements Checker {
     this.#reported.set(process, reported);
     if (before === undefined || before.term !== reported.term) return;
     const passedMs = reported.upMs - before.upMs;
-    const wentMs = reported.timeMs - before.timeMs;
+    // An entry of an earlier term can be ahead of a new leader, which then continues from the time of that entry.
+    const inheritedMs = before.isCatchingUp ? Math.min(reported.appliedMs, reported.timeMs - passedMs) : 0;
+    const wentMs = reported.timeMs - Math.max(before.timeMs, inheritedMs);
     // Short sleeps are detected together once their sum exceeds the threshold, and the last of them is at
     // most that long too.
     const unnoticedMs = reported.sleptMs === 0 ? 0 : 2 * limits.sleepMsMin;
