@@ -21,7 +21,7 @@ export class TimedCluster {
   readonly random: Prng;
   readonly #world: SimWorld;
   readonly #sockets: SimSockets;
-  readonly #nodes: readonly ShardNode[];
+  readonly nodes: readonly ShardNode[];
   /** The process of the clients and of the operator's commands. */
   readonly #process: SimProcess;
   readonly #failures: string[] = [];
@@ -35,7 +35,7 @@ export class TimedCluster {
     this.random = world.fork();
     this.#world = world;
     this.#sockets = sockets;
-    this.#nodes = [1, 2, 3].map(
+    this.nodes = [1, 2, 3].map(
       (n) => new ShardNode(n, 0, { world, sockets, flags: {}, started() {}, failed }),
     );
     this.#process = new SimProcess("client", world.scheduler, world.fork());
@@ -49,12 +49,12 @@ export class TimedCluster {
   async run(scenario: () => Promise<void>): Promise<readonly string[]> {
     using _ = lowerLimits();
     const { scheduler, machines } = this.#world;
-    const observer = new TimeObserver(this.#world, this.#nodes);
-    const cluster = this.#nodes.map(({ id, peer }) => `${id}=${peer}`).join(",");
+    const observer = new TimeObserver(this.#world, this.nodes);
+    const cluster = this.nodes.map(({ id, peer }) => `${id}=${peer}`).join(",");
     let isDone = false;
     scheduler.after(0, async () => {
-      for (const node of this.#nodes) node.enter({ cluster });
-      await this.#settled();
+      for (const node of this.nodes) node.enter({ cluster });
+      await this.settled();
       await scenario().catch((error: Error) => this.#failures.push(error.message));
       isDone = true;
     });
@@ -72,35 +72,39 @@ export class TimedCluster {
   }
 
   pickNode(): ShardNode {
-    return this.random.pick(this.#nodes);
+    return this.random.pick(this.nodes);
   }
 
-  async call({ client }: ShardNode, ...words: (string | number)[]): Promise<Reply | undefined> {
+  async call(node: ShardNode, ...words: (string | number)[]): Promise<Reply | undefined> {
+    return (await this.pipeline(node, [words.map(String)]))[0];
+  }
+
+  async pipeline({ client }: ShardNode, commands: readonly string[][]): Promise<(Reply | undefined)[]> {
     const connection = new Connection(this.#sockets.dialerOf(this.#process), client);
     await connection.opened;
-    const reply = await connection.send(words.map(String));
+    const replies = await Promise.all(commands.map((words) => connection.send(words)));
     connection.close();
-    return reply;
+    return replies;
   }
 
   setClocks(byMs: number, machines: readonly number[] = [0, 1, 2]): void {
-    for (const index of machines) this.#nodes[index]!.machine.time.jumpWall(byMs);
+    for (const index of machines) this.nodes[index]!.machine.time.jumpWall(byMs);
   }
 
   async crashLeader(downMs: number): Promise<void> {
     await this.#restart([this.#leader!], downMs);
-    await this.#settled();
+    await this.settled();
   }
 
   async crashAll(downMs: number): Promise<void> {
-    await this.#restart(this.#nodes, downMs);
-    await this.#settled();
+    await this.#restart(this.nodes, downMs);
+    await this.settled();
   }
 
   /** Restarts all but one follower, which counts the downtime. That follower misses the election, and leads afterwards. */
   async crashMajority(downMs: number): Promise<void> {
-    const survivor = this.#nodes.find((node) => node !== this.#leader)!;
-    const others = this.#nodes.filter((node) => node !== survivor);
+    const survivor = this.nodes.find((node) => node !== this.#leader)!;
+    const others = this.nodes.filter((node) => node !== survivor);
     const cuts = others.flatMap(({ id }): Cut[] => [
       [id, survivor.id],
       [survivor.id, id],
@@ -109,9 +113,9 @@ export class TimedCluster {
     await this.#restart(others, downMs);
     await this.pause(5_000);
     this.#sockets.heal(cuts);
-    await this.#settled();
+    await this.settled();
     await this.#leader!.member!.transferLeadership(survivor.id);
-    await this.#settled();
+    await this.settled();
   }
 
   /** Replaces the cluster as `kvorum recover` does. */
@@ -143,15 +147,15 @@ export class TimedCluster {
     convert: (parts: SurvivorParts) => Promise<void>,
   ): Promise<void> {
     const { machine } = first;
-    for (const node of this.#nodes) node.crash("process");
+    for (const node of this.nodes) node.crash("process");
     await this.pause(downMs);
     machine.pace.process = this.#process;
     const clock = new SimClock(this.#process, machine.time, this.random, this.#world.knobs.clock);
     await convert({ disk: machine.disk, clock, random: this.random, directory: "/data" });
     first.entry = { cluster: `${first.id}=${first.peer}` };
     first.restart();
-    for (const node of this.#nodes) if (node !== first) node.enter({ join: first.peer });
-    await this.#settled();
+    for (const node of this.nodes) if (node !== first) node.enter({ join: first.peer });
+    await this.settled();
   }
 
   async #restart(nodes: readonly ShardNode[], downMs: number): Promise<void> {
@@ -161,10 +165,10 @@ export class TimedCluster {
   }
 
   get #leader(): ShardNode | undefined {
-    return this.#nodes.find(({ member }) => member?.leads);
+    return this.nodes.find(({ member }) => member?.leads);
   }
 
-  async #settled(): Promise<void> {
-    while (!isSettled(this.#nodes)) await this.pause(20);
+  async settled(): Promise<void> {
+    while (!isSettled(this.nodes)) await this.pause(20);
   }
 }

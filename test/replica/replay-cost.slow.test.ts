@@ -17,11 +17,12 @@ const replayMsMax = 6_500;
 async function start(t: TestContext, ...ids: string[]) {
   const spent = new Map<Executor, number>();
   const periodic: (() => void)[] = [];
+  const speed = { isSlow: true };
   let elapsedMs = 0;
   const { execute } = Executor.prototype;
   const { monotonicMs, wallMs, every } = MortalClock.prototype;
   Executor.prototype.execute = function (command, ...rest) {
-    if (command.name === "eval") {
+    if (command.name === "eval" && speed.isSlow) {
       spent.set(this, (spent.get(this) ?? 0) + scriptMs);
       elapsedMs += scriptMs;
       for (const task of periodic) task();
@@ -52,7 +53,7 @@ async function start(t: TestContext, ...ids: string[]) {
     const ms = spent.get(engine.executor) ?? 0;
     assert.ok(ms <= replayMsMax, `replayed ${ms} ms of scripts`);
   };
-  return { cluster, leader, assertBounded };
+  return { cluster, leader, assertBounded, speed };
 }
 
 /** Executes scripts from three clients, so that the node is never idle. */
@@ -79,6 +80,14 @@ test("a restart replays a bounded amount of work, whenever the node crashes", as
   }
 });
 
+test("a restart in the middle of a burst of scripts replays a bounded amount of work", async (t) => {
+  const { cluster, leader, assertBounded } = await start(t);
+  const replies = Array.from({ length: calls }, () => runScripts(leader, 1));
+  await replies[calls / 2];
+  cluster.kill("n1");
+  assertBounded(await cluster.startNode("n1"));
+});
+
 for (const absence of ["a crash", "a partition", "a crash of both members"])
   test(`a follower applies a bounded amount of work after ${absence}`, async (t) => {
     const { cluster, leader, assertBounded } = await start(t, "n2");
@@ -102,10 +111,14 @@ for (const absence of ["a crash", "a partition", "a crash of both members"])
   });
 
 test("a follower that is as busy as the leader gets no snapshot, and takes its own", async (t) => {
-  const { cluster, leader } = await start(t, "n2");
+  const { cluster, leader, speed } = await start(t, "n2");
   const types = new Set<string>();
   cluster.loses = ({ type }) => !types.add(type);
-  // These calls form a single entry.
+  // After a pipeline of fast calls, the slow ones form a single entry.
+  speed.isSlow = false;
+  await Promise.all(Array.from({ length: calls }, () => runScripts(leader, 1)));
+  await cluster.settled();
+  speed.isSlow = true;
   await Promise.all(Array.from({ length: calls }, () => runScripts(leader, 1)));
   await cluster.settled();
   assert.deepEqual([types.has("backlogReport"), types.has("snapshotPiece")], [true, false]);

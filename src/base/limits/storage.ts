@@ -95,6 +95,11 @@ export const storageLimits = {
    */
   replayMsMax: 5_000,
   /**
+   * The estimated execution time of a member's unapplied writes at which further scripts wait. It adds to a
+   * replay, and is far longer than a commit, so that waiting never leaves the CPU idle.
+   */
+  pendingWorkMsMax: 1_000,
+  /**
    * A snapshot file is fsynced each time this many bytes have been written. A larger fsync would delay log
    * writes.
    */

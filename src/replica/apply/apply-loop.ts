@@ -395,7 +395,7 @@ export class ApplyLoop {
     }
     if (batch.writeQuorum > 0 && !this.#parts.quorums.isBeyond(batch.writeQuorum)) batch.writeQuorum = 0;
     if (!isFirst || batch.writeQuorum > 0) batch.replies ??= [];
-    if (batch.error === undefined && !this.#applier.applyBatch(batch)) return false;
+    if (batch.error === undefined && !this.#applyTimed(batch)) return false;
     if (batch.error === undefined && (!batch.isReadOnly || batch.readMode !== "stale"))
       this.#progress.freshMs = Math.max(this.#progress.freshMs, batch.sinceMs);
     if (batch.replies === undefined) queue.finish();
@@ -404,6 +404,15 @@ export class ApplyLoop {
       this.#deliver();
     }
     return true;
+  }
+
+  #applyTimed(batch: Batch): boolean {
+    if (batch.work === undefined) return this.#applier.applyBatch(batch);
+    const { clock } = this.#parts;
+    const startMs = clock.monotonicMs();
+    const isDone = this.#applier.applyBatch(batch);
+    batch.work.spentMs += clock.monotonicMs() - startMs;
+    return isDone;
   }
 
   /** Answers applied batches in order, and stops at one whose write quorum is not reached yet. */

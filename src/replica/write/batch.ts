@@ -7,6 +7,7 @@ import { isNumbered } from "../../engine/executor/item-words.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import type { Origin, ReadMode } from "../contract.ts";
+import type { BatchWork } from "./pending-work.ts";
 
 const none: Buffer = Buffer.alloc(0);
 
@@ -86,6 +87,8 @@ export class Batch {
   pages = 0;
   /** Whether the batch contains KVORUM SCRIPTPAGES (script-pages.ts). */
   limitsScripts = false;
+  /** The scripts and other potentially slow writes, if the batch has any. */
+  work: BatchWork | undefined;
   /** The session ID and sequence number that deduplicate the batch; 0 if it has none. */
   session = 0;
   sequence = 0;

@@ -16,6 +16,7 @@ import {
   unknownInTime,
 } from "../errors.ts";
 import { Batch, deferredReply, Slab } from "./batch.ts";
+import { BatchWork, PendingWork } from "./pending-work.ts";
 
 /**
  * The commands that this node has accepted and not answered yet, in order:
@@ -28,6 +29,7 @@ import { Batch, deferredReply, Slab } from "./batch.ts";
  */
 export class WriteQueue {
   open: Batch;
+  work: PendingWork = new PendingWork();
   /** Latency of writes, from submission to reply. */
   readonly times: Histogram = new Histogram();
   /**
@@ -49,6 +51,8 @@ export class WriteQueue {
   readonly #bytesMax: number;
   readonly #slab = new Slab();
   readonly #sealed: Batch[] = [];
+  /** The origin of the last write that `addSlowWrite` accepted since the last `drain`. */
+  #lastServed: Origin | undefined;
   #sealedBytes = 0;
   #sealedPages = 0;
   #waiting = new Set<Pick<Origin, "isGone" | "drain">>();
@@ -79,6 +83,15 @@ export class WriteQueue {
     if (open.writes === 0) open.writeQuorum = quorum;
     open.addWrite(args, db, origin, pages);
     this.#onOffered();
+    return LATER;
+  }
+
+  /** Queues a write that has a `workSignatureOf` and that `work` admits. */
+  addSlowWrite(args: Arguments, db: number, origin: Origin, quorum: number, signature: number): Verdict {
+    if (this.addWrite(args, db, origin, quorum) === FULL) return FULL;
+    this.open.work ??= new BatchWork();
+    this.work.add(this.open.work, signature);
+    this.#lastServed = origin;
     return LATER;
   }
 
@@ -204,6 +217,7 @@ export class WriteQueue {
     this.#sealedBytes -= batch.sealedBytes;
     this.#sealedPages -= batch.pages;
     assert(this.#sealedBytes >= 0 && this.#sealedPages >= 0, "a batch releases what it has reserved");
+    if (batch.work !== undefined) this.work.remove(batch.work, batch.isBegun && batch.refusal === undefined);
     if (batch.isReadOnly && batch.error === undefined) return;
     const endMs = this.#clock.monotonicMs();
     // Empty entries bypass `isHeld`, and a quorum that one client has chosen says nothing about other clients.
@@ -269,7 +283,11 @@ export class WriteQueue {
 
   /** Tells all origins that were asked to retry later (FULL) to resubmit their commands. */
   drain(): void {
+    const served = this.#lastServed;
+    this.#lastServed = undefined;
     if (this.#waiting.size === 0) return;
+    // Clients take turns, or one pipeline of slow scripts would use all capacity that becomes free.
+    if (served !== undefined && this.#waiting.delete(served)) this.#waiting.add(served);
     const waiting = [...this.#waiting];
     this.#waiting = emptied(this.#waiting);
     for (const origin of waiting) if (!origin.isGone) origin.drain();
@@ -280,6 +298,7 @@ export class WriteQueue {
    */
   failAll(error: string, unproposedError: string): void {
     this.failures++;
+    this.work = new PendingWork();
     const failed = [...this.#sealed.splice(0), this.open];
     this.#sealedBytes = 0;
     this.#sealedPages = 0;

@@ -14,6 +14,7 @@ import type { Quorums } from "../read/quorums.ts";
 import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts";
 import { versionForSize } from "./legacy-sizes.ts";
 import { LongWrites } from "./long-writes.ts";
+import { workSignatureOf } from "./pending-work.ts";
 import { limitScriptPages } from "./script-pages.ts";
 import { splitOf } from "./split.ts";
 import type { VersionGate } from "./version-gate.ts";
@@ -98,7 +99,12 @@ export class Writes {
     const logged = isBlocking ? this.#waiting.entryOf(args, origin) : args;
     const split = splitOf(command, logged, this.#engine.version);
     if (split !== undefined) return this.#longWrites.submit({ ...request, args: logged }, split, wanted);
-    if (!command.isPlain) limitScriptPages(this.#engine, this.#queue, request, wanted);
+    if (!command.isPlain) {
+      const signature = workSignatureOf(command, args);
+      if (signature !== undefined && !this.#queue.work.admits(signature)) return this.#queue.later(origin);
+      limitScriptPages(this.#engine, this.#queue, request, wanted);
+      if (signature !== undefined) return this.#queue.addSlowWrite(logged, db, origin, wanted, signature);
+    }
     return this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
   }
 

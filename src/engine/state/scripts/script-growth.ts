@@ -42,9 +42,15 @@ export class ScriptGrowth {
 
 /**
  * Returns a hash that similar calls share: they run the same script, and their request sizes, numeric arguments and
- * stored values have the same magnitude. The command's name is at argument `at`.
+ * stored values have the same magnitude. The command's name is at argument `at`. Without `keyspace`, stored values
+ * are ignored.
  */
-export function signatureOf(keyspace: Keyspace, { script }: Command, args: Arguments, at: number): number {
+export function signatureOf(
+  keyspace: Keyspace | undefined,
+  { script }: Command,
+  args: Arguments,
+  at: number,
+): number {
   const firstKey = at + 3;
   const keysEnd = firstKey + parseKeyCount(args, at + 2);
   let requestBytes = 0;
@@ -53,7 +59,8 @@ export function signatureOf(keyspace: Keyspace, { script }: Command, args: Argum
   for (let i = firstKey; i < args.count; i++) {
     requestBytes += args.lengthOf(i) + 1;
     if (i >= keysEnd) numberBits += bitsOfNumber(args, i);
-    else if (i < firstKey + measuredKeysMax) storedBytes += storedBytesAt(keyspace, args, i);
+    else if (keyspace !== undefined && i < firstKey + measuredKeysMax)
+      storedBytes += storedBytesAt(keyspace, args, i);
   }
   const sizes = (Math.clz32(requestBytes / 256) << 6) | Math.clz32(storedBytes / 4_096);
   return hashOfScript(args, at + 1, script === "text") ^ ((numberBits << 12) | sizes);

@@ -1,0 +1,96 @@
+import { limits } from "../../base/limits.ts";
+import { forEachWithin } from "../../engine/executor/within.ts";
+import { signatureOf } from "../../engine/state/scripts/script-growth.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { commands, findCommand } from "../../protocol/commands/table.ts";
+
+/** The potentially slow writes of one batch. */
+export class BatchWork {
+  /** The number of writes with each signature, and in total. */
+  readonly counts: Map<number, number> = new Map();
+  total = 0;
+  estimatedMs = 0;
+  /** The time that applying the batch has taken so far. */
+  spentMs = 0;
+}
+
+/**
+ * Limits the estimated execution time of the writes that this member has accepted but not applied. No snapshot
+ * can cover such writes, so a restart executes all of them, and a short pipeline of scripts can take hours.
+ *
+ * Similar writes share a signature and an estimate, which the last batch with such writes determines. As in TCP
+ * slow start, the limit grows only as larger batches prove to be fast.
+ */
+export class PendingWork {
+  readonly #batches = new Set<BatchWork>();
+  readonly #msBySignature = new Map<number, number>();
+  /** The estimate for the first write with a new signature. Some clients never send a script twice. */
+  #unknownMs: number = limits.pendingWorkMsMax;
+  #pendingMs = 0;
+
+  /** Whether a write may be accepted now. Always true if no work is pending. */
+  admits(signature: number): boolean {
+    if (this.#pendingMs >= limits.pendingWorkMsMax) return false;
+    if (this.#msBySignature.has(signature)) return true;
+    for (const { counts } of this.#batches) if (counts.has(signature)) return false;
+    return true;
+  }
+
+  add(work: BatchWork, signature: number): void {
+    const ms = this.#msBySignature.get(signature) ?? this.#unknownMs;
+    if (work.total++ === 0) this.#batches.add(work);
+    work.counts.set(signature, (work.counts.get(signature) ?? 0) + 1);
+    work.estimatedMs += ms;
+    this.#pendingMs += ms;
+  }
+
+  /** Removes a batch that has left the queue. Updates the estimates if its writes were executed. */
+  remove(work: BatchWork, isExecuted: boolean): void {
+    this.#batches.delete(work);
+    this.#pendingMs -= work.estimatedMs;
+    if (!isExecuted) return;
+    const estimates = this.#msBySignature;
+    if (estimates.size > signaturesMax) estimates.clear();
+    const slowStartMs = limits.pendingWorkMsMax / (growthPerBatch * work.total);
+    // Writes are not timed individually, so each signature is assumed to have taken the whole time.
+    const estimate = (count: number, beforeMs: number = slowStartMs): number =>
+      Math.max(work.spentMs / count, Math.min(beforeMs, slowStartMs));
+    const known = estimates.size;
+    for (const [signature, count] of work.counts)
+      estimates.set(signature, estimate(count, estimates.get(signature)));
+    if (estimates.size > known) this.#unknownMs = estimate(estimates.size - known, this.#unknownMs);
+  }
+}
+
+/** Returns a hash that similar writes share, or undefined if the write contains no potentially slow command. */
+export function workSignatureOf(command: Command, args: Arguments): number | undefined {
+  const at = command.wrappedCommandAt ?? 0;
+  const inner = at === 0 ? command : findCommand(args, at);
+  // Only transactions and wrapped subcommands need `forEachWithin`, which allocates.
+  if (inner?.route !== "transaction" && !inner?.children.length) return signatureAt(inner, args, at);
+  let signature: number | undefined;
+  forEachWithin(command, args, (queued, queuedArgs) => {
+    const part = signatureAt(queued, queuedArgs, 0);
+    if (part !== undefined) signature = ((signature ?? 0) + part) | 0;
+  });
+  return signature;
+}
+
+function signatureAt(command: Command | undefined, args: Arguments, at: number): number | undefined {
+  if (command === undefined) return undefined;
+  if (command.script !== undefined) return signatureOf(undefined, command, args, at);
+  const { scriptAt, id } = command;
+  if (scriptAt !== undefined) return signatureAt(findCommand(args, at + scriptAt), args, at + scriptAt);
+  return storesResult[id] ? id : undefined;
+}
+
+/** Whether a command, by ID, computes a value from stored values of any size. */
+const storesResult: readonly boolean[] = commands.map(({ fullName }) =>
+  /^(?:(?:s|z|geo)\w+store|sort|copy|bitop)$/.test(fullName),
+);
+
+/** Lets a fast script reach a thousand calls per batch after five commits. */
+const growthPerBatch = 4;
+/** Enough for hundreds of scripts with dozens of signatures each, in under 1 MiB. */
+const signaturesMax = 16_384;
