@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -35,11 +36,18 @@ test("a client of a load balancer follows MOVED after all members have moved and
   await Promise.all(ids.map((id) => cluster.kill(id)));
   cluster.move();
   for (const id of ids) cluster.start(id, "--cluster", cluster.list, ...options);
+  for (const id of ids)
+    await until(async () => {
+      const status = String(await cluster.call(id, "KVORUM", "STATUS"));
+      return ids.every((other) => status.includes(cluster.clientsOf(other)));
+    });
   const first = await cluster.leader("n1");
   await useMember(first);
 
   await cluster.kill(first);
   const survivors = ids.filter((id) => id !== first);
   const second = await cluster.leader(survivors[0]!, first);
-  await useMember(survivors.find((id) => id !== second)!);
+  const follower = survivors.find((id) => id !== second)!;
+  await cluster.leader(follower, first);
+  for (const id of [follower, second, follower]) await useMember(id);
 });
