@@ -16,7 +16,8 @@ export interface DetectorParts {
 
 /**
  * Detects a connection's protocol from its first bytes. An HTTP/2 connection gets its handler, and therefore
- * its first response, only once the startup gate is open.
+ * its first response, only once the startup gate is open. After a timeout it is closed, which fails its calls
+ * without making the client prefer this member to the others.
  */
 export class HttpVersionDetector implements StreamHandler {
   readonly #parts: DetectorParts;
@@ -68,7 +69,8 @@ export class HttpVersionDetector implements StreamHandler {
     return this.#handler.received(first, first.length);
   }
 
-  readonly #beginDelayed = (): void => {
-    if (this.#handler !== undefined || this.#begin(true)) this.#parts.stream.resume();
+  readonly #beginDelayed = (hasTimedOut: boolean): void => {
+    if (hasTimedOut) this.#parts.stream.destroy();
+    else if (this.#handler !== undefined || this.#begin(true)) this.#parts.stream.resume();
   };
 }

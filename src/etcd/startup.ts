@@ -6,23 +6,26 @@ import type { ServerContext } from "../server/context.ts";
 
 const pollIntervalMs = 10;
 
+type Task = (hasTimedOut: boolean) => void;
+
 /**
  * Delays new gRPC connections and gateway calls until a starting member has loaded its data and caught up with
- * the leader. etcd clients do not retry writes, so they must never get a LOADING error. A gRPC client that has
+ * the leader. etcd clients do not retry writes, so they wait for up to the write timeout. A gRPC client that has
  * received no HTTP/2 settings on a connection sends its calls to other members.
  *
  * A member that finds no leader opens the gate after `limits.etcdLeaderWaitMs`, to serve status calls and
  * serializable reads. The gate closes again whenever the member loads a snapshot from the leader.
  */
 export class StartupGate {
-  readonly #server: Pick<ServerContext, "replica" | "clock">;
+  readonly #server: Pick<ServerContext, "replica" | "clock" | "settings">;
   readonly #onOpen: () => void;
-  readonly #waiting = new Set<() => void>();
+  /** The delayed tasks, oldest first, and since when each has waited, in monotonic ms. */
+  readonly #waiting = new Map<Task, number>();
   #hasStarted: boolean;
   #isStopped = false;
 
   /** `onOpen` is called before the first delayed task runs. */
-  constructor(server: Pick<ServerContext, "replica" | "clock">, onOpen: () => void) {
+  constructor(server: Pick<ServerContext, "replica" | "clock" | "settings">, onOpen: () => void) {
     this.#server = server;
     this.#onOpen = onOpen;
     this.#hasStarted = server.replica.persistence === undefined;
@@ -33,23 +36,24 @@ export class StartupGate {
     return this.#isStopped || (this.#hasStarted && this.#server.replica.trouble !== loading);
   }
 
-  /** Runs `task` once the gate is open, which may be immediately. */
-  whenOpen(task: () => void): void {
-    if (this.isOpen) task();
-    else this.#waiting.add(task);
+  /** Runs `task` once the gate is open, which may be immediately, or when it has timed out. */
+  whenOpen(task: Task): void {
+    if (this.isOpen) task(false);
+    else if (!this.#waiting.has(task)) this.#waiting.set(task, this.#server.clock.monotonicMs());
   }
 
   /** Drops a delayed task, because its client has disconnected. */
-  cancel(task: () => void): void {
+  cancel(task: Task): void {
     this.#waiting.delete(task);
   }
 
-  /** Runs the delayed tasks if the gate has opened. Must be called periodically. */
+  /** Runs the delayed tasks if the gate has opened, or they have timed out. Must be called periodically. */
   poll(): void {
-    for (const task of this.#waiting) {
-      if (!this.isOpen) return;
+    const { clock, settings } = this.#server;
+    for (const [task, sinceMs] of this.#waiting) {
+      if (!this.isOpen && clock.monotonicMs() - sinceMs < settings.writeTimeoutMs) return;
       this.#waiting.delete(task);
-      task();
+      task(!this.isOpen);
     }
   }
 

@@ -5,6 +5,7 @@ import { loading } from "../../src/replica/errors.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { scrape } from "../support/etcd/metrics.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 
 /** gRPC's health service, call deadlines and metrics, and calls to a member that is loading a snapshot. */
@@ -57,6 +58,27 @@ test("a member that loads a snapshot is NOT_SERVING, and answers its calls after
   equal((await health.next()).value!.status, notServing);
   await rejects(health.next(), { code: 14 });
   await stopped;
+});
+
+test("calls time out at a member that keeps loading, and are not applied", { timeout: 20_000 }, async () => {
+  await using front = await Front.start({ writeTimeoutMs: 100 });
+  await using client = await GrpcClient.connect(front.port);
+  await check(client);
+  setTrouble(front, loading);
+  const timedOut = { code: 14, message: "etcdserver: request timed out" };
+  const range = () => client.call("KV/Range", ["RangeRequest", { key }], "RangeResponse");
+  const put = () => client.call("KV/Put", ["PutRequest", { key }], "PutResponse");
+  await Promise.all([put(), put(), range()].map((call) => rejects(call, timedOut)));
+  const response = await fetch(`http://127.0.0.1:${front.port}/v3/kv/put`, {
+    method: "POST",
+    body: '{"key":"YQ=="}',
+  });
+  deepEqual([response.status, (await response.text()).includes(timedOut.message)], [503, true]);
+  using newcomer = await RawClient.connect(front.port);
+  newcomer.send(Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
+  equal((await newcomer.rest()).text, "");
+  setTrouble(front, undefined);
+  deepEqual((await range()).kvs, []);
 });
 
 test("a stalled member fails every readiness check with the reason, and stays alive", async () => {

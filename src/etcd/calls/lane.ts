@@ -7,6 +7,7 @@ import type { OutputPool } from "../../protocol/output-pool.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber } from "../../protocol/text-bytes.ts";
 import { FULL, LATER, type Origin, type ReadMode, type Request } from "../../replica/contract.ts";
+import { notStarted } from "../../replica/errors.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { StartupGate } from "../startup.ts";
@@ -73,7 +74,13 @@ export class RequestLane implements Origin {
   readonly #held = new Fifo<QueuedRequest>();
   #heldBytes = 0;
   #isOffering = false;
-  readonly #onGateOpen = (): void => this.drain();
+  /** Whether the queued requests are being refused, because the gate has stayed closed for the write timeout. */
+  #hasTimedOut = false;
+  readonly #onGateOpen = (hasTimedOut: boolean): void => {
+    this.#hasTimedOut = hasTimedOut;
+    this.drain();
+    this.#hasTimedOut = false;
+  };
   #isPaused = false;
   /** Whether the replica has asked for the first queued request to be submitted again. */
   #isRetrying = false;
@@ -176,11 +183,8 @@ export class RequestLane implements Origin {
   }
 
   #admitAndSubmit(command: Command, args: Arguments, receiver: ReplyReceiver): boolean {
-    const { gate, admission, replica } = this.#store;
-    if (!gate.isOpen) gate.whenOpen(this.#onGateOpen);
-    const decision = gate.isOpen
-      ? admission.decide(this, command, args)
-      : (replica.timeoutOfHeld?.(this) ?? HOLD);
+    const { gate, admission } = this.#store;
+    const decision = gate.isOpen ? admission.decide(this, command, args) : this.#awaitGate();
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;
       // If the replica is waiting for this read to be resubmitted, the error count tells it to stop waiting.
@@ -199,6 +203,15 @@ export class RequestLane implements Origin {
       this.#inFlight.push(receiver);
     } else this.#deliver(receiver);
     return true;
+  }
+
+  /** Returns the error if the request has timed out. Its wait for the replica before the gate closed counts too. */
+  #awaitGate(): typeof HOLD | string {
+    const { gate, replica } = this.#store;
+    const error = this.#hasTimedOut ? notStarted : replica.timeoutOfHeld?.(this);
+    if (error === undefined) gate.whenOpen(this.#onGateOpen);
+    else gate.cancel(this.#onGateOpen);
+    return error ?? HOLD;
   }
 
   /** Passes the reply in `out` to its receiver. */

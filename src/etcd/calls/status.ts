@@ -38,8 +38,8 @@ export const tooManyRequests: EtcdError = new EtcdError(
   "etcdserver: too many requests",
 );
 const noSpace = new EtcdError(codes.resourceExhausted, "etcdserver: mvcc: database space exceeded");
-/** The error for a write that may or may not have been applied. */
-const timedOut = new EtcdError(codes.unavailable, "etcdserver: request timed out");
+/** The error for a call that has timed out. A write may or may not have been applied. */
+export const timedOut: EtcdError = new EtcdError(codes.unavailable, "etcdserver: request timed out");
 
 /** Maps each kvorum error code (the first word of an error reply) to the equivalent etcd error. */
 const errors: Readonly<Record<string, EtcdError>> = {

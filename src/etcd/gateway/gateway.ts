@@ -6,7 +6,7 @@ import type { Stream, StreamHandler } from "../../platform/net/net.ts";
 import type { CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { CallCredentials } from "../calls/credentials.ts";
-import { codes, errorOf } from "../calls/status.ts";
+import { codes, errorOf, timedOut } from "../calls/status.ts";
 import type { StartupGate } from "../startup.ts";
 import { JsonCall } from "./json-call.ts";
 import { methodPaths } from "./paths.ts";
@@ -71,7 +71,8 @@ export class Gateway {
     else if (method === undefined || !path.startsWith("/v3")) sendPlainText(response, 404, "Not Found");
     else if (request.method !== "POST") sendPlainText(response, 405, "Method Not Allowed");
     else {
-      const call = (): void => this.#call(request, response, method);
+      const call = (hasTimedOut: boolean): void =>
+        hasTimedOut ? JsonCall.refuse(response, timedOut) : this.#call(request, response, method);
       request.on("close", () => this.#gate.cancel(call));
       this.#gate.whenOpen(call);
     }
