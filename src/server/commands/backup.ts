@@ -2,6 +2,7 @@ import type { Int64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
+import { unlessDiskHangs } from "../hung-disk.ts";
 import { isNotCurrent, takeBackup } from "../take-backup.ts";
 import { notAnInteger, syntaxError } from "./parsing.ts";
 
@@ -41,7 +42,7 @@ function begin(connection: ClientContext, args: Arguments): void {
     id = backup.id;
     ({ bytes, index } = backup.snapshot);
   });
-  connection.late.when(work, (failure) => {
+  connection.late.when(unlessDiskHangs(server, work), (failure) => {
     if (failure !== undefined) {
       out.error(`${isNotCurrent(failure) ? "CLUSTERDOWN" : "ERR"} ${failure.message}`);
       return;
@@ -70,9 +71,13 @@ function read(connection: ClientContext, args: Arguments): void {
   const work = server.backups.read(connection, backup, Number(offset), Number(length)).then((read) => {
     bytes = read;
   });
-  connection.late.when(work, (failure) => {
+  connection.late.when(unlessDiskHangs(server, work), (failure) => {
     if (failure === undefined) out.bulk(bytes, 0, bytes.length);
-    else out.error(`ERR ${failure.message}`);
+    else {
+      // The read may still be running, so no further one may use its buffer.
+      server.backups.end(connection);
+      out.error(`ERR ${failure.message}`);
+    }
   });
 }
 

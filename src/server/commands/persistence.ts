@@ -1,5 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
+import { unlessDiskHangs } from "../hung-disk.ts";
 import { syntaxError } from "./parsing.ts";
 
 /** SAVE, BGSAVE and LASTSAVE: Redis' commands for snapshots. */
@@ -27,7 +28,7 @@ function save(connection: ClientContext): void {
   } else if (persistence.isSaving) {
     out.error("ERR Background save already in progress");
   } else {
-    connection.late.when(persistence.save(true), (failure) => {
+    connection.late.when(unlessDiskHangs(server, persistence.save(true)), (failure) => {
       if (failure === undefined) out.ok();
       else out.error(`ERR ${failure.message}`);
     });

@@ -1,10 +1,11 @@
 import type { KvorumError } from "../../../base/errors.ts";
 import { defaultUser } from "../../../engine/state/users/users.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
-import type { Persistence, Replica } from "../../../replica/contract.ts";
+import type { Persistence } from "../../../replica/contract.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
 import type { Binding } from "../../client-port.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
+import { unlessDiskHangs } from "../../hung-disk.ts";
 import { changeUser } from "../acl.ts";
 import { errorOf } from "../parsing.ts";
 import { setFailure } from "./parameters.ts";
@@ -49,7 +50,7 @@ export function stepsFor(client: ClientContext, changes: SettingChanges): Step[]
     server.replica.persistence !== undefined &&
     fsync !== server.replica.persistence.fsync
   )
-    steps.push({ name: "appendfsync", run: () => setFsync(server.replica, fsync) });
+    steps.push({ name: "appendfsync", run: () => setFsync(server, fsync) });
   return steps;
 }
 
@@ -78,10 +79,8 @@ function listenerSteps({ clientPort, parts }: ServerContext, changes: SettingCha
   return [{ name, run: () => moveTo({ bind, port }), undo: () => moveTo(previous) }];
 }
 
-async function setFsync(
-  { persistence, trouble, status }: Replica,
-  fsync: Persistence["fsync"],
-): Promise<void> {
+async function setFsync(server: ServerContext, fsync: Persistence["fsync"]): Promise<void> {
+  const { persistence, trouble, status } = server.replica;
   const unavailable = trouble?.everything ?? trouble?.everyWrite;
   if (unavailable !== undefined) throw new Error(unavailable);
   // Other members rely on the fsync mode that this node announced when it connected to them.
@@ -89,7 +88,7 @@ async function setFsync(
     throw new Error(
       setFailure("appendfsync", "only a node without other members can relax it while running"),
     );
-  await persistence!.setFsync(fsync).catch((error: Error) => {
+  await unlessDiskHangs(server, persistence!.setFsync(fsync)).catch((error: Error) => {
     throw new Error(setFailure("appendfsync", error.message));
   });
 }
