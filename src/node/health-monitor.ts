@@ -1,5 +1,6 @@
 import { parseAddress } from "../base/address.ts";
 import type { Alarm } from "../base/health.ts";
+import { limits } from "../base/limits.ts";
 import { introducedIn } from "../engine/version.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
@@ -13,6 +14,14 @@ const checkMs = 200;
 const repeatMs = 2_000;
 /** Received alarms expire if their member has not resent them within this time. */
 const expiryMs = 10_000;
+
+/** A member whose main thread is blocked can send no alarm, so the others raise this one for it. */
+const blockedAlarm: Alarm = {
+  severity: "critical",
+  summary: "blocked by a long command",
+  detail:
+    "The member cannot complete requests, and is not ready. Check its SLOWLOG afterwards, and busy-reply-threshold.",
+};
 
 /** The alarms of one member, and when they were sent or received (monotonic ms). */
 interface Report {
@@ -32,6 +41,7 @@ export class HealthMonitor implements HealthView {
   readonly #sending = new Set<NodeId>();
   #local: LocalAlarms | undefined;
   #network: PeerNetwork | undefined;
+  #leaderId: NodeId | undefined;
   #timer: Timer | undefined;
 
   constructor(id: NodeId, clock: Clock) {
@@ -45,7 +55,9 @@ export class HealthMonitor implements HealthView {
     this.#network = network;
     this.#timer = this.#clock.every(checkMs, () => {
       const alarms = this.alarmsOf(this.#id);
-      for (const { id } of server.replica.status?.configuration.members ?? []) void this.#send(id, alarms);
+      const { status } = server.replica;
+      this.#leaderId = status?.leaderId;
+      for (const { id } of status?.configuration.members ?? []) void this.#send(id, alarms);
     });
   }
 
@@ -56,7 +68,14 @@ export class HealthMonitor implements HealthView {
   alarmsOf(id: NodeId): readonly Alarm[] {
     if (id === this.#id) return this.#local?.current() ?? [];
     const report = this.#received.get(id);
-    return report !== undefined && this.#ageMs(report) < expiryMs ? report.alarms : [];
+    const alarms = report !== undefined && this.#ageMs(report) < expiryMs ? report.alarms : [];
+    return this.#isBlocked(id) ? [blockedAlarm, ...alarms] : alarms;
+  }
+
+  /** Two followers cannot tell, because they exchange no heartbeats that would show the end of a command. */
+  #isBlocked(id: NodeId): boolean {
+    if (this.#leaderId !== id && this.#leaderId !== this.#id) return false;
+    return (this.#network?.busyMsOf(id) ?? 0) >= limits.stallMs;
   }
 
   isConnected(id: NodeId): boolean {

@@ -249,6 +249,12 @@ export class PeerNetwork implements Peers, Relay {
     return this.#links.get(id)?.isUp ?? false;
   }
 
+  /** Returns for how long a connected member has sent nothing but `busy`. */
+  busyMsOf(id: NodeId): number {
+    const busy = this.#traffic.get(id)?.busy;
+    return busy !== undefined && this.isUp(id) ? busy.lastMs - busy.firstMs : 0;
+  }
+
   /**
    * Returns the other members that may need the previous cluster secret: those that lack the current one, and
    * those that are not connected. Returns undefined if this node has no previous secret, or does not know its members yet.
@@ -435,6 +441,10 @@ export class PeerNetwork implements Peers, Relay {
       { from: id, to: this.self.id },
       traffic,
       (message, groupTag) => {
+        traffic.busy =
+          message.type === "busy"
+            ? { firstMs: traffic.busy?.firstMs ?? nowMs(), lastMs: nowMs() }
+            : undefined;
         // The liveness thread does not tag its messages, which confirm nothing.
         if (message.type === "busy") this.#resetSilence(id);
         else if (groupTag !== groupTagOf(this.#group)) return;

@@ -8,6 +8,8 @@ export class PeerTraffic {
   receivedBytes = 0;
   /** The messages that were dropped because the member was unreachable or did not read them. */
   sendFailures = 0;
+  /** When the first and the last `busy` arrived, in monotonic ms; undefined after any other message. */
+  busy: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /** The round-trip times of probes. They include the time that each side takes to handle a message. */
   readonly roundTrips: Histogram = new Histogram();
 
