@@ -1,6 +1,6 @@
 import { commandsById } from "../engine/commands/index.ts";
 import { addsData } from "../engine/executor/write-memory.ts";
-import { overMaxmemory } from "../engine/scripts/script-client.ts";
+import { overMaxmemory, tooManyLeases } from "../engine/scripts/script-client.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../protocol/commands/families/session.ts";
@@ -356,5 +356,4 @@ const earlierWritesFailed =
   "CLUSTERDOWN earlier writes could not be committed: this was not applied, try again";
 const overEtcdQuota = "OOM the etcd database has reached 'etcd-quota': delete keys, or raise it";
 const leaseGrants: ReadonlySet<string> = new Set(["lease|grant", "etcd|leasegrant", "etcd|leasecopy"]);
-const tooManyLeases = "OOM too many leases: they may use a quarter of 'maxmemory'. Revoke some, or raise it";
 const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";

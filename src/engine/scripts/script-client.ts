@@ -47,6 +47,8 @@ export class ScriptClient {
   isMemoryFull = false;
   /** Whether a command that adds data aborts the script, even after its first write. */
   isMemoryExhausted = false;
+  /** Whether LEASE GRANT is rejected. */
+  hasTooManyLeases = false;
   /** Number of `redis.log` calls that the script has made. */
   logged = 0;
   readonly out: ReplyWriter = new ReplyWriter();
@@ -237,6 +239,7 @@ export class ScriptClient {
     if ((command.isWrite || command.publishes !== undefined) && !this.mayWrite)
       return "ERR Write commands are not allowed from read-only scripts.";
     if (command.denyOom && this.isMemoryFull) return overMaxmemory;
+    if (this.hasTooManyLeases && command.fullName === "lease|grant") return tooManyLeases;
     return (state.shard.isActive && this.#refusalOfSlots(command)) || this.#refusalOfSize(command);
   }
 
@@ -319,3 +322,6 @@ export function errorOf(message: string): Table {
 
 /** Maximum size in bytes of a command or reply buffer that is retained for reuse. */
 const retainedBytesMax = 65_536;
+
+export const tooManyLeases =
+  "OOM too many leases: they may use a quarter of 'maxmemory'. Revoke some, or raise it";

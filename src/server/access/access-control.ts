@@ -255,20 +255,23 @@ export class AccessControl {
   /**
    * Prefixes a script call with `KVORUM AS user`, so that every member checks the script's commands against
    * that user's ACL. If memory is full, the prefix is `KVORUM FULL user`, which also rejects those that need
-   * memory. Other commands are returned unchanged, as are the scripts of unrestricted users unless memory is
-   * full.
+   * memory; `KVORUM NOLEASE user` rejects only lease grants. Other commands are returned unchanged, as are the
+   * scripts of unrestricted users while no limit is reached.
    */
   named(user: string, command: Command, args: Arguments, isMemoryFull: boolean = false): Arguments {
     const at = command.wrappedCommandAt ?? 0;
-    if (!isMemoryFull && (this.#isOpen || this.users.get(user)?.isAll === true)) return args;
+    const { budget, replica } = this.#server;
+    const refusesLeases = command.isLogged && budget.hasTooManyLeases && replica.store.settings.hasBudgets;
+    if (!isMemoryFull && !refusesLeases && (this.#isOpen || this.users.get(user)?.isAll === true))
+      return args;
     const inner = at === 0 ? command : findCommand(args, at);
     if (inner === undefined || !runsScript(inner)) return args;
     const prefixed = new BulkList();
     prefixed.addArguments(args, 0, at);
-    const { budget, replica } = this.#server;
     const isExhausted = isMemoryFull && replica.store.settings.hasBudgets && budget.isExhausted;
-    for (const word of ["KVORUM", isExhausted ? "EXHAUSTED" : isMemoryFull ? "FULL" : "AS", user])
-      prefixed.addText(word);
+    let mode = refusesLeases ? "NOLEASE" : "AS";
+    if (isMemoryFull) mode = isExhausted ? "EXHAUSTED" : "FULL";
+    for (const word of ["KVORUM", mode, user]) prefixed.addText(word);
     prefixed.addArguments(args, at, args.count);
     return prefixed.toCommand();
   }

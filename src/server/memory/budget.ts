@@ -50,13 +50,19 @@ export class MemoryBudget {
 
   /**
    * The memory of sessions and cached scripts above their share of a configured maxmemory. They have limits of
-   * their own and grow even in a full store, so counting it would only displace the keys of other clients.
+   * their own and grow even in a full store, so counting it would only displace the keys of other clients. The same
+   * goes for leases, whose share a single script or transaction can exceed.
    */
   get #excessBytes(): number {
-    const bytes = this.#replica.store.sessionAndScriptBytes;
-    if (bytes <= smallestCacheBytes || this.#settings.hasDefaultLimit || this.#settings.maxmemoryBytes === 0)
+    const { sessionAndScriptBytes: bytes, leaseBytes } = this.#replica.store;
+    if (
+      bytes + leaseBytes <= smallestCacheBytes ||
+      this.#settings.hasDefaultLimit ||
+      this.#settings.maxmemoryBytes === 0
+    )
       return 0;
-    return Math.max(0, bytes - this.#unevictableBytesMax);
+    const bytesMax = this.#unevictableBytesMax;
+    return Math.max(0, bytes - bytesMax) + Math.max(0, leaseBytes - bytesMax);
   }
 
   get #unevictableBytesMax(): number {

@@ -14,12 +14,14 @@ import { runsScript } from "../../scripts/route.ts";
  * Users are replicated state, so all members allow and deny the same commands in the script. A member that is
  * over maxmemory uses the prefix KVORUM FULL instead, which also makes all members reject the same commands
  * with OOM. As in Redis, a script can still add data after its first write, or with allow-oom. Far above the
- * default maxmemory of a container, the prefix is KVORUM EXHAUSTED, which rolls such a script back.
+ * default maxmemory of a container, the prefix is KVORUM EXHAUSTED, which rolls such a script back. While leases
+ * have used up their share of maxmemory, it is KVORUM NOLEASE, which rejects only LEASE GRANT.
  */
 export const scriptUserCommands: EngineCommands = {
   "kvorum|as": { run: runAs, since: 7, allocates: "script", event: "none", isTransaction: true },
   "kvorum|full": { run: runAs, since: 7, allocates: "script", event: "none", isTransaction: true },
   "kvorum|exhausted": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
+  "kvorum|nolease": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
 };
 
 function runAs(x: Execution): void {
@@ -31,7 +33,8 @@ function runAs(x: Execution): void {
     return;
   }
   client.user = state.users.permissionsOf(args.text(2), state.version);
-  client.isMemoryFull = !args.is(1, "as");
+  client.hasTooManyLeases = args.is(1, "nolease");
+  client.isMemoryFull = !args.is(1, "as") && !client.hasTooManyLeases;
   client.isMemoryExhausted = args.is(1, "exhausted");
   try {
     x.work += x.executor.executeInside(command, inner, db, out);
@@ -39,6 +42,7 @@ function runAs(x: Execution): void {
     client.user = undefined;
     client.isMemoryFull = false;
     client.isMemoryExhausted = false;
+    client.hasTooManyLeases = false;
     inner.clear();
   }
 }

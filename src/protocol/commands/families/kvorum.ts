@@ -157,6 +157,12 @@ export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster",
         summary: "Runs a user's script unless it adds data; internal, sent by members for their clients",
       },
       {
+        ...wrapsScript,
+        name: "nolease",
+        summary:
+          "Runs a user's script, which may grant no lease; internal, sent by members for their clients",
+      },
+      {
         name: "settings",
         isInternal: true,
         arity: -6,

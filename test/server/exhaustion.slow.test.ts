@@ -12,11 +12,11 @@ import { lowerLimits } from "../support/with-limits.ts";
 /** One client exhausts a resource. Its error must name the cause, and other clients must be unaffected. */
 const mib = 2 ** 20;
 
-/** Starts a node with 8 MiB for data. */
-async function startSmall(): Promise<Front> {
+/** Starts a node with little memory for data. */
+async function startSmall(dataBytes: number = 8 * mib): Promise<Front> {
   const front = await Front.start();
   using client = await RawClient.connect(front.redis.port);
-  await client.call("CONFIG", "SET", "maxmemory", front.redis.server.budget.countedBytes + 8 * mib);
+  await client.call("CONFIG", "SET", "maxmemory", front.redis.server.budget.countedBytes + dataBytes);
   return front;
 }
 
@@ -75,6 +75,27 @@ test("leases, by their share of maxmemory", async () => {
   assert.match(await flood(greedy, 50_000, () => ["LEASE", "GRANT", 600_000]), /^-OOM too many leases/);
   assert.ok(alarmsOf(front).includes("too many leases") && !alarmsOf(front).includes("memory is full"));
   await assert.rejects(grant(etcd), { code: 8, message: /^etcdserver: too many leases/ });
+  await checkOtherClient(front);
+});
+
+test("leases that scripts grant", async () => {
+  await using front = await startSmall(2 * mib);
+  using greedy = await RawClient.connect(front.redis.port);
+  const script = ["EVAL", "for i = 1, 1000 do redis.call('lease', 'grant', 600000) end", 0];
+  assert.match(await flood(greedy, 50, () => script), /^-OOM too many leases/);
+  const transaction = [["MULTI"], script, ["EXEC"]];
+  assert.match(await flood(greedy, 3, (i) => transaction[i]!), /^-OOM too many leases/);
+  const id = Number(await greedy.call("SESSION", "OPEN", 600_000));
+  assert.match(String(await greedy.call("SESSION", "ID", id, 1, 1, ...script)), /^-OOM too many leases/);
+  await checkOtherClient(front);
+});
+
+test("leases that one transaction grants, beyond maxmemory", async () => {
+  await using front = await startSmall(2 * mib);
+  using greedy = await RawClient.connect(front.redis.port);
+  await greedy.call("MULTI");
+  await flood(greedy, 40_000, () => ["LEASE", "GRANT", 600_000]);
+  assert.ok(Array.isArray(await greedy.call("EXEC")));
   await checkOtherClient(front);
 });
 
