@@ -50,6 +50,7 @@ export class LocalAlarms {
       etcdDatabaseAlarm(server),
       etcdQuotaAlarm(server),
       ...certificateAlarms(server),
+      clientCertificateAlarm(server),
       previousSecretAlarm(this.#network?.needingPreviousSecret()),
     ].filter((alarm) => alarm !== undefined);
   }
@@ -213,4 +214,11 @@ function certificateAlarms({ parts, clock }: ServerContext): Alarm[] {
       summary: "a certificate has expired",
       detail: `The certificate in ${setting} expired on ${new Date(expiryMs).toISOString()}, so new TLS connections fail. Replace the file; no restart is needed.`,
     }));
+}
+
+function clientCertificateAlarm({ settings }: ServerContext): Alarm | undefined {
+  if (settings.tlsAuthClients !== "yes" || settings.initial.tlsAuthClients === "yes") return undefined;
+  const detail =
+    "tls-auth-clients was set with CONFIG SET. Add it to the member's configuration; this warning ends at the next restart.";
+  return { severity: "warning", summary: "client certificates are required only until a restart", detail };
 }

@@ -7,7 +7,7 @@ import type { ServerContext } from "../server/context.ts";
 const retryMs = 500;
 
 /**
- * Startup tasks for the user "default": resetting it, and checking that `requirepass` is in effect. Both need
+ * Startup tasks for the user "default": resetting it, and storing and checking `requirepass`. They need
  * a leader, so they are retried until they succeed or the node stops.
  */
 export class DefaultUser {
@@ -61,6 +61,14 @@ export class DefaultUser {
         attempted();
       });
     });
+  }
+
+  /** Stores a hash of `requirepass` for nodes that join, or are restored, without that setting. */
+  async recordRequirepass(): Promise<void> {
+    if ((await this.#untilDone(["dbsize"], () => {})) !== "") return;
+    const { early, requirepass } = this.#server.access;
+    early.caughtUp();
+    await requirepass.inherited.record();
   }
 
   /** Logs an error if `requirepass` is set but has no effect, because ACL rules have overridden it. */

@@ -145,8 +145,10 @@ export async function startNode(
       relay: config.memory ? undefined : storage.network,
       nodeId: config.id,
       clusterId: storage.clusterId,
-      ignoresEtcdDatabase: () => config.sources["etcd-database"] === "default" && storage.hasJoined(),
-      isJoining: () => storage.isNew && storage.hasJoined(),
+      ignoresEtcdDatabase: () =>
+        config.sources["etcd-database"] === "default" && storage.joinedAt() !== undefined,
+      isJoining: () => storage.isNew && storage.joinedAt() !== undefined,
+      joinedAt: storage.joinedAt,
       writeQuorum: config.writeQuorum,
       runId: platform.random.bytes(20).toString("hex"),
       process: platform.process,
@@ -255,6 +257,7 @@ export async function startNode(
       const defaultUser = new DefaultUser(server, () => isStopping);
       if (config.resetsDefaultUser) await defaultUser.reset();
       else void defaultUser.checkRequirepass(config.sources.requirepass ?? "default");
+      if (!config.memory) void defaultUser.recordRequirepass();
       return !isStopping;
     },
     async (error: unknown) => {
@@ -287,8 +290,8 @@ interface Storage {
   readonly network: PeerNetwork | undefined;
   /** Returns the cluster id, or "" if there is none or it is not known yet. */
   readonly clusterId: () => string;
-  /** Returns whether the node has joined an existing cluster, instead of founding one. */
-  readonly hasJoined: () => boolean;
+  /** Returns the log index at which the node joined an existing cluster, or undefined if it founded one. */
+  readonly joinedAt: () => number | undefined;
   /** Whether the node had no data of a cluster when it started. */
   readonly isNew: boolean;
   /** Opens the peer port and resolves with its number. Advertises the client addresses to the other members. */
@@ -337,7 +340,7 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
     replica,
     network,
     clusterId: () => network?.self.cluster ?? "",
-    hasJoined: () => false,
+    joinedAt: () => undefined,
     isNew: true,
     listen: async () => network?.open(config.peerListen),
     advertise: () => {},
@@ -432,7 +435,7 @@ async function durable(
     network: link.network,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
     isNew: directory.identity.isUnbound === true,
-    hasJoined: () => directory.identity.joinedAt !== undefined,
+    joinedAt: () => directory.identity.joinedAt,
     listen: (clientPort, others) => listen(link, config, clientPort, others),
     advertise: (client) => link.moveClientAddress(client),
     reaches: (id) => link.network.isUp(id),

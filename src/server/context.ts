@@ -172,6 +172,8 @@ export interface ServerParts {
   readonly ignoresEtcdDatabase?: () => boolean;
   /** Whether this process has started without data, and has joined an existing cluster. */
   readonly isJoining?: () => boolean;
+  /** The log index at which this node joined its cluster; undefined for a founder. */
+  readonly joinedAt?: () => number | undefined;
   /**
    * The number of voters that must have a write before it is acknowledged, unless the client sets its own; 0
    * means a majority.

@@ -7,11 +7,25 @@ import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { testSize } from "../support/test-size.ts";
 import { until } from "../support/until.ts";
-import { type Attempt, converse, homeProbes, http, open, ports, secretValue, shardProbes } from "./ports.ts";
+import {
+  type Attempt,
+  answersPeer,
+  converse,
+  homeProbes,
+  http,
+  open,
+  ports,
+  secretValue,
+  shardProbes,
+} from "./ports.ts";
+
+const clusterSecret = "the secret of the members";
 
 export interface Configuration {
   readonly user?: string;
   readonly args?: readonly string[];
+  /** Further arguments for node 1. */
+  readonly firstArgs?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly files?: Readonly<Record<string, string>>;
 }
@@ -55,7 +69,7 @@ export class Machines {
   }
 
   async start(n: number, ...more: string[]): Promise<void> {
-    const { args = [], environment = {} } = this.#configuration;
+    const { args = [], firstArgs = [], environment = {} } = this.#configuration;
     const running = startKvorum(
       [
         ...["start", "--id", `n${n}`, "--data", `n${n}`, "--listen", this.address(n), "--etcd-database", "1"],
@@ -65,8 +79,13 @@ export class Machines {
         ]),
         ...["--listen-metrics-urls", `http://${this.address(n, ports.metrics)}`],
         ...["--unixsocket", this.attempt(n).socketPath, ...args, ...more],
+        ...(n === 1 ? firstArgs : []),
       ],
-      { environment, directory: this.#folder.path, runMsMax: 0 },
+      {
+        environment: { ...environment, KVORUM_CLUSTER_SECRET: clusterSecret },
+        directory: this.#folder.path,
+        runMsMax: 0,
+      },
     );
     this.#running.set(n, running);
     await running.sees(/serves on/);
@@ -142,6 +161,12 @@ export class Machines {
       }
     }
     const plain = { ...this.attempt(n, "current", shard), tls: undefined };
+    for (const secret of ["", "current", clusterSecret])
+      assert.equal(
+        await answersPeer(plain, secret),
+        secret === clusterSecret,
+        `${when}: the peer port with the secret "${secret}"`,
+      );
     assert.match(
       await http(plain, ports.metrics, "/api/commands", { commands: [["GET", "b"]] }),
       /^only GET/,

@@ -15,6 +15,7 @@ const tlsFiles = "tls-cert-file tls/node.crt\ntls-key-file tls/node.key\ntls-ca-
 const revoked = ["--requirepass", "revoked"];
 
 const methods: Record<string, Method> = {
+  "--requirepass on the first node only": { firstArgs: ["--requirepass", "current"] },
   "--requirepass": { args: ["--requirepass", "current"] },
   "CONFIG SET": { set: (m) => m.send(1, undefined, "CONFIG SET requirepass current") },
   "CONFIG SET in MULTI after --requirepass": {
@@ -62,7 +63,7 @@ describe("every port requires the password after a restart, join, restore and sp
   concurrency: 2,
 }, () => {
   const all = Object.entries(methods);
-  for (const [name, method] of all.slice(0, testSize(6, all.length)))
+  for (const [name, method] of all.slice(0, testSize(7, all.length)))
     test(`set with ${name}`, async () => {
       await using machines = new Machines(method);
       if (method.usesTls) await machines.useTls();

@@ -73,7 +73,7 @@ test("CONFIG SET requirepass spares running members, and yields to a new configu
   }
 });
 
-test("a split is refused if only CONFIG SET requires client certificates", async () => {
+test("status warns, and a split is refused, if only CONFIG SET requires client certificates", async () => {
   await using machines = new Machines({ args: ["--requirepass", "current", "--shards", "1"] });
   await machines.useTls();
   await machines.start(
@@ -83,5 +83,46 @@ test("a split is refused if only CONFIG SET requires client certificates", async
     "--tls-ca-cert-file=tls/ca.crt",
   );
   await machines.send(1, "current", "CONFIG SET tls-auth-clients yes");
+  assert.match((await machines.runAt(1, "status")).stdout, /WARNING .* required only until a restart/);
   assert.match((await machines.runAt(1, "shard", "split")).stderr, /would not require client certificates/);
+});
+
+test("an inherited password outlasts a crash, and follows the configuration of the primary", async () => {
+  await using machines = new Machines();
+  const serves = (n: number, password?: string) =>
+    homeProbes["redis, stale read"]!(machines.attempt(n, password));
+  await machines.start(1, "--requirepass", "revoked");
+  await machines.send(1, "revoked", `SET b ${secretValue}`);
+  await machines.start(2, "--replica-of", machines.address(1));
+  await until(() => serves(2, "revoked"));
+  await machines.send(2, "revoked", "SAVE");
+  await Promise.all([machines.stop(1), machines.stop(2)]);
+  await machines.start(2);
+  assert.deepEqual([await serves(2), await serves(2, "revoked")], [false, true]);
+  await machines.start(1, "--requirepass", "current");
+  await until(() => serves(2, "current"));
+  assert.equal(await serves(2, "revoked"), false);
+  await machines.stop(1);
+  await machines.start(1);
+  assert.equal(await serves(1), true);
+  await until(() => serves(2));
+});
+
+test("a replica's password does not apply to its primary, but to a restored node until it is reset", async () => {
+  await using machines = new Machines();
+  const isOpen = (n: number) => homeProbes.redis!(machines.attempt(n));
+  await machines.start(1);
+  await machines.send(1, undefined, `SET b ${secretValue}`);
+  await machines.start(2, "--replica-of", machines.address(1), "--requirepass", "current");
+  await machines.untilServing(2);
+  await machines.stop(1, "SIGTERM");
+  await machines.start(1);
+  assert.equal(await isOpen(1), true);
+  await machines.runAt(2, "backup", "all.kvorum");
+  await machines.run("restore", "all.kvorum", "--data", "n3", "--id", "n3");
+  for (const [expected, ...args] of [[false], [true, "--reset-default-user"], [true]] as const) {
+    await machines.start(3, ...args);
+    assert.equal(await isOpen(3), expected);
+    await machines.stop(3);
+  }
 });

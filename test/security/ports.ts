@@ -2,12 +2,24 @@ import { request as httpRequest } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { type Hello, protocolVersion } from "../../src/peers/hello.ts";
+import { ask } from "../../src/peers/requests.ts";
+import { ClusterSecrets } from "../../src/peers/secrets.ts";
+import { systemClock } from "../../src/platform/clock.ts";
+import { systemDialer } from "../../src/platform/net/net-connect.ts";
 
 /** The value of the key "b", which belongs to shard 0. */
 export const secretValue = "classified";
 
 /** The ports of a machine's member of shard 0. Those of shard 1 are one higher. */
-export const ports = { client: 7000, etcd: 7100, http: 7200, metrics: 7300, sentinel: 7400 } as const;
+export const ports = {
+  client: 7000,
+  etcd: 7100,
+  http: 7200,
+  metrics: 7300,
+  sentinel: 7400,
+  peer: 17000,
+} as const;
 
 /** One attempt to get data from a member. */
 export interface Attempt {
@@ -56,6 +68,26 @@ export const homeProbes: Readonly<Record<string, Probe>> = {
     return hasValue(readAll(call)).finally(() => session.destroy());
   },
 };
+
+/** Resolves with whether the peer port answers the first request of a new node that has this cluster secret. */
+export function answersPeer({ host, shard }: Attempt, secret: string): Promise<boolean> {
+  const own: Hello = {
+    ...{
+      protocol: protocolVersion,
+      purpose: "ask",
+      cluster: "",
+      id: "new",
+      peer: `${host}:1`,
+      client: `${host}:2`,
+    },
+    ...{ incarnation: "0".repeat(16), boot: 1, run: "0".repeat(16), nonce: "0".repeat(32) },
+  };
+  const parts = { own, secrets: new ClusterSecrets(secret), dialer: systemDialer, clock: systemClock };
+  return ask({ host, port: ports.peer + shard }, { type: "who" }, parts).then(
+    () => true,
+    () => false,
+  );
+}
 
 export function open({ host, shard, tls }: Attempt, base: number, protocol: string = "http/1.1"): Socket {
   const address = { host, port: base + shard };

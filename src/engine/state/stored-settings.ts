@@ -23,6 +23,9 @@ export const memoryRowPrefix = "memory of ";
 /** The name of the row with the hashed password of the last CONFIG SET requirepass. */
 export const requirepassRow = "requirepass";
 
+/** The name of the row with the hashed `requirepass` that a member last started with. */
+export const configuredPasswordRow = "requirepass configured";
+
 /** The names of the rows in which KVORUM LOADUSERS records what was loaded from a member's configuration. */
 export const aclFileRows = {
   /** A hash of the users that were loaded last. */

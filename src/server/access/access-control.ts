@@ -96,7 +96,7 @@ export class AccessControl {
   /** All users by name. */
   get users(): ReadonlyMap<string, User> {
     if (!this.#isCurrent && !this.#isReplacingState) {
-      if (!this.early.isCaughtUp || this.store.isCopy) this.requirepass.adopt();
+      this.requirepass.adopt(!this.early.isCaughtUp || this.store.isCopy);
       const { users } = this.#server.replica.store;
       this.#loadedChangeCount = users.changes;
       this.#unstored = this.configured.provisional;

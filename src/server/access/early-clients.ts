@@ -19,6 +19,8 @@ const failureMs = 50;
 const usersChanged = "CLUSTERDOWN the users have changed: this was not applied, try again";
 /** Commands that the server executes itself, and that need the leader. */
 const localWithLeader = /^(?:acl\|(?:setuser|deluser|load|save)|lock\|acquire)$/;
+/** Commands that a loading member could execute, and that exchange data with other clients. */
+const reachesOthers = /^(?:[ps]?subscribe|s?publish|pubsub\|.*|monitor)$/;
 
 /**
  * A member that has just started may not know the current users: it is new, or they changed while it was down.
@@ -34,6 +36,8 @@ export class EarlyClients {
   /** The error with which a client's wait has ended, and until when it applies, in monotonic ms. */
   readonly #failures = new WeakMap<Waiter, { readonly error: string; untilMs?: number }>();
   #isReleasing = false;
+  /** The clients that wait until the users are loaded, and since when, in monotonic ms. */
+  readonly #awaitingLoad = new Map<Waiter & { readonly isGone?: boolean }, number>();
 
   constructor(server: ServerContext) {
     this.#server = server;
@@ -43,6 +47,11 @@ export class EarlyClients {
   /** Whether this member has had the cluster's current users at some time since it started. */
   get isCaughtUp(): boolean {
     return this.#isCaughtUp;
+  }
+
+  /** Whether this member is loading its data at its start, and so cannot know who may read it. */
+  get lacksUsers(): boolean {
+    return !this.#isCaughtUp && this.#isLoading;
   }
 
   /** Records that a client was given a user. */
@@ -89,6 +98,8 @@ export class EarlyClients {
   ): string | undefined {
     if (this.#isCaughtUp && !this.#isReleasing) return "";
     this.#checkSoleVoter();
+    if (this.lacksUsers && !client?.state.isLink && reachesOthers.test(command.fullName))
+      return this.#awaitLoad(waiter, command);
     const options = waiter.request ?? {};
     if (this.#isLoading || !this.#needsCurrentUsers(command, options, client?.state)) return "";
     const failure = this.#failures.get(waiter);
@@ -109,8 +120,25 @@ export class EarlyClients {
     return this.decide(client, command, client);
   }
 
-  /** Reviews the logins of idle clients. The server calls this periodically. */
+  /** A subscription has no timeout, because client libraries do not repeat one that has failed. */
+  #awaitLoad(waiter: Waiter, { name }: Command): string | undefined {
+    const { clock, settings, replica } = this.#server;
+    const sinceMs = this.#awaitingLoad.get(waiter) ?? clock.monotonicMs();
+    this.#awaitingLoad.set(waiter, sinceMs);
+    const isLate = clock.monotonicMs() - sinceMs >= settings.writeTimeoutMs;
+    return isLate && !name.endsWith("subscribe") ? replica.trouble!.everything : undefined;
+  }
+
+  /** Retries the commands that wait for the load, and reviews the logins of idle clients. Call it periodically. */
   tick(): void {
+    for (const waiter of this.#awaitingLoad.keys()) {
+      if (waiter.isGone || !this.#isLoading) this.#awaitingLoad.delete(waiter);
+      if (!waiter.isGone) waiter.drain();
+    }
+    this.#reviewAll();
+  }
+
+  #reviewAll(): void {
     if (!this.#hasLogins || this.#isLoading) return;
     const { clients } = this.#server;
     this.#hasLogins = !this.#isCaughtUp;
@@ -164,7 +192,7 @@ export class EarlyClients {
     // Reading the users adopts the stored password, which a member does only until it has caught up.
     void this.#server.access.users;
     this.#isCaughtUp = true;
-    this.tick();
+    this.#reviewAll();
   }
 
   get #isLoading(): boolean {

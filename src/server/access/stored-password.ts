@@ -1,5 +1,6 @@
 import { requirepassRow } from "../../engine/state/stored-settings.ts";
 import type { ServerContext } from "../context.ts";
+import { InheritedPassword } from "./inherited-password.ts";
 import { hashWithSaltOf } from "./passwords.ts";
 
 /** The number of replaced passwords in the row, and the digits of each hash. A row may have 256 bytes. */
@@ -15,6 +16,9 @@ const replacedDigits = 16;
 export class StoredPassword {
   /** The hash that is in effect instead of `requirepass`, until a login reveals its password. */
   hash: string | undefined;
+  readonly inherited: InheritedPassword;
+  /** The value of `inherited.hash` when it was last read. */
+  #inheritedHash: string | undefined;
   readonly #server: ServerContext;
   /** The row as it was last read or written. */
   #row = "";
@@ -22,6 +26,7 @@ export class StoredPassword {
 
   constructor(server: ServerContext) {
     this.#server = server;
+    this.inherited = new InheritedPassword(server);
   }
 
   /** Whether the user "default" has a password, unless ACL rules override it. */
@@ -29,19 +34,35 @@ export class StoredPassword {
     return this.hash !== undefined || this.#server.settings.requirepass !== "";
   }
 
-  /** Adopts the stored password, unless this member has been configured with a new one since. */
-  adopt(): void {
+  /** Whether the password in effect is the one that this member was started with. */
+  get isConfiguredOne(): boolean {
+    const { settings } = this.#server;
+    return this.hash === undefined && settings.requirepass === settings.initial.requirepass;
+  }
+
+  /**
+   * Adopts the stored password, unless this member has been configured with a new one since. An inherited password
+   * follows the configuration of the other members. That of CONFIG SET is adopted only if `followsConfigSet`.
+   */
+  adopt(followsConfigSet: boolean): void {
     const { settings, parts } = this.#server;
     const row = this.#storedRow;
-    if (this.#isSetHere || row === this.#row) return;
+    const inherited = this.inherited.hash;
+    const hasChanged = inherited !== this.#inheritedHash || (followsConfigSet && row !== this.#row);
+    if (this.#isSetHere || !hasChanged) return;
+    this.#inheritedHash = inherited;
     this.#row = row;
     const [hash = "", ...replaced] = row.split(" ");
     const { requirepass } = settings.initial;
     const isReplaced =
       hash !== "" && (requirepass === "" || replaced.includes(markOf(hashWithSaltOf(hash, requirepass))));
-    this.hash = isReplaced ? hash : undefined;
+    this.hash = inherited ?? (isReplaced ? hash : undefined);
     settings.update({ requirepass });
-    if (isReplaced)
+    if (inherited !== undefined)
+      parts.logger.info(
+        "requirepass is not set, so this node requires the password of the members that its data came from; to replace it, configure one or use --reset-default-user",
+      );
+    else if (isReplaced)
       parts.logger.info(
         "requirepass is the password that CONFIG SET stored for the cluster; to replace it, configure a new one or use --reset-default-user",
       );
@@ -71,9 +92,9 @@ export class StoredPassword {
       const others = [...marks].filter((mark) => mark !== "" && mark !== markOf(hash));
       this.#row = [hash, ...others.slice(0, replacedMax)].join(" ");
     }
-    return previous === "" && password === ""
+    return previous === "" && password === "" && this.inherited.storedHash === undefined
       ? undefined
-      : replicatedSettings.store(requirepassRow, this.#row);
+      : replicatedSettings.store({ [requirepassRow]: this.#row });
   }
 
   get #storedRow(): string {

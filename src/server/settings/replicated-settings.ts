@@ -116,9 +116,9 @@ export class ReplicatedSettings {
     return write && this.#awaitBriefly(write);
   }
 
-  /** Writes a row that another module interprets. The result is as for `set`. */
-  store(name: string, value: string): Promise<void> | undefined {
-    const [rows, changedAtMs] = [{ [name]: value }, this.#timeAfter([name])];
+  /** Writes rows that another module interprets. The result is as for `set`. */
+  store(rows: SettingTexts): Promise<void> | undefined {
+    const changedAtMs = this.#timeAfter(Object.keys(rows));
     if (this.#writer.canWrite) return this.#awaitBriefly(this.#writer.write(rows, changedAtMs));
     this.#writer.defer(rows, changedAtMs);
     return undefined;

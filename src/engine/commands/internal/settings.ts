@@ -1,6 +1,6 @@
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { requirepassRow } from "../../state/stored-settings.ts";
+import { configuredPasswordRow, requirepassRow } from "../../state/stored-settings.ts";
 import { syntaxError } from "../shared/errors.ts";
 
 export const settingCommands: EngineCommands = {
@@ -29,6 +29,6 @@ function storeSettings({ args, state, out }: Execution): void {
   const values = new Map<string, string>();
   for (let i = 4; i < args.count; i += 2) values.set(args.text(i), args.text(i + 1));
   state.settings.set(values, Number(args.text(3)), onlyIfNewer);
-  if (values.has(requirepassRow)) state.users.recordWrite();
+  if (values.has(requirepassRow) || values.has(configuredPasswordRow)) state.users.recordWrite();
   out.ok();
 }

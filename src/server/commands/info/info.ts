@@ -32,6 +32,8 @@ function chosen(args: Arguments): readonly Section[] {
 }
 
 function textOf({ title, fields }: Section, server: ServerContext): string {
-  const lines = fields(server).map(([name, value]) => `${name}:${value}\r\n`);
+  // Clients poll INFO to learn when loading ends, but may turn out to have no access to the data.
+  const isHidden = title === "Keyspace" && server.access.early.lacksUsers;
+  const lines = (isHidden ? [] : fields(server)).map(([name, value]) => `${name}:${value}\r\n`);
   return `# ${title}\r\n${lines.join("")}`;
 }
