@@ -5,6 +5,7 @@ import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { flood, info } from "../support/server/cache-load.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 /** A store with a history, at its memory limit. */
 const maxmemoryBytes = 8_000_000;
@@ -95,6 +96,13 @@ test("a cache evicts no key of etcd clients, and raises the alarm when only thos
   assert.deepEqual(await flood(redis, 3_000, set), []);
   await assert.rejects(async () => {
     while (stored < 300) await put();
+  }, /database space exceeded/);
+  // The next periodic compaction of the history may free some memory. Fill that too.
+  await assert.rejects(async () => {
+    while (stored < 300) {
+      await until(() => front.redis.server.budget.overdueChanges().length === 0);
+      await put();
+    }
   }, /database space exceeded/);
   assert.match(String(await redis.call("SET", "k", value)), /^-OOM/);
   assert.equal(await redis.call("DBSIZE"), stored);
