@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
@@ -57,4 +58,23 @@ test("a frozen member's forwarded commands take no element, and block again when
     process.kill(pid, "SIGCONT");
   }
   assert.deepEqual(await frozen.reply(), [key, "second"]);
+});
+
+test("the wait for a link counts toward the timeout of a forwarded write", async () => {
+  await using cluster = await ShardedProcesses.start({
+    shards: 2,
+    machines: 1,
+    args: ["--write-timeout", "3000"],
+  });
+  const [key] = keysInSlots(12_000, 16_383) as [string];
+  using client = await RawClient.connect(cluster.addressOf("n1").port, cluster.addressOf("n1").host);
+  using target = await RawClient.connect(cluster.addressOf("n1.1").port, cluster.addressOf("n1.1").host);
+  const pid = Number(/process_id:(\d+)/.exec(String(await target.call("INFO", "server")))![1]);
+  // The receiver would execute the write when the pause ends.
+  await target.call("CLIENT", "PAUSE", 15_000, "WRITE");
+  process.kill(pid, "SIGSTOP");
+  const reply = client.call("SET", key, 1);
+  await setTimeout(1_500);
+  process.kill(pid, "SIGCONT");
+  assert.match(String(await reply), /^-(UNKNOWN_OUTCOME|CLUSTERDOWN) /);
 });

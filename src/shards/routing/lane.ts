@@ -1,4 +1,5 @@
 import { Fifo } from "../../base/fifo.ts";
+import { WaitJob } from "./jobs/broadcast.ts";
 import type { Job, Part } from "./jobs/job.ts";
 import type { LinkUser, ShardLink } from "./link.ts";
 import { memberUnfit, slotsRequest } from "./link-protocol.ts";
@@ -91,6 +92,11 @@ export class Lane implements LinkUser {
       this.link = link;
       link.user = this;
       for (const { job, part } of this.#sent) write(link, job, part);
+      const first = this.oldest!;
+      if (!first.mayBlock && !(first instanceof WaitJob))
+        this.#links.watchIfDelayed(first.startMs, () => {
+          if (this.oldest === first) link.destroy();
+        });
       return;
     }
     if (link === undefined) this.#owner.emptied(this);

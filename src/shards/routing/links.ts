@@ -22,7 +22,7 @@ interface ShardLinks {
 }
 
 const tickMs = 100;
-/** The fraction of the write timeout that a retry gets to open a link, even if its timeout has passed. */
+/** The fraction of the write timeout that a retry gets to open a link, and again for its reply, even if its timeout has passed. */
 const dialFractionMin = 1 / 5;
 /** The time before a member that has just failed is tried again, if all others have failed too. */
 const redialMs = 50;
@@ -45,7 +45,7 @@ export class Links implements ShardTask {
 
   /** Passes a link to `take`, immediately if one is idle. A failure is always reported later. The timeout began at `startMs`. */
   lease(shard: number, startMs: number, take: Taker): void {
-    const { clock, settings } = this.#parts.server;
+    const { clock } = this.#parts.server;
     if (!this.#isOpen) {
       clock.nextTurn(() => take(undefined));
       return;
@@ -56,12 +56,21 @@ export class Links implements ShardTask {
       take(idle);
       return;
     }
-    const deadlineMs = Math.max(
-      startMs + settings.writeTimeoutMs,
-      clock.monotonicMs() + settings.writeTimeoutMs * dialFractionMin,
-    );
-    links.waiting.push({ take, deadlineMs });
+    links.waiting.push({ take, deadlineMs: this.#deadlineOf(startMs) });
     this.#dial(links);
+  }
+
+  /** Calls `onTimeout` at the deadline of a command that is sent late, because its receiver starts a new timeout. */
+  watchIfDelayed(startMs: number, onTimeout: () => void): void {
+    const { clock, settings, coarseMs } = this.#parts.server;
+    if (coarseMs - startMs > settings.writeTimeoutMs * dialFractionMin)
+      clock.after(this.#deadlineOf(startMs) - clock.monotonicMs(), onTimeout);
+  }
+
+  #deadlineOf(startMs: number): number {
+    const { clock, settings } = this.#parts.server;
+    const timeoutMs = settings.writeTimeoutMs;
+    return Math.max(startMs + timeoutMs, clock.monotonicMs() + timeoutMs * dialFractionMin);
   }
 
   /** Takes back a link that has no outstanding commands. */
