@@ -306,7 +306,7 @@ export class Executor implements NestedExecutor {
   }
 
   /**
-   * The pages that the scripts of a new log entry may allocate. Unless it is Infinity, whoever relies on `hasRoomFor`
+   * The pages that the scripts of a new log entry may allocate. Unless it is Infinity, a caller of `hasRoomFor`
    * must enforce it with `TransactionBudget.limitScriptPages`.
    */
   get scriptPagesMax(): number {

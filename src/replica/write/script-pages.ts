@@ -1,8 +1,8 @@
 import type { Engine } from "../../engine/engine.ts";
 import { forEachWithin } from "../../engine/executor/within.ts";
-import { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { noOrigin } from "../apply/applier.ts";
 import { encodeCall } from "../caller.ts";
-import { LATER, type Origin, type Request } from "../contract.ts";
+import { LATER, type Request } from "../contract.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /**
@@ -24,19 +24,7 @@ export function limitScriptPages(
   });
   if (
     hasScript &&
-    queue.addWrite(encodeCall(["KVORUM", "SCRIPTPAGES", pages]), 0, nobody, quorum, pages) === LATER
+    queue.addWrite(encodeCall(["KVORUM", "SCRIPTPAGES", pages]), 0, noOrigin, quorum, pages) === LATER
   )
     queue.open.limitsScripts = true;
 }
-
-/** The origin of a command whose reply is dropped. */
-const nobody: Origin = {
-  out: new ReplyWriter(),
-  isGone: true,
-  isWaiting: false,
-  perform() {},
-  answered() {},
-  progressed() {},
-  drain() {},
-};
-nobody.out.muted = true;

@@ -45,7 +45,7 @@ export class PagePool {
   leastLeft: number;
   /** Resident bytes of the empty pages in the pool. */
   spareBytes = 0;
-  /** Bytes that were left to the garbage collector. Whoever runs a collection resets this. */
+  /** Bytes that were left to the garbage collector. It is reset before a forced collection. */
   droppedBytes = 0;
 
   readonly #allocate: Allocate;
