@@ -53,7 +53,7 @@ export const introducedIn = {
   /** Database 0 can be split into shards. Release 0.2.0. */
   shards: 8,
   /**
-   * Lua tables hash all bytes of a string. String comparisons and searches, BITPOS and floating point increments
+   * Lua tables hash all bytes of a string. String comparisons and searches, BITPOS, FLUSHDB and floating point increments
    * are charged for the work that they really do. Release 0.3.0.
    */
   accurateScriptCosts: 9,

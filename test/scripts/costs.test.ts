@@ -25,6 +25,9 @@ const bodies: readonly string[] = [
   "redis.call('HINCRBYFLOAT', 'h', 'f', 0.1)",
   "redis.call('HINCRBYFLOAT', 'h', i, 1.5)",
   "redis.call('INCRBYFLOAT', i, 0)",
+  "redis.call('FLUSHDB')",
+  "redis.pcall('INCRBYFLOAT', 'k', 'item1')",
+  "if i == 1 then redis.call('SET', 'k', s) end redis.pcall('INCRBYFLOAT', 'k', 1)",
   "if i % 3 == 0 then redis.call('INCREX', 'k', 'BYFLOAT', 1.5) end",
   "if i == 1 then redis.call('SET', 'k', s) end redis.call('BITPOS', 'k', 0)",
 ];

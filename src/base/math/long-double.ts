@@ -16,7 +16,7 @@ const mantissaBits = 64;
 const exponentMin = -16_445;
 const exponentMax = 16_320;
 /** Redis rejects input of this length or more, because it parses from a 5 KiB buffer. */
-const textBytesMax = 5 * 1024;
+export const longDoubleBytesMax: number = 5 * 1024;
 /**
  * Range of decimal exponents. Anything above `tensMax` overflows, and anything below `tensMin` underflows.
  */
@@ -32,9 +32,16 @@ const infinite = /^([+-]?)inf(?:inity)?$/i;
  * NaN, overflow or underflow.
  */
 export function parseLongDouble(bytes: Buffer, start: number, end: number): LongDouble | undefined {
-  if (end - start >= textBytesMax) return undefined;
+  if (end - start >= longDoubleBytesMax) return undefined;
   const text = bytes.toString("latin1", start, end);
   return parseDecimal(text) ?? parseHexadecimal(text) ?? parseInfinite(text);
+}
+
+/** Whether bytes[start, end) has the syntax and length of a finite number, which may be out of range. */
+export function isNumeral(bytes: Buffer, start: number, end: number): boolean {
+  if (end - start >= longDoubleBytesMax) return false;
+  const text = bytes.toString("latin1", start, end);
+  return decimal.test(text) || hexadecimal.test(text);
 }
 
 /** Adds two numbers. Undefined if the sum is infinite or NaN. */

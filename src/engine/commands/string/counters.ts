@@ -2,7 +2,9 @@ import { addInt64, type Int64, negateInt64, parseInt64 } from "../../../base/int
 import {
   addLongDouble,
   formatLongDouble,
+  isNumeral,
   type LongDouble,
+  longDoubleBytesMax,
   parseLongDouble,
   zeroLongDouble,
 } from "../../../base/math/long-double.ts";
@@ -137,6 +139,14 @@ export function readLongDouble(
   to: number,
 ): LongDouble | undefined {
   const value = parseLongDouble(bytes, from, to);
+  if (
+    value === undefined &&
+    x.state.version >= introducedIn.accurateScriptCosts &&
+    !isNumeral(bytes, from, to)
+  ) {
+    if (to - from < longDoubleBytesMax) addWork(x, (to - from) * stepsPerParsedFloatBit);
+    return undefined;
+  }
   // A number whose exponent is out of range is fully computed before it is rejected, so it is charged the
   // maximum work. Rejected input that ends with a digit is assumed to be such a number.
   const isOutOfRange = value === undefined && to > from && bytes[to - 1]! >= 48 && bytes[to - 1]! <= 57;
