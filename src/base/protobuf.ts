@@ -1,4 +1,4 @@
-import { allocateBuffer } from "./memory/allocations.ts";
+import { allocateBuffer, copyForQueue } from "./memory/allocations.ts";
 
 /**
  * The Protocol Buffers wire format, for messages that are read and written field by field.
@@ -167,7 +167,7 @@ export class ProtobufWriter {
 
   /** Returns a copy of the output and clears the writer. */
   take(): Buffer {
-    const bytes = Buffer.from(this.buffer.subarray(0, this.length));
+    const bytes = copyForQueue(this.buffer.subarray(0, this.length));
     this.clear();
     return bytes;
   }

@@ -83,3 +83,23 @@ test("while memory is exhausted, a script may delete, and is rolled back if it a
   run("redis.call('DEL', 'a')");
   assert.equal(client.reply("DBSIZE"), 0);
 });
+
+test("the budget for a source counts tokens, so comments and strings may be long", () => {
+  const client = smallClient();
+  const body = `--${"c".repeat(4e5)}\nreturn #'${"s".repeat(4e5)}'`;
+  assert.equal(client.reply("EVAL", body, 0), 4e5);
+  client.run("FUNCTION", "LOAD", `#!lua name=l\nredis.register_function('f', function() ${body} end)`);
+  assert.equal(client.reply("FCALL", "f", 0), 4e5);
+  assert.match(client.run("EVAL", `${body} '`, 0), /unfinished string/);
+  assert.match(client.run("EVAL", `local a ${"a=a ".repeat(5e4)}`, 0), /a script of 131072 tokens/);
+  assert.match(client.run("EVAL", " ".repeat(2e6), 0), /may have 1048576 bytes/);
+});
+
+test("DUMP and RESTORE of a string may use an eighth of the container, except in a script", () => {
+  const client = smallClient();
+  client.run("SETRANGE", "a", 20 * MiB, "x");
+  assert.equal(client.run("RESTORE", "b", 0, client.reply("DUMP", "a") as Buffer), "OK");
+  assert.match(client.run("EVAL", "redis.call('DUMP', 'a')", 0), /TOO_LARGE/);
+  client.run("SETRANGE", "a", 32 * MiB, "x");
+  assert.match(client.run("DUMP", "a"), /TOO_LARGE/);
+});

@@ -261,12 +261,17 @@ export class EtcdServer implements CallHost {
   }
 
   #acceptGrpc(stream: Stream, client: Client): Http2Connection {
-    const connection = new Http2Connection(stream, {
+    const connection: Http2Connection = new Http2Connection(stream, {
       outputPool: this.#outputPool,
       isUnauthenticated: () => client.isUnauthenticated,
       accept: (call) => new GrpcCall(call, client, this),
       flushSoon: (one) => this.#flushSoon(one),
-      flushed: () => unread.update(),
+      flushed: () => {
+        if (!client.memory.isGone) return unread.update();
+        // The socket of an evicted client closes only after all other sockets were read, so free its memory now.
+        connection.destroy();
+        client.close();
+      },
       // Ending the congestion executes delayed reads. Defer that, so that they do not run in the middle of a
       // send or of another command.
       congestionChanged: (one) => {
@@ -280,6 +285,7 @@ export class EtcdServer implements CallHost {
       },
     });
     const unread: UnreadOutput = new UnreadOutput(connection.output, client.memory, this.clock);
+    client.memory.onCutOff = () => this.#flushSoon(connection);
     this.#grpc.add(connection);
     return connection;
   }

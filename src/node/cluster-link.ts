@@ -1,6 +1,7 @@
 import { type Address, formatAddress, isWildcardHost, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
+import { encodeMemberMemory } from "../engine/state/stored-settings.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
 import { type Binding, outdatedCopyText } from "../log/directory/identity.ts";
 import { outdatedStartText, type PeerBoots } from "../log/directory/peer-boots.ts";
@@ -17,7 +18,7 @@ import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import { bufferLimit } from "../replica/durable-options.ts";
 import type { Member } from "../replica/member.ts";
-import { containerBytesOf } from "../server/memory/container.ts";
+import { containerBytesOf, memberMemoryOf } from "../server/memory/container.ts";
 import { bootstrap, ClusterExistsError, listText, type Who } from "./bootstrap.ts";
 import type { HealthMonitor } from "./health-monitor.ts";
 import { candidateAddresses, join } from "./joining.ts";
@@ -125,6 +126,7 @@ export class ClusterLink {
         secrets: new ClusterSecrets(config.secret, config.previousSecret),
         hints: config.listed,
         entryBlockBytesMax: bufferLimit({ containerBytes }, limits.bulkBlockBytes),
+        relayBytesMax: containerBytes * limits.containerRelayShare,
         connectFailed: (reason) => void this.#stopIfOutdated(reason),
       },
     );
@@ -237,8 +239,10 @@ export class ClusterLink {
   }
 
   #join(address: Address): Promise<Binding> {
+    const { process } = this.#parts;
     return join({
       ...this.#parts,
+      memory: encodeMemberMemory(memberMemoryOf(containerBytesOf(this.#config, process), process)),
       address,
       about: () => this.#about(),
       ask: (at, request) => {

@@ -10,6 +10,8 @@ export interface JoiningParts {
   readonly address: Address;
   /** Returns this node's addresses, its incarnation (data directory ID) and whether it wants to vote. */
   readonly about: () => MemberMetadata;
+  /** This node's memory limits (`encodeMemberMemory`). */
+  readonly memory?: string;
   readonly ask: (address: Address, request: PeerRequest) => Promise<ReceivedReply>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -68,9 +70,12 @@ export function candidateAddresses(address: Address): Address[] {
  * Sends the join request to one address. Returns the cluster's identity on success, the leader's address on a
  * redirect, or an error message.
  */
-async function tryAt({ ask, about }: JoiningParts, address: Address): Promise<Binding | Address | string> {
+async function tryAt(
+  { ask, about, memory }: JoiningParts,
+  address: Address,
+): Promise<Binding | Address | string> {
   try {
-    const { from, answer } = await ask(address, { type: "join", about: about() });
+    const { from, answer } = await ask(address, { type: "join", about: about(), ...(memory && { memory }) });
     const { hashKey, joinedAt = 0, leader } = answer as Joined;
     if (hashKey !== undefined)
       return {

@@ -11,6 +11,7 @@ import type { Change, Member as Configured } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { Member } from "../replica/member.ts";
 import type { Who } from "./bootstrap.ts";
+import { JoinerMemory } from "./joiner-memory.ts";
 import { LeaderForwarder } from "./leader-forwarder.ts";
 
 export interface MembershipParts {
@@ -60,10 +61,12 @@ export class MembershipManager {
   readonly changes: LeaderForwarder;
   readonly #parts: MembershipParts;
   readonly #timer: Timer;
+  readonly #joinerMemory: JoinerMemory;
   #isBusy = false;
 
   constructor(parts: MembershipParts) {
     this.#parts = parts;
+    this.#joinerMemory = new JoinerMemory(parts.member);
     this.changes = new LeaderForwarder({ ...parts, id: parts.directory.identity.nodeId });
     this.#timer = parts.clock.every(checkIntervalMs, () => void this.#check());
   }
@@ -74,7 +77,7 @@ export class MembershipManager {
 
   /** Handles a request from another node. */
   async answer(peerRequest: PeerRequest, from: Hello): Promise<PeerReply> {
-    if (peerRequest.type === "join") return this.#join(peerRequest.about, from);
+    if (peerRequest.type === "join") return this.#join(peerRequest, from);
     if (peerRequest.type === "administer") return this.changes.answer(peerRequest);
     throw new KvorumError("ERR", `unknown question '${peerRequest.type}'`);
   }
@@ -90,7 +93,7 @@ export class MembershipManager {
     return decodeAbout(this.#find(this.#parts.directory.identity.nodeId)?.about ?? "")?.peer;
   }
 
-  async #join(about: unknown, from: Hello): Promise<PeerReply> {
+  async #join({ about, memory }: PeerRequest, from: Hello): Promise<PeerReply> {
     const { network, directory } = this.#parts;
     if (!isAbout(about) || about.incarnation !== from.incarnation)
       throw new KvorumError("ERR", "the request to join does not describe the node that sent it");
@@ -105,6 +108,7 @@ export class MembershipManager {
     const committed = configuration.members.find(({ id }) => id === from.id);
     if (decodeAbout(committed?.about ?? "")?.incarnation !== about.incarnation)
       throw new KvorumError("BUSY", `a majority of the voters has not confirmed the join of ${from.id} yet`);
+    await this.#joinerMemory.prepare(from, memory);
     return { hashKey: directory.identity.hashKey, joinedAt: index };
   }
 

@@ -66,6 +66,8 @@ export interface RunningNode extends Node {
   readonly shards: Shards | undefined;
   /** Whether the cluster can raise its engine version, but this node has not applied that yet. */
   awaitsEngineVersion(): boolean;
+  /** Changes the memory limit of a node that was started with one. */
+  resize(containerBytes: number): void;
   /** Stops without a leadership transfer or a snapshot, and without waiting for the accepted commands. */
   abort(): Promise<void>;
 }
@@ -274,6 +276,7 @@ export async function startNode(
     ready,
     stopped: stopped.promise,
     stop: () => stop(true),
+    resize: (containerBytes) => server.resize(containerBytes),
     ports,
     shards: shards?.directory,
     awaitsEngineVersion: storage.awaitsEngineVersion,

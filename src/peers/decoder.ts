@@ -1,3 +1,4 @@
+import { allocatePooled } from "../base/memory/allocations.ts";
 import { readU32 } from "../base/numbers.ts";
 import { reached } from "../base/reached.ts";
 import { crc32 } from "../platform/crc32.ts";
@@ -111,7 +112,7 @@ export class PeerDecoder {
       return at + this.#length;
     }
     this.#body ??=
-      name === "appendEntries" ? this.#entryBlocks.allocate(this.#length) : Buffer.allocUnsafe(this.#length);
+      name === "appendEntries" ? this.#entryBlocks.allocate(this.#length) : allocatePooled(this.#length);
     const count = Math.min(this.#length - this.#bodyLength, bytes.length - at);
     bytes.copy(this.#body, this.#bodyLength, at, at + count);
     this.#bodyLength += count;

@@ -27,8 +27,14 @@ export class HeldMessages {
   #lastNumber = 0;
   #bytes = 0;
 
-  /** Buffers a copy of the payload for all members except those in `sentTo`. */
-  hold(payload: Buffer, sentTo: readonly NodeId[], nowMs: number): void {
+  /** Buffers a copy of the payload for all members except those in `sentTo`. Older ones are dropped above `bytesMax`. */
+  hold(
+    payload: Buffer,
+    sentTo: readonly NodeId[],
+    nowMs: number,
+    bytesMax: number = limits.heldMessageBytesMax,
+  ): void {
+    this.trim(nowMs, bytesMax - payload.length);
     // Copy it, because a small Buffer is a slice of a shared pool and would keep the whole pool in memory.
     const copy = allocateBuffer(payload.length);
     copy.set(payload);
@@ -52,10 +58,9 @@ export class HeldMessages {
   }
 
   /** Drops the oldest messages until the age and size limits are met. */
-  trim(nowMs: number): void {
+  trim(nowMs: number, bytesMax: number = limits.heldMessageBytesMax): void {
     for (let oldest = this.#messages.peek(); oldest !== undefined; oldest = this.#messages.peek()) {
-      if (this.#bytes <= limits.heldMessageBytesMax && nowMs - oldest.heldAtMs <= limits.heldMessageMsMax)
-        return;
+      if (this.#bytes <= bytesMax && nowMs - oldest.heldAtMs <= limits.heldMessageMsMax) return;
       this.#bytes -= oldest.payload.length + overheadBytes;
       this.#messages.shift();
     }

@@ -1,3 +1,4 @@
+import { limits } from "../base/limits.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { NodeId } from "../raft/types.ts";
 import { type Channel, channelOf, channels } from "./channel.ts";
@@ -18,6 +19,8 @@ export interface LinkParts
   readonly group: () => number;
   readonly hello: (channel: Channel) => ReturnType<LaneParts["hello"]>;
   readonly liveness?: Pick<LivenessThread, "connect" | "disconnect"> | undefined;
+  /** The bytes of waiting Pub/Sub messages above which no more are queued, if the process has a memory limit. */
+  readonly relayBytesMax?: number;
   unreachable(id: NodeId): void;
   refused(id: NodeId): void;
   /** Called with the reason whenever an attempt to connect fails. */
@@ -74,7 +77,9 @@ export class Link {
    */
   relay(payload: Buffer): boolean {
     if (!this.#relay?.isOpen) return false;
-    if (this.#sendThrough(this.#relay, { type: "relayed", ...this.#parts.ends, payload })) return true;
+    const isFull = this.#relay.unsentBytes > (this.#parts.relayBytesMax ?? limits.peerRelayBytesMax);
+    if (!isFull && this.#sendThrough(this.#relay, { type: "relayed", ...this.#parts.ends, payload }))
+      return true;
     this.#relay.reset("it reads too slowly");
     return false;
   }

@@ -61,6 +61,8 @@ export interface NetworkParts {
   readonly liveness?: LivenessThread | undefined;
   /** Maximum size of a block of memory that received log entries share. Default: `limits.bulkBlockBytes`. */
   readonly entryBlockBytesMax?: number;
+  /** The bytes of waiting Pub/Sub messages above which no more are queued, if the process has a memory limit. */
+  readonly relayBytesMax?: number;
   /** Called with the reason whenever an attempt to connect to a member fails. */
   readonly connectFailed?: (reason: string) => void;
 }
@@ -218,7 +220,8 @@ export class PeerNetwork implements Peers, Relay {
       if (link.relay(payload)) sentTo.push(id);
       else isAwaited ||= link.acceptsHeld;
     }
-    if (isAwaited) this.#held.hold(payload, sentTo, this.#parts.clock.monotonicMs());
+    if (isAwaited)
+      this.#held.hold(payload, sentTo, this.#parts.clock.monotonicMs(), this.#parts.relayBytesMax);
   }
 
   onRelayed(listener: RelayListener): void {

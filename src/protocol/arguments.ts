@@ -1,5 +1,6 @@
 import { type Int64, parseInt64 } from "../base/int64.ts";
 import { limits } from "../base/limits.ts";
+import { allocatePooled } from "../base/memory/allocations.ts";
 import { copyBytes } from "../base/words.ts";
 import { readText } from "./text-bytes.ts";
 
@@ -63,7 +64,7 @@ export class Arguments {
    * Returns a deep copy, which stays valid after the connection reuses its buffer. Its bytes are written to
    * `bytes` at offset `at`.
    */
-  copy(bytes: Buffer = Buffer.allocUnsafe(this.to - this.from), at: number = 0): Arguments {
+  copy(bytes: Buffer = allocatePooled(this.to - this.from), at: number = 0): Arguments {
     const shift = at - this.from;
     const copy = new Arguments();
     copy.takeRest(this, 0);
@@ -125,7 +126,7 @@ export class Arguments {
 
   /** Returns a copy of an argument's bytes, which stays valid after the command completes. */
   copyOf(index: number): Buffer {
-    const copy = Buffer.allocUnsafe(this.lengthOf(index));
+    const copy = allocatePooled(this.lengthOf(index));
     copyBytes(this.bytes, this.start[index]!, this.end[index]!, copy, 0);
     return copy;
   }

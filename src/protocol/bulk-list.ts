@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { allocatePooled } from "../base/memory/allocations.ts";
 import { copyBytes } from "../base/words.ts";
 import { Arguments } from "./arguments.ts";
 import { writeNumber, writeText } from "./text-bytes.ts";
@@ -91,7 +92,7 @@ export class BulkList {
     // A chunk is a fraction of the total size, so that little space is unused whatever the arguments' sizes.
     const usual = Math.min(chunkBytesMin + (this.capacity >>> 3), limits.bulkBlockBytes);
     // A long argument gets a chunk of its own, with space for the short ones that follow it.
-    this.#open = Buffer.allocUnsafe(bytes > usual / 8 ? bytes + chunkBytesMin : usual);
+    this.#open = allocatePooled(bytes > usual / 8 ? bytes + chunkBytesMin : usual);
     this.#end = 0;
     this.capacity += this.#open.length;
   }

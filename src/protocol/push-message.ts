@@ -1,3 +1,4 @@
+import { allocatePooled } from "../base/memory/allocations.ts";
 import { copyBytes } from "../base/words.ts";
 import { writeNumber, writeText } from "./text-bytes.ts";
 
@@ -35,7 +36,7 @@ export class PushMessage {
     const head = heads[kind];
     let size = head.length;
     for (const { length } of parts) size += String(length).length + length + 5;
-    const body = Buffer.allocUnsafe(size);
+    const body = allocatePooled(size);
     let at = writeText(body, 0, head);
     for (const part of parts) {
       at = writeNumber(body, at + writeText(body, at, "$"), part.length);

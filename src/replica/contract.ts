@@ -207,6 +207,8 @@ export type ReadMode = "linearizable" | "quorum" | "stale";
 
 /** The source of commands, usually a client connection, as the replica sees it. */
 export interface Origin {
+  /** Called before each time slice of a long read. If it returns true, the read is answered with an incomplete reply. */
+  abortsRead?(): boolean;
   readonly out: ReplyWriter;
   /** Whether the client has disconnected. If so, its replies are dropped. */
   readonly isGone: boolean;

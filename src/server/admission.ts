@@ -72,7 +72,7 @@ export class Admission {
       evictor.hold(waiter);
       return this.#server.replica.timeoutOfHeld?.(waiter) ?? HOLD;
     }
-    const awaitsWrites = mayAllocate && reservations.areExhausted();
+    const awaitsWrites = (mayAllocate || this.#growsContainer(command)) && reservations.areExhausted();
     if (awaitsWrites && !reservations.hasFailed) {
       reservations.hold(waiter);
       return HOLD;
@@ -178,6 +178,11 @@ export class Admission {
       !this.#usesEtcdQuota(request.command)
     )
       this.#server.reservations.add(request);
+  }
+
+  /** Whether a command that is allowed above maxmemory, such as XREADGROUP, must stay within the container's margin. */
+  #growsContainer(command: Command): boolean {
+    return command.isWrite && !command.denyOom && this.#server.settings.hasDefaultLimit && addsData(command);
   }
 
   #awaitsEviction({ id }: Command): boolean {

@@ -421,6 +421,16 @@ export class Server implements ServerContext {
     connection.stream.destroy();
   }
 
+  /** Changes the memory limit of a node that was started with one. */
+  resize(containerBytes: number): void {
+    const memory = memberMemoryOf(containerBytes, this.parts.process);
+    this.settings.memoryBytes = Math.min(this.parts.process.memoryBytes, containerBytes);
+    this.#collector.containerBytes = containerBytes;
+    Object.assign(this.ownLimits, limitsWithin(memory));
+    this.memoryReport.resize(memory);
+    this.replicatedSettings.defaultLimit.resize(containerBytes);
+  }
+
   #flushAll(): void {
     this.clientMemory.newReplyBytes = 0;
     this.#memoryLimit.forget();

@@ -57,7 +57,8 @@ export class Settings extends Values {
   readonly maxclientsMax: number;
   /** Whether `maxmemory` was neither configured nor changed with CONFIG SET. */
   isMaxmemoryDefault: boolean;
-  readonly #memoryBytes: number;
+  /** The memory of the machine, or this node's share of its container. */
+  memoryBytes: number;
   readonly #listeners: ((changes: SettingChanges) => void)[] = [];
 
   /** `memoryBytes` is the machine's total memory, and `openFilesMax` is the process' open file limit. */
@@ -70,7 +71,7 @@ export class Settings extends Values {
       Object.defineProperty(this, key, { value, writable: true, enumerable: true, configurable: true });
     }
     this.initial = initial;
-    this.#memoryBytes = memoryBytes;
+    this.memoryBytes = memoryBytes;
     this.isMaxmemoryDefault = this.startedWithDefaultMaxmemory;
     this.maxclientsMax = clientsMax(openFilesMax);
     this.maxclients = Math.min(this.maxclients, this.maxclientsMax);
@@ -108,7 +109,7 @@ export class Settings extends Values {
   get clientBytesMax(): number {
     const value = this.maxmemoryClients;
     if (value === 0) return Number.POSITIVE_INFINITY;
-    return Math.max(value < 0 ? (this.#memoryBytes * -value) / 100 : value, limits.clientsBytesMin);
+    return Math.max(value < 0 ? (this.memoryBytes * -value) / 100 : value, limits.clientsBytesMin);
   }
 
   /** Whether the slow log or LATENCY requires timing even small, fast commands. */

@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { startKvorum } from "../support/command-line.ts";
 import { requireRight } from "../support/programs.ts";
+import { info } from "../support/server/cache-load.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { testSize } from "../support/test-size.ts";
 import { until } from "../support/until.ts";
 import { runInContainers } from "./container.ts";
@@ -14,12 +16,24 @@ const linux = requireRight(
   "read the peak memory of a process",
   "nothing replaces it",
 );
-const names = new Set(["lua-values", "writes-when-full", "long-members", ...Object.keys(memoryLoads)]);
+const names = new Set([
+  "lua-values",
+  "writes-when-full",
+  "long-members",
+  "grpc-calls",
+  "pipelined-groups",
+  ...Object.keys(memoryLoads),
+]);
 
-for (const name of [...names].slice(0, testSize(3, names.size)))
+for (const name of [...names].slice(0, testSize(5, names.size)))
   test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
     assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
   });
+
+test("three members stay within 512 MiB while one does not read its messages", linux, async () => {
+  const steps = [...memoryLoads["relayed-messages"]!(1).steps].slice(1, testSize(2, 4));
+  assert.equal(await runInContainers({ steps }, { limitsMiB: [512, 512, 512] }), undefined);
+});
 
 /** Creates strings of 60 MB until the budget is exceeded. V8 does not allocate their characters. */
 const probe = ["EVAL", `local s = 'x' return #{${"s:rep(6e7),".repeat(14)}}`, "0"] as const;
@@ -30,10 +44,10 @@ test("budgets follow members that join, restart with another size and leave", as
   const reaches = (limitMiB: number): Promise<void> =>
     until(
       async () =>
-        String(await cluster.call("n1", "SCRIPT", "LOAD", " ".repeat(2e6))).includes(
-          ` ${limitMiB * 512} bytes`,
+        String(await cluster.call("n1", "SCRIPT", "LOAD", ";".repeat(2e6))).includes(
+          ` ${limitMiB * 512} tokens`,
         ),
-      100,
+      500,
     );
   cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "512mb");
   await reaches(512);
@@ -59,4 +73,26 @@ test("a node with --memory and 512 MiB runs large scripts, and stops endless one
     String(await client.call("EVAL", endless, 0, "x".repeat(20_000))),
     /the smallest member can hold/,
   );
+});
+
+test("a smaller member that joins replays no entry of a larger budget", async () => {
+  await using cluster = await Cluster.start("n1");
+  const script =
+    "local t = {} for i = 1, 300 do t[i] = (i .. ('x'):rep(1e6)):upper() end return redis.call('INCR', 'n')";
+  assert.equal(await cluster.call("n1", "EVAL", script, "0"), 1);
+  cluster.nodeOptions = ["--max-old-space-size=256"];
+  cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "512mb");
+  await cluster.logs("n2", /loaded the leader's snapshot/);
+  assert.match(String(await cluster.call("n1", "EVAL", script, "0")), /more than 64 MiB/);
+  assert.equal(await cluster.call("n2", "INCR", "n"), 2);
+});
+
+test("after a split, the running member has its new share of the container", async () => {
+  await using cluster = await ShardedProcesses.start({ machines: 1, args: ["--container-memory", "1gb"] });
+  const { host, port } = cluster.addressOf();
+  using client = await RawClient.connect(port, host);
+  assert.equal(await info(client, "maxmemory"), 2 ** 29);
+  await cluster.split("0");
+  await cluster.until(async () => (await info(client, "maxmemory")) === 2 ** 28);
+  assert.match(String(await client.call(...probe)), /more than 64 MiB/);
 });

@@ -3,6 +3,7 @@ import { memoryOf } from "../../bench/measure/memory.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { Running } from "../support/command-line.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
 import { until } from "../support/until.ts";
 import { describe, type Step } from "./step.ts";
 
@@ -17,12 +18,21 @@ export interface LoadStep extends Step {
   readonly clients?: number;
   /** Whether the connections stay open afterwards, and read no replies. */
   readonly staysOpen?: boolean;
+  /** Whether the last of three or more members is frozen meanwhile, so that the others queue their messages. */
+  readonly freezesMember?: boolean;
+}
+
+/** A step that several gRPC connections execute at once. They stay open afterwards. */
+export interface GrpcStep {
+  readonly name: string;
+  readonly clients: number;
+  readonly run: (client: GrpcClient) => Promise<unknown>;
 }
 
 export interface Load {
   /** Steps that create data. The rest of the store is then filled almost to `maxmemory`. */
   readonly setup?: readonly LoadStep[];
-  readonly steps: Iterable<LoadStep>;
+  readonly steps: Iterable<LoadStep | GrpcStep>;
 }
 
 /**
@@ -35,13 +45,15 @@ export async function runInContainers(load: Load, options: ContainerOptions): Pr
     await members.start();
     for (const step of load.setup ?? []) await members.execute(step);
     await members.fill();
-    for (const step of load.steps) await members.execute(step);
+    for (const step of load.steps) await ("run" in step ? members.call(step) : members.execute(step));
     await members.restart();
     return undefined;
   } catch (error) {
     return (error as Error).message;
   }
 }
+
+const etcdPort = 2379;
 
 /** A cluster whose members are killed above their memory limits, as the kernel would do in containers. */
 class LimitedMembers {
@@ -51,6 +63,7 @@ class LimitedMembers {
   readonly #running = new Map<Running, number>();
   readonly #timer = setInterval(() => this.#measure(), 50);
   readonly #sockets: Socket[] = [];
+  readonly #grpcClients: GrpcClient[] = [];
   #finding: string | undefined;
 
   constructor(options: ContainerOptions) {
@@ -65,6 +78,7 @@ class LimitedMembers {
       // Node.js gives the heap half of a container.
       cluster.nodeOptions = [`--max-old-space-size=${limitMiB / 2}`];
       const flags = ["--cluster", cluster.list, "--container-memory", `${limitMiB}mb`];
+      flags.push("--etcd-listen", `${cluster.hostOf(this.#ids[i]!)}:${etcdPort}`);
       this.#running.set(cluster.start(this.#ids[i]!, ...flags), limitMiB);
     }
     await this.#check("startup and replay");
@@ -87,17 +101,34 @@ class LimitedMembers {
 
   async execute(step: LoadStep): Promise<void> {
     const commands = step.isMulti ? [["MULTI"], ...step.commands, ["EXEC"]] : step.commands;
-    const request = Buffer.concat(
-      commands.map((words) => encodeRequest(words.map((word) => Buffer.from(word, "latin1")))),
+    const encoded = new Map(
+      [...new Set(commands)].map((words) => [
+        words,
+        encodeRequest(words.map((word) => Buffer.from(word, "latin1"))),
+      ]),
     );
+    const request = Buffer.concat(commands.map((words) => encoded.get(words)!));
+    const frozen = step.freezesMember ? this.#ids.slice(2).at(-1) : undefined;
+    if (frozen) this.#cluster.pause(frozen);
     const sending = Array.from({ length: step.clients ?? 1 }, () => this.#send(request, step.staysOpen));
     const [reply] = await Promise.all(sending);
+    if (frozen) this.#cluster.resume(frozen);
     await this.#check(`${describe(step).slice(0, 700)} => ${JSON.stringify(reply)}`);
+  }
+
+  async call({ name, clients, run }: GrpcStep): Promise<void> {
+    const calls = Array.from({ length: clients }, async () => {
+      const client = await GrpcClient.connect(etcdPort, this.#cluster.hostOf("n1"));
+      this.#grpcClients.push(client);
+      return run(client).then(() => "OK", String);
+    });
+    await this.#check(`${name} => ${[...new Set(await Promise.all(calls))]}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     clearInterval(this.#timer);
     for (const socket of this.#sockets) socket.destroy();
+    for (const client of this.#grpcClients) await client[Symbol.asyncDispose]();
     await this.#cluster[Symbol.asyncDispose]();
   }
 
@@ -115,7 +146,8 @@ class LimitedMembers {
         socket.on("data", (bytes) => {
           tail = (tail + bytes.subarray(-200).toString("latin1")).slice(-200);
         });
-        socket.write(Buffer.concat([request, encodeRequest(["QUIT"])]));
+        socket.write(request);
+        socket.write(encodeRequest(["QUIT"]));
       }
     });
     return tail;

@@ -1,4 +1,8 @@
-import type { Load, LoadStep } from "./container.ts";
+import { randomBytes } from "node:crypto";
+import { finishDump } from "../../src/rdb/dump.ts";
+import { Output } from "../../src/rdb/output.ts";
+import { ValueWriter } from "../../src/rdb/write-value.ts";
+import type { GrpcStep, Load, LoadStep } from "./container.ts";
 import { message } from "./etcd.ts";
 import { single, stepOf, type Words } from "./step.ts";
 import { times } from "./values.ts";
@@ -79,15 +83,17 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
     ],
   }),
   "groups-when-full": (scale) => ({
-    setup: [
-      loop(50_000, "redis.call('XADD', 'stream', '*', 'f', i)"),
-      loop(100 * scale, "redis.call('XGROUP', 'CREATE', 'stream', i, 0)"),
-    ],
-    steps: times(100 * scale, (i) => single("XREADGROUP", "GROUP", i + 1, "c", "STREAMS", "stream", ">")),
+    setup: groups(100 * scale),
+    steps: times(100 * scale, (i) => stepOf(readGroup(i))),
   }),
   "cached-scripts": () => ({
     steps: growing(5_000, 700_000, (count) =>
       times(8, (i) => script(`local a = ${i} ${"a=a+a ".repeat(count)}`)),
+    ),
+  }),
+  "sparse-scripts": () => ({
+    steps: growing(200_000, 4e6, (bytes) =>
+      ["\\n", "\xff"].map((text) => script(`return #'${text.repeat(bytes / text.length)}'`)),
     ),
   }),
   "loaded-scripts": () => ({
@@ -104,6 +110,9 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       ...["LCS short short", "MGET a a a a a a a a", "GETSET a x"],
     ].flatMap(aloneAndNested),
   }),
+  restores: (scale) => ({
+    steps: restores(scale),
+  }),
   "long-members": (scale) => collections(4_000 * scale, "s .. i"),
   "short-members": (scale) => collections(600_000 * scale, "i"),
   replies: (scale) => ({
@@ -115,7 +124,7 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
     steps: growing(200 * scale, 4_000 * scale, (count) => [
       multi(times(count, () => ["GET", "a"])),
       script(repeatedValue(count)),
-      single("SESSION", "ID", 1, count, count, "EVAL", repeatedValue(count), 0),
+      single("SESSION", "ID", 2, count, count, "EVAL", repeatedValue(count), 0),
       ...aloneAndNested(`SORT list BY nosort${" GET *".repeat(count / 100)}`),
       { ...open(single("MGET", ...times(count, () => "a"))), clients: 20 },
     ]),
@@ -149,13 +158,73 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       ].flatMap((step) => [step, single("FLUSHDB")]);
     }),
   }),
+  "pipelined-groups": (scale) => ({
+    setup: groups(100 * scale),
+    steps: [pipeline(times(100 * scale, readGroup))],
+  }),
+  "relayed-messages": (scale) => ({
+    steps: [1e4, 3e7].flatMap((bytes) => {
+      const words = ["PUBLISH", "channel", "m".repeat(bytes)];
+      const step = pipeline(times((36e7 * Math.min(scale, 2)) / bytes, () => words));
+      return [step, { ...step, freezesMember: true }];
+    }),
+  }),
+  "session-replies": () => ({
+    setup: [single("SETRANGE", "a", 900_000, "x"), pipeline(times(200, () => ["SESSION", "OPEN", "600000"]))],
+    steps: [
+      pipeline(times(600, (i) => `SESSION ID ${2 + Math.floor(i / 3)} ${1 + (i % 3)} 1 GETEX a`.split(" "))),
+      endless("t[i] = {}"),
+    ],
+  }),
+  "grpc-calls": (scale) => {
+    const all = { key: Buffer.of(0), range_end: Buffer.of(0) };
+    const put = { key: Buffer.from("k"), value: Buffer.alloc(1e6) };
+    const ranges = (clients: number, calls: number, limit: number): GrpcStep => ({
+      name: `${clients} clients with ${calls} ranges of ${limit} keys`,
+      clients,
+      run: (client) =>
+        Promise.all(
+          times(calls, () =>
+            client.call("KV/Range", ["RangeRequest", { ...all, limit: BigInt(limit) }], "RangeResponse"),
+          ),
+        ),
+    });
+    const puts = (clients: number, calls: number): GrpcStep => ({
+      name: `${clients} clients with ${calls} puts`,
+      clients,
+      run: (client) =>
+        Promise.all(times(calls, () => client.call("KV/Put", ["PutRequest", put], "PutResponse"))),
+    });
+    const watches: GrpcStep = {
+      name: "watches that are not read",
+      clients: 40,
+      run: (client) => {
+        const call = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
+        for (let i = 0; i < 20; i++) call.send({ create_request: all });
+        return call.next();
+      },
+    };
+    return {
+      setup: etcdKeys(12 * scale),
+      steps: [
+        ranges(1, 500, 90),
+        ranges(40, 10, 90),
+        ranges(40, 1, 2_000 * scale),
+        ranges(4, 2, 12_000 * scale),
+        puts(40, 8),
+        watches,
+        puts(1, 20),
+      ],
+    };
+  },
+  "script-during-grpc": (scale) => {
+    const load = memoryLoads["grpc-calls"]!(scale);
+    return { ...load, steps: [...load.steps, endless("t[i] = {}")] };
+  },
   "etcd-ranges": (scale) => {
     const all = (...more: [number, number][]): string => message([[1, "\0"], [2, "\0"], ...more]);
     return {
-      setup: [
-        single("ETCD", "KEEP", ""),
-        ...times(15 * scale, (i) => loop(1_000, `redis.call('SET', i .. '-${i}', s)`)),
-      ],
+      setup: etcdKeys(15 * scale),
       steps: [
         single("ETCD", "RANGE", all()),
         single("ETCD", "RANGE", all([5, 1], [6, 4])),
@@ -167,6 +236,43 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
     };
   },
 };
+
+/** Restores the largest lists and strings that are accepted, with and without compression. */
+function* restores(scale: number): Iterable<LoadStep> {
+  for (const [kind, count, element] of [
+    ["string", 1, Buffer.alloc(64 * MiB)],
+    ["string", 1, randomBytes(48 * MiB)],
+    ["list", 1e6 * scale, Buffer.alloc(32)],
+    ["list", 330 * scale, randomBytes(1e5)],
+  ] as const) {
+    const out = new Output();
+    const writer = new ValueWriter(out, 9);
+    writer.begin(kind, count, false);
+    for (let i = 0; i < count; i++) writer.item(element, 0, element.length);
+    writer.end();
+    yield single("RESTORE", "b", 0, finishDump(out, 9).toString("latin1"));
+    yield single("DUMP", "b");
+    yield single("DEL", "b");
+  }
+}
+
+function etcdKeys(thousands: number): LoadStep[] {
+  return [
+    single("ETCD", "KEEP", ""),
+    ...times(thousands, (i) => loop(1_000, `redis.call('SET', i .. '-${i}', s)`)),
+  ];
+}
+
+function groups(count: number): LoadStep[] {
+  return [
+    loop(50_000, "redis.call('XADD', 'stream', '*', 'f', i)"),
+    loop(count, "redis.call('XGROUP', 'CREATE', 'stream', i, 0)"),
+  ];
+}
+
+function readGroup(index: number): Words {
+  return ["XREADGROUP", "GROUP", `${index + 1}`, "c", "STREAMS", "stream", ">"];
+}
 
 /** Copies, combines and lists a sorted set of `2 * count` members, and again whenever it has been halved. */
 function collections(count: number, member: string): Load {

@@ -41,7 +41,7 @@ export const memoryDivisors = {
 export const heapDivisors = {
   /** The real size of Lua values can be twice the estimate. */
   scriptMemoryBytesMax: 4,
-  /** Compiling dense code takes several hundred bytes for each byte of source. */
+  /** Compiling takes several hundred bytes per token. A longer source is accepted if it has no more tokens. */
   scriptBytesMax: 1024,
   compiledBytesMax: 64,
   /** A pending keyspace notification takes about 200 bytes. */
@@ -51,10 +51,10 @@ export const heapDivisors = {
   combinedKeysMax: 8192,
   dumpGroupRowsMax: 2048,
   watchedKeysMax: 1536,
+  subscriptionsMax: 2048,
 
   // These stay allocated between commands, so each gets about an eighth.
   watchesBytesMax: 6,
-  subscriptionsMax: 4096,
   subscribedBytesMax: 32,
   trackedBytesMax: 16,
 } as const;

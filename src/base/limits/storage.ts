@@ -53,12 +53,18 @@ export const storageLimits = {
    * that wait to be written to a snapshot, and garbage near the limit.
    */
   containerBufferShare: 0.015625, // 1/64
+  /** The fraction for the Pub/Sub messages that wait for a slow member or shard, and again for a disconnected one. */
+  containerRelayShare: 0.0625, // 1/16
   /** The lowest value of `container-memory`. No node starts with less, so a lower value is a mistake. */
   containerBytesMin: 67_108_864, // 64 MiB
   /** The smallest container that a member stays within under heavy load. A smaller one causes a warning. */
   containerBytesSafe: 268_435_456, // 256 MiB
   /** Garbage is collected early while the process uses more than this fraction of its container's memory limit. */
   containerCollectShare: 0.8,
+  /** Above this fraction, which is not reached by garbage alone, large etcd reads fail while many responses are unread. */
+  containerResponseShare: 0.85,
+  /** Above this fraction, even a response that is being read counts toward `maxmemory-clients`. */
+  containerEvictShare: 0.89,
 
   /** Target size of one snapshot chunk. A larger record gets a chunk of its own. */
   chunkBytes: 131_072, // 128 KiB

@@ -31,3 +31,17 @@ export function allocateBuffer(bytes: number): Buffer {
     return allocations.allocateReleasable(bytes, false);
   return Buffer.allocUnsafeSlow(bytes);
 }
+
+/** Like `allocateBuffer`, for a size that is usually small. A small buffer is pooled and not reported. */
+export function allocatePooled(bytes: number): Buffer {
+  return bytes < 65_536 ? Buffer.allocUnsafe(bytes) : allocateBuffer(bytes);
+}
+
+/** Copies bytes that may wait in a long queue, whose memory must return to the system afterwards. */
+export function copyForQueue(bytes: Buffer): Buffer {
+  noteAllocation(bytes.length);
+  if (bytes.length < 262_144 || !allocations.allocateReleasable) return Buffer.from(bytes);
+  const copy = allocations.allocateReleasable(bytes.length, false);
+  copy.set(bytes);
+  return copy;
+}

@@ -66,6 +66,11 @@ export class ChildNode {
     return end;
   }
 
+  /** Tells the node its new share of the container's memory. Does nothing if it has exited. */
+  resize(containerBytes: number): void {
+    this.#process.send(containerBytes, () => {});
+  }
+
   kill(): void {
     this.#process.kill("SIGKILL");
   }

@@ -1,7 +1,7 @@
 import { type Command, Option, type OptionValues } from "commander";
 import { KvorumError } from "../../base/errors.ts";
 import type { Removal } from "../../node/membership.ts";
-import type { Node } from "../../node/node.ts";
+import type { RunningNode } from "../../node/node.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
@@ -123,7 +123,7 @@ async function runNode(
   const isHome = (role?.shard ?? homeShard) === homeShard;
   const resetsDefaultUser = isHome && options.resetDefaultUser === true;
   const rejoin = isHome ? await rejoinOf(options.rejoinMarker, config) : undefined;
-  const launch = async (given: NodeConfig): Promise<Node> => {
+  const launch = async (given: NodeConfig): Promise<RunningNode> => {
     const node = await startNode(given, logger).catch(async (error: Error) => {
       throw (await isOutdatedCopy(config))
         ? new RemovedError(error.message, await exitCodeAfter("unconfirmed"))
@@ -145,6 +145,8 @@ async function runNode(
   const current = new Current(await launch({ ...config, resetsDefaultUser }));
   onStopSignals(logger, () => current.stop(), role !== undefined);
   if (isSupervised) stopWithParent(current);
+  if (role?.containerBytes !== undefined)
+    process.on("message", (bytes: number) => current.node.resize(bytes));
   if (await current.node.ready) {
     // Pass a callback so that `send` does not throw if the parent has just died. `stopWithParent` handles
     // that case.
@@ -205,11 +207,11 @@ async function isOutdatedCopy({ memory, data }: NodeConfig): Promise<boolean> {
 
 /** Holds the node that this process runs, which is replaced when it has to restart (`Ending.startsAgain`). */
 class Current {
-  node: Node;
+  node: RunningNode;
   /** Whether the process was asked to stop, in which case the node is not restarted. */
   isStopRequested = false;
 
-  constructor(node: Node) {
+  constructor(node: RunningNode) {
     this.node = node;
   }
 
@@ -219,7 +221,7 @@ class Current {
   }
 }
 
-function printBanner(node: Node, config: NodeConfig): void {
+function printBanner(node: RunningNode, config: NodeConfig): void {
   const program = ownCommand();
   const greeting = { config, address: node.address, pid: process.pid, program };
   new LossyOutput(process.stdout).write(banner(greeting, colorsFor(process.stdout)));

@@ -89,15 +89,29 @@ export class MachineMembers {
     for (const member of this.processes.values()) member.kill();
   }
 
-  #argumentsOf(shard: number, isFirstStart: boolean): string[] {
-    const { args, containerBytes, isHomeReady } = this.#options;
+  /** Tells the running members their share of the memory, which changes with their number. */
+  shareMemory(): void {
+    for (const [shard, member] of this.processes) {
+      const share = this.#shareOf(shard);
+      if (share !== undefined) member.resize(share);
+    }
+  }
+
+  /** Returns undefined if there is no limit to share. */
+  #shareOf(shard: number): number | undefined {
+    const { containerBytes, isHomeReady } = this.#options;
     const shards = new Set([...this.processes.keys(), shard, ...(isHomeReady ? [homeShard] : [])]);
     const share = Math.floor(containerBytes / Math.max(this.expected, shards.size));
+    return Number.isFinite(share) ? Math.max(share, limits.containerBytesMin) : undefined;
+  }
+
+  #argumentsOf(shard: number, isFirstStart: boolean): string[] {
+    const { args } = this.#options;
     const role: MemberRole = {
       shard,
       join: this.joins.get(shard),
       seeds: this.seeds,
-      containerBytes: Number.isFinite(share) ? Math.max(share, limits.containerBytesMin) : undefined,
+      containerBytes: this.#shareOf(shard),
       isNew: this.isNew,
     };
     // A restart must not undo a change to the default user that was made since the supervisor started.

@@ -60,6 +60,10 @@ export class MemberProcess {
     return problem === "SIGTERM" ? undefined : problem;
   }
 
+  resize(containerBytes: number): void {
+    if (this.isReady) this.#child.resize(containerBytes);
+  }
+
   kill(): void {
     this.#child.kill();
   }

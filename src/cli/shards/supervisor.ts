@@ -105,6 +105,8 @@ export class MachineSupervisor {
       try {
         if (await this.#eraseRemoved()) known = undefined;
         const report = await this.#report();
+        // A parent still has all its keys during a split, so a lower maxmemory would reject its writes.
+        if (report.members.every(({ split }) => split === undefined)) this.members.shareMemory();
         const reply = this.#link.report(this.members.seeds, this.#cluster, report, known);
         const assignments = await Promise.race([reply, interrupted]);
         if (assignments === undefined || this.#isStopping) continue;

@@ -79,6 +79,8 @@ export class Growth {
       case "copy":
       case "bitop":
         return this.#ofResult(command, args, keyspace, 1);
+      case "xreadgroup":
+        return this.#ofDeliveries(command, args, keyspace);
       case "pfmerge":
       case "pfdebug":
         return this.#creates(denseSketchBytes);
@@ -129,6 +131,20 @@ export class Growth {
     return factor * (this.#creates(storedBytes) + pendingBytes);
   }
 
+  /** Estimates the pending entries that XREADGROUP creates. */
+  #ofDeliveries(command: Command, args: Arguments, keyspace: Keyspace): number {
+    let count = 0;
+    let at = 1;
+    for (; at + 1 < args.count && !args.is(at, "streams"); at += args.is(at, "group") ? 3 : 1)
+      if (args.is(at, "count")) count = Number(args.integer(at + 1) ?? 0);
+    if (count > 0) return (count * pendingEntryBytes * Math.max(args.count - at - 1, 0)) / 2;
+    const largestBytes = this.#largestBytes;
+    const bytes = this.#ofResult(command, args, keyspace, resultFactor);
+    // The stream is not copied, so later estimates need not assume a value of its size.
+    this.#largestBytes = largestBytes;
+    return bytes;
+  }
+
   #ofScript(command: Command, args: Arguments, keyspace: Keyspace): number {
     const { scriptGrowth, scripts } = this.#state;
     const at = command.scriptAt ?? 0;
@@ -166,5 +182,7 @@ const unknown: number = Number.POSITIVE_INFINITY;
 const restoreFactor = 128;
 /** The size of a sorted set relative to a set with the same short members. */
 const resultFactor = 4;
+/** The rows of a pending entry in the indexes of its group and its consumer. */
+const pendingEntryBytes = 128;
 /** The slot of a HyperLogLog in the dense encoding. */
 const denseSketchBytes = 13_312;

@@ -1,3 +1,4 @@
+import { allocatePooled } from "../../base/memory/allocations.ts";
 import { copyBytes } from "../../base/words.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
@@ -79,7 +80,7 @@ export function firstQueued(item: Arguments): number {
 export function encodeArguments(parts: readonly Buffer[], memory?: Buffer): Arguments {
   let size = 16;
   for (const part of parts) size += part.length + 16;
-  const bytes = memory !== undefined && memory.length >= size ? memory : Buffer.allocUnsafe(size);
+  const bytes = memory !== undefined && memory.length >= size ? memory : allocatePooled(size);
   const args = new Arguments();
   args.reserve(parts.length);
   let at = writeText(bytes, 0, `*${parts.length}\r\n`);

@@ -20,6 +20,16 @@ export const etcdDatabaseRow = "etcd-database";
  */
 export const memoryRowPrefix = "memory of ";
 
+export function encodeMemberMemory({ processBytes, heapBytes }: MemberMemory): string {
+  return Number.isFinite(Math.min(processBytes, heapBytes)) ? `${processBytes} ${heapBytes}` : "";
+}
+
+/** Returns undefined for an empty or invalid value. */
+export function decodeMemberMemory(text: string): MemberMemory | undefined {
+  const [processBytes = 0, heapBytes = 0] = text.split(" ").map(Number);
+  return processBytes > 0 && heapBytes > 0 ? { processBytes, heapBytes } : undefined;
+}
+
 /** The name of the row with the hashed password of the last CONFIG SET requirepass. */
 export const requirepassRow = "requirepass";
 
@@ -110,16 +120,12 @@ export class StoredSettings {
     for (rows.seek(tables.settings, bytesOf(memoryRowPrefix, key)); rows.isAt(tables.settings); rows.next()) {
       const name = rows.readKey(found).copy().toString("latin1");
       if (!name.startsWith(memoryRowPrefix)) break;
-      const [, processBytes = 0, heapBytes = 0] = rows
-        .readValue(found)
-        .copy()
-        .toString("latin1")
-        .split(" ")
-        .map(Number);
-      if (!(processBytes > 0 && heapBytes > 0)) continue;
-      this.memberMemory.set(name.slice(memoryRowPrefix.length), { processBytes, heapBytes });
-      smallest.processBytes = Math.min(smallest.processBytes, processBytes);
-      smallest.heapBytes = Math.min(smallest.heapBytes, heapBytes);
+      const text = rows.readValue(found).copy().toString("latin1");
+      const memory = decodeMemberMemory(text.slice(text.indexOf(" ") + 1));
+      if (memory === undefined) continue;
+      this.memberMemory.set(name.slice(memoryRowPrefix.length), memory);
+      smallest.processBytes = Math.min(smallest.processBytes, memory.processBytes);
+      smallest.heapBytes = Math.min(smallest.heapBytes, memory.heapBytes);
     }
     this.limits = limitsWithin(smallest);
   }

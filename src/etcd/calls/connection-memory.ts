@@ -1,3 +1,4 @@
+import { noteAllocation } from "../../base/memory/allocations.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { CountedClient } from "../../server/memory/client-memory.ts";
@@ -11,6 +12,9 @@ export type MemoryHost = Pick<ServerContext, "clientMemory" | "parts">;
 export class ConnectionMemory implements CountedClient {
   countedBytes = 0;
   isGone: boolean;
+  /** Called when the client is evicted, which can happen in the middle of any request. */
+  onCutOff: (() => void) | undefined;
+  #newResponseBytes = 0;
   readonly #host: MemoryHost;
   readonly #stream: Stream | undefined;
 
@@ -23,21 +27,42 @@ export class ConnectionMemory implements CountedClient {
 
   /** Counts more bytes. Above the limit, this disconnects the largest clients, possibly this one. */
   add(bytes: number): void {
+    noteAllocation(bytes);
     if (!this.isGone) this.#host.clientMemory.count(this, this.countedBytes + bytes);
+  }
+
+  /** See `ClientMemory.hasTooManyResponses`. */
+  isNodeFull(share?: number): boolean {
+    return this.#host.clientMemory.hasTooManyResponses(share);
   }
 
   subtract(bytes: number): void {
     if (!this.isGone) this.#host.clientMemory.release(this, bytes);
   }
 
+  /** Counts a response in `ClientMemory.responseBytes` until the next `outputChanged`. */
+  responded(bytes: number): void {
+    if (this.#stream === undefined) return;
+    this.#newResponseBytes += bytes;
+    this.#host.clientMemory.responseBytes += bytes;
+  }
+
+  /** Records that the unread output has grown or shrunk by `bytes`, which include the new responses. */
+  outputChanged(bytes: number): void {
+    this.#host.clientMemory.responseBytes += bytes - this.#newResponseBytes;
+    this.#newResponseBytes = 0;
+  }
+
   cutOff(reason: string): void {
     this.close();
     this.#host.parts.logger.info(`etcd client ${this.#stream!.remoteAddress} is disconnected: ${reason}`);
     this.#stream!.destroy();
+    this.onCutOff?.();
   }
 
   close(): void {
     this.isGone = true;
+    this.outputChanged(0);
     this.#host.clientMemory.release(this);
   }
 }

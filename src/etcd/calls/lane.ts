@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
+import { copyForQueue } from "../../base/memory/allocations.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { OutputPool } from "../../protocol/output-pool.ts";
@@ -82,6 +83,7 @@ export class RequestLane implements Origin {
     this.#hasTimedOut = false;
   };
   #isPaused = false;
+  #isReadAborted = false;
   /** Whether the replica has asked for the first queued request to be submitted again. */
   #isRetrying = false;
 
@@ -108,7 +110,7 @@ export class RequestLane implements Origin {
         receiver.refused(tooManyRequests);
         return;
       }
-      this.#held.push({ command, body: Buffer.from(bytes.subarray(from, to)), receiver });
+      this.#held.push({ command, body: copyForQueue(bytes.subarray(from, to)), receiver });
       this.#heldBytes += to - from + heldOverhead;
       this.#memory.add(to - from + heldOverhead);
     }
@@ -158,6 +160,11 @@ export class RequestLane implements Origin {
       receiver.refused(stopped);
     for (let held = this.#held.shift(); held !== undefined; held = this.#held.shift())
       held.receiver.refused(stopped);
+  }
+
+  abortsRead(): boolean {
+    this.#isReadAborted ||= !this.request.command.isLogged && this.#store.clientMemory.hasTooManyResponses();
+    return this.#isReadAborted;
   }
 
   perform(): void {}
@@ -217,8 +224,13 @@ export class RequestLane implements Origin {
   /** Passes the reply in `out` to its receiver. */
   #deliver(receiver: ReplyReceiver): void {
     const { buffer, length, overflowed } = this.out;
-    if (overflowed || length === 0) receiver.refused(stopped);
-    else if (length + this.out.lentBytes > limits.etcdPartOfResponseBytes) this.#deliverInParts(receiver);
+    const bytes = length + this.out.lentBytes;
+    const isRefused = this.#isReadAborted || (bytes > smallResponseBytes && this.abortsRead());
+    this.#isReadAborted = false;
+    if (!isRefused && bytes > smallResponseBytes) this.#memory.responded(bytes);
+    if (isRefused) receiver.refused(tooManyRequests);
+    else if (overflowed || length === 0) receiver.refused(stopped);
+    else if (bytes > limits.etcdPartOfResponseBytes) this.#deliverInParts(receiver);
     else if (buffer[0] === bulk) {
       const from = buffer.indexOf(lineFeed) + 1;
       const revision = buffer.readUIntLE(from, revisionBytes);
@@ -303,4 +315,6 @@ const revisionBytes = 6;
 const nameOffset = 8;
 /** Bytes of memory counted for a queued request in addition to its body. */
 const heldOverhead = 200;
+/** A response up to this size is sent however little memory is left. */
+const smallResponseBytes = 16_384;
 const isDone = (): boolean => true;

@@ -21,6 +21,7 @@ export class UnreadOutput {
   readonly #memory: ConnectionMemory;
   readonly #clock: Clock;
   #countedBytes = 0;
+  #queuedBytes = 0;
   /** The value of `sentBytes` at which the client was found to have stopped reading, or -1. */
   #stalledAt = -1;
   #timer: Timer | undefined;
@@ -39,12 +40,15 @@ export class UnreadOutput {
       return;
     }
     if (this.#memory.isGone) return;
+    this.#setQueued(queuedBytes);
     this.#timer ??= this.#clock.after(limits.etcdUnreadMsMax, () => {
       this.#timer = undefined;
       this.#stalledAt = sentBytes;
       this.update();
     });
-    this.#count(sentBytes === this.#stalledAt ? queuedBytes : queuedBytes - largestBytes);
+    const countsLargest =
+      sentBytes === this.#stalledAt || this.#memory.isNodeFull(limits.containerEvictShare);
+    this.#count(countsLargest ? queuedBytes : queuedBytes - largestBytes);
   }
 
   /** Stops counting, because the output was sent or discarded. */
@@ -52,7 +56,13 @@ export class UnreadOutput {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#stalledAt = -1;
+    this.#setQueued(0);
     this.#count(0);
+  }
+
+  #setQueued(bytes: number): void {
+    this.#memory.outputChanged(bytes - this.#queuedBytes);
+    this.#queuedBytes = bytes;
   }
 
   #count(bytes: number): void {

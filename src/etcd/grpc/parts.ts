@@ -2,6 +2,9 @@ import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
 import type { Client } from "../calls/client.ts";
 
+/** A message up to this size is accepted however little memory is left. */
+const smallMessageBytes = 16_384;
+
 /**
  * Buffers the fragments of one gRPC message. The size limit applies to all of a client's buffered fragments
  * together, since it can send many messages concurrently.
@@ -15,7 +18,7 @@ export class Parts {
     this.#client = client;
   }
 
-  /** Appends a copy of bytes[from, to). Returns false if the client has exceeded its buffer limit. */
+  /** Appends a copy of bytes[from, to). Returns false if the client has exceeded its buffer limit, or the node is full. */
   add(bytes: Buffer, from: number, to: number): boolean {
     if (from === to) return true;
     this.#collected ??= new ByteCollector();
@@ -23,6 +26,7 @@ export class Parts {
     this.bytes += to - from;
     this.#client.partBytes += to - from;
     this.#client.memory.add(to - from);
+    if (this.bytes > smallMessageBytes && this.#client.memory.isNodeFull()) return false;
     const { partBytes, isUnauthenticated } = this.#client;
     return partBytes <= (isUnauthenticated ? limits.unauthenticatedRequestBytesMax : limits.etcdPartBytesMax);
   }

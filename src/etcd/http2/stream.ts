@@ -1,4 +1,5 @@
 import { Fifo } from "../../base/fifo.ts";
+import { copyForQueue } from "../../base/memory/allocations.ts";
 import { flags, framePayloadMax, frameTypes } from "./frames.ts";
 import type { Fields } from "./hpack.ts";
 import type { Header } from "./known-fields.ts";
@@ -69,7 +70,7 @@ export class Http2Stream {
     if (at === to) return true;
     const rest = bytes.subarray(at, to);
     this.#waiting ??= new Fifo();
-    this.#waiting.push(isImmutable ? rest : Buffer.from(rest));
+    this.#waiting.push(isImmutable ? rest : copyForQueue(rest));
     this.#outlet.waits(this);
     this.#wait(to - at, 1);
     return false;

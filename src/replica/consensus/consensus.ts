@@ -313,6 +313,11 @@ export class Consensus {
     });
   }
 
+  /** From now on, sends the newest snapshot to a member with an empty log, even if this log has all entries. */
+  startNewMembersFromSnapshot(): void {
+    this.#view.withholdFirstEntry();
+  }
+
   stopSendingSnapshots(): void {
     this.#snapshots.sender.stopAll();
   }

@@ -18,11 +18,11 @@ export class StoredLog implements LogView {
   readonly #first: Configuration;
   readonly #loaded = new Map<NodeId, readonly Entry[]>();
   #snapshot: Snapshot | undefined;
-  /** Index of the last entry with a command skipped by `kvorum skip`; 0 if there is none. */
-  readonly #lastSkipped: LogIndex;
+  /** Index of the last entry that must not be sent, such as one skipped by `kvorum skip`; 0 if there is none. */
+  #lastWithheld: LogIndex;
 
   constructor(log: Wal, store: SnapshotStore, first: Configuration, lastSkipped: LogIndex = 0) {
-    this.#lastSkipped = lastSkipped;
+    this.#lastWithheld = lastSkipped;
     this.#log = log;
     this.#store = store;
     this.#first = first;
@@ -36,7 +36,7 @@ export class StoredLog implements LogView {
   get firstIndex(): LogIndex {
     const { firstIndex, damagedIndex, unreadableIndex } = this.#log;
     const afterDamage = Math.max(this.#firstAfter(damagedIndex), this.#firstAfter(unreadableIndex));
-    return Math.max(firstIndex, this.#firstAfter(this.#lastSkipped), afterDamage);
+    return Math.max(firstIndex, this.#firstAfter(this.#lastWithheld), afterDamage);
   }
 
   /**
@@ -45,6 +45,10 @@ export class StoredLog implements LogView {
    */
   #firstAfter(index: LogIndex): LogIndex {
     return index > 0 && this.snapshot.index >= index ? index + 1 : 0;
+  }
+
+  withholdFirstEntry(): void {
+    this.#lastWithheld ||= 1;
   }
 
   get lastIndex(): LogIndex {

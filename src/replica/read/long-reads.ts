@@ -63,7 +63,8 @@ export class LongReads {
     this.#beforeTurn();
     const untilMs = this.#clock.monotonicMs() + limits.readMsPerTurn;
     const bytesBefore = allocations.bytes;
-    let isDone = slice(origin.isGone) || origin.isGone;
+    const isAborted = origin.isGone || origin.abortsRead?.() === true;
+    let isDone = slice(isAborted) || isAborted;
     while (!isDone && this.#clock.monotonicMs() < untilMs) isDone = slice();
     this.#count(origin, allocations.bytes - bytesBefore, isDone);
     // Reads that take turns hold their memory at the same time, so above a share of the budget one finishes first.

@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import { limits } from "../../base/limits.ts";
 import type { Settings } from "../../settings/settings.ts";
 
 /** A connection whose memory counts toward `maxmemory-clients`. */
@@ -13,7 +14,8 @@ export interface CountedClient {
 }
 
 interface Server {
-  readonly settings: Pick<Settings, "clientBytesMax">;
+  readonly settings: Pick<Settings, "clientBytesMax" | "memoryBytes">;
+  readonly parts: { readonly process: { residentBytes(): number } };
   readonly stats: { evictedClients: number };
 }
 
@@ -30,6 +32,8 @@ export class ClientMemory {
   bytes = 0;
   /** Bytes of the large replies of this event loop iteration, which not even a disconnect frees before it ends. */
   newReplyBytes = 0;
+  /** Bytes of the unread etcd responses, including those that `bytes` exempts or does not count yet. */
+  responseBytes = 0;
   readonly #server: Server;
   /** The clients whose memory is counted, on any port. */
   readonly #clients = new Set<CountedClient>();
@@ -41,6 +45,15 @@ export class ClientMemory {
   /** Whether further commands must wait for the next event loop iteration. */
   get isIterationFull(): boolean {
     return this.newReplyBytes > 0 && this.newReplyBytes > this.#server.settings.clientBytesMax / 4;
+  }
+
+  /** Whether unread etcd responses have brought the process above this fraction of its memory limit. */
+  hasTooManyResponses(share: number = limits.containerResponseShare): boolean {
+    const { settings, parts } = this.#server;
+    return (
+      this.responseBytes > settings.clientBytesMax / 2 &&
+      parts.process.residentBytes() > settings.memoryBytes * share
+    );
   }
 
   /** Sets the current memory use of `client`. */

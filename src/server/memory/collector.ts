@@ -10,7 +10,7 @@ import type { HostProcess } from "../../platform/process.ts";
 export class Collector {
   readonly #process: HostProcess;
   readonly #clock: Clock;
-  readonly #containerBytes: number;
+  containerBytes: number;
   /** The lowest amount of allocated memory since the last collection. Only the excess can be new garbage. */
   #floorBytes = 0;
   #timer: Timer | undefined;
@@ -18,7 +18,7 @@ export class Collector {
   constructor(process: HostProcess, clock: Clock, containerBytes: number) {
     this.#process = process;
     this.#clock = clock;
-    this.#containerBytes = containerBytes;
+    this.containerBytes = containerBytes;
     if (containerBytes === Number.POSITIVE_INFINITY || process.heap === undefined) return;
     if (containerBytes <= smallContainerBytes) allocations.allocateReleasable = process.heap.allocate;
     allocations.listeners.add(this.#collectIfNeeded);
@@ -38,12 +38,13 @@ export class Collector {
   /** Collects garbage if `wantedBytes` more would be near the limit. Returns the bytes left until then. */
   readonly #collectIfNeeded = (wantedBytes: number): number => {
     const heap = this.#process.heap!;
-    const headroomBytes = this.#containerBytes * limits.containerCollectShare - this.#process.residentBytes();
+    const headroomBytes = this.containerBytes * limits.containerCollectShare - this.#process.residentBytes();
     const allocatedBytes = heap.allocatedBytes();
     this.#floorBytes = Math.min(this.#floorBytes, allocatedBytes);
-    const stepBytes = Math.max(this.#containerBytes, limits.containerBytesSafe) * limits.containerBufferShare;
+    const stepBytes = Math.max(this.containerBytes, limits.containerBytesSafe) * limits.containerBufferShare;
     const untilStepBytes = this.#floorBytes + stepBytes - allocatedBytes;
-    const leftBytes = Math.max(headroomBytes, untilStepBytes) - wantedBytes;
+    // Recent buffers of this size may not be resident yet, and more copies of a large value usually follow.
+    const leftBytes = Math.max(headroomBytes - 2 * wantedBytes, untilStepBytes) - wantedBytes;
     if (leftBytes <= 0) {
       heap.collect();
       this.#floorBytes = heap.allocatedBytes();

@@ -28,7 +28,7 @@ export class DefaultMaxmemory {
   readonly #parts: DefaultMaxmemoryParts;
   readonly #writer: SettingsWriter;
   /** The default for this node's container; 0 if there is no limit, or if `maxmemory` is configured. */
-  readonly #ownBytes: number;
+  #ownBytes: number;
   #hasLoggedExcess = false;
 
   constructor(parts: DefaultMaxmemoryParts, writer: SettingsWriter) {
@@ -37,6 +37,11 @@ export class DefaultMaxmemory {
     this.#ownBytes = parts.settings.isMaxmemoryDefault ? defaultMaxmemoryFor(parts.containerBytes) : 0;
     parts.evictor.wasWithinDefault = parts.replica.persistence === undefined;
     this.#use(this.#ownBytes, parts.nodeId);
+  }
+
+  /** Sets the memory limit of this node, which takes effect with the next `refresh`. */
+  resize(containerBytes: number): void {
+    if (this.#ownBytes > 0) this.#ownBytes = defaultMaxmemoryFor(containerBytes);
   }
 
   /** Returns to the default, because a value from CONFIG SET no longer applies to this node. */

@@ -1,5 +1,6 @@
 import type { MemberMemory } from "../../engine/replicated-limits.ts";
-import { memoryRowPrefix } from "../../engine/state/stored-settings.ts";
+import { encodeMemberMemory, memoryRowPrefix } from "../../engine/state/stored-settings.ts";
+import type { Reply } from "../../protocol/reply.ts";
 import { call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
 
@@ -8,13 +9,17 @@ export class MemoryReport {
   readonly #replica: Replica;
   readonly #nodeId: string;
   /** Undefined if this member has no limit. */
-  readonly #own: MemberMemory | undefined;
+  #own: MemberMemory | undefined;
   /** The members whose rows are being written. */
   readonly #inFlight = new Set<string>();
 
   constructor(replica: Replica, nodeId: string, own: MemberMemory) {
     this.#replica = replica;
     this.#nodeId = nodeId;
+    this.resize(own);
+  }
+
+  resize(own: MemberMemory): void {
     this.#own = Number.isFinite(Math.min(own.processBytes, own.heapBytes)) ? own : undefined;
   }
 
@@ -28,7 +33,7 @@ export class MemoryReport {
     const own = this.#own;
     if (stored?.processBytes === own?.processBytes && stored?.heapBytes === own?.heapBytes) return;
     if (trouble?.everything === undefined && this.#isMember(this.#nodeId))
-      void this.#write(this.#nodeId, own ? `${own.processBytes} ${own.heapBytes}` : "");
+      void this.#write(this.#nodeId, own);
   }
 
   /** Retries `submit`. The leader also clears the rows of members that have left. */
@@ -36,7 +41,8 @@ export class MemoryReport {
     const { store, leads } = this.#replica;
     if (store.settings.isSupported) this.submit();
     if (!leads) return;
-    for (const id of store.settings.memberMemory.keys()) if (!this.#isMember(id)) void this.#write(id, "");
+    for (const id of store.settings.memberMemory.keys())
+      if (!this.#isMember(id)) void this.#write(id, undefined);
   }
 
   #isMember(id: string): boolean {
@@ -45,10 +51,26 @@ export class MemoryReport {
     );
   }
 
-  async #write(id: string, value: string): Promise<void> {
+  async #write(id: string, memory: MemberMemory | undefined): Promise<void> {
     if (this.#inFlight.has(id)) return;
     this.#inFlight.add(id);
-    await call(this.#replica, ["KVORUM", "SETTINGS", "ALWAYS", 0, memoryRowPrefix + id, value]);
+    await storeMemberMemory(this.#replica, id, memory);
     this.#inFlight.delete(id);
   }
+}
+
+/** Writes the row of a member, or clears it if `memory` is undefined. */
+export function storeMemberMemory(
+  replica: Replica,
+  id: string,
+  memory: MemberMemory | undefined,
+): Promise<Reply> {
+  return call(replica, [
+    "KVORUM",
+    "SETTINGS",
+    "ALWAYS",
+    0,
+    memoryRowPrefix + id,
+    memory ? encodeMemberMemory(memory) : "",
+  ]);
 }

@@ -60,7 +60,7 @@ export class ReplicatedSettings {
   readonly #parts: ReplicatedSettingsParts;
   readonly #writer: SettingsWriter;
   readonly #bridge: LegacyBridge;
-  readonly #defaultLimit: DefaultMaxmemory;
+  readonly defaultLimit: DefaultMaxmemory;
   /**
    * For each setting that CONFIG SET changed on this node only, the timestamp of the cluster-wide value that
    * it overrides.
@@ -77,7 +77,7 @@ export class ReplicatedSettings {
     const { replica, clock, relay } = parts;
     this.#parts = parts;
     this.#writer = new SettingsWriter(replica, clock);
-    this.#defaultLimit = new DefaultMaxmemory(parts, this.#writer);
+    this.defaultLimit = new DefaultMaxmemory(parts, this.#writer);
     this.#bridge = new LegacyBridge({
       relay,
       clock,
@@ -148,8 +148,8 @@ export class ReplicatedSettings {
       return;
     }
     this.#applyStored();
-    this.#defaultLimit.refresh();
-    if (this.#isCaughtUp) this.#defaultLimit.record();
+    this.defaultLimit.refresh();
+    if (this.#isCaughtUp) this.defaultLimit.record();
     for (const setting of clusterSettings) this.#recordPrecedence(setting);
     this.#offerLimit();
     if (replica.leads && this.#isCaughtUp) this.#recordLeaderEvicts();
@@ -234,7 +234,7 @@ export class ReplicatedSettings {
       if (stored === undefined || this.#isReplaced(setting, stored)) continue;
       const isOverridden = this.#isOverridden(setting, stored);
       if (setting === limit && isOverridden && current.startedWithDefaultMaxmemory) {
-        this.#defaultLimit.restore();
+        this.defaultLimit.restore();
         continue;
       }
       const value = setting.type.parse(isOverridden ? this.#configuredText(setting) : stored.value, "config");

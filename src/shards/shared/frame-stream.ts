@@ -48,10 +48,12 @@ export class FrameStream implements StreamHandler {
     this.#unsent.push(header, ...parts);
   }
 
-  flush(): void {
+  /** Sends the queued frames. Closes the stream instead if more than `unsentBytesMax` are still unsent. */
+  flush(unsentBytesMax: number = limits.peerRelayBytesMax): void {
     const parts = this.#unsent;
     if (parts.length === 0) return;
     this.#unsent = [];
+    if (this.#stream.unsentBytes > unsentBytesMax) this.closed();
     if (!this.#isOpen) return;
     this.#sentMs = this.#clock.monotonicMs();
     this.#stream.writeAll(parts);

@@ -123,8 +123,14 @@ export class GrpcCall<Request extends MessageName, Response extends MessageName>
 
   async *#read(response: Response): AsyncGenerator<Message<Response>, undefined> {
     let bytes: Buffer = Buffer.alloc(0);
+    const parts: Buffer[] = [];
+    let partBytes = 0;
     for await (const part of this.#stream) {
-      bytes = Buffer.concat([bytes, part]);
+      parts.push(part);
+      partBytes += part.length;
+      if (bytes.length >= 5 && bytes.length + partBytes < 5 + bytes.readUInt32BE(1)) continue;
+      bytes = Buffer.concat([bytes, ...parts.splice(0)]);
+      partBytes = 0;
       while (bytes.length >= 5 && bytes.length >= 5 + bytes.readUInt32BE(1)) {
         const end = 5 + bytes.readUInt32BE(1);
         yield decode(response, bytes, 5, end);

@@ -153,7 +153,7 @@ function restore(x: Execution): void {
       x.out.ok();
       return;
     }
-    decodeDump(args.bytes, from, to, check, dumpBytesMaxOf(x), roundsIntegers(x));
+    decodeDump(args.bytes, from, to, check, dumpBytesMaxOf(x, "string"), roundsIntegers(x));
   } catch (error) {
     replyError(x, error);
     return;

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import type { ValueSink } from "../../../rdb/value.ts";
+import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
 import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -41,7 +41,7 @@ export function emitString(x: Execution, handle: number, sink: ValueSink): void 
   const { arena } = x.keyspace;
   const start = valueStart(arena, handle);
   const size = new DumpSize();
-  size.begins(x);
+  size.begins(x, "string");
   sink.begin("string", 1, false);
   size.add(valueLength(arena, handle));
   sink.item(bytesOf(arena, handle), start, start + valueLength(arena, handle));
@@ -98,9 +98,11 @@ export function hasFieldDeadlines(x: Execution, handle: number): boolean {
 }
 
 /** The largest uncompressed value that DUMP and RESTORE accept, in bytes. */
-export function dumpBytesMaxOf(x: Execution): number {
+export function dumpBytesMaxOf(x: Execution, kind?: ValueKind): number {
+  // The memory budget assumes a collection, which is copied more often, or a script that holds other values.
+  const factor = kind === "string" && !x.state.isInTransaction ? 2 : 1;
   return hasProductionSizes(x)
-    ? x.state.limits.dumpBytesMax
+    ? Math.min(limits.dumpBytesMax, factor * x.state.limits.dumpBytesMax)
     : Math.max(earlierDumpBytesMax, x.state.valueBytesMax);
 }
 
@@ -114,12 +116,12 @@ export class DumpSize {
   #elementsMax = 0;
   #bytesMax = 0;
 
-  begins(x: Execution): void {
+  begins(x: Execution, kind?: ValueKind): void {
     this.#x = x;
     this.#elements = 0;
     this.#bytes = 0;
     this.#elementsMax = x.state.limits.dumpElementsMax;
-    this.#bytesMax = dumpBytesMaxOf(x);
+    this.#bytesMax = dumpBytesMaxOf(x, kind);
   }
 
   /** Throws KvorumError if `count` elements are too many, so that none of them has to be encoded first. */

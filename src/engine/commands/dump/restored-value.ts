@@ -32,7 +32,6 @@ export class ValueCheck implements ValueSink {
 
   begins(x: Execution): void {
     this.#x = x;
-    this.#size.begins(x);
   }
 
   /** Releases the memory of the duplicate check. */
@@ -42,6 +41,7 @@ export class ValueCheck implements ValueSink {
 
   begin(kind: ValueKind, _count: number, hasDeadlines: boolean): void {
     this.#kind = kind;
+    this.#size.begins(this.#x, kind);
     this.elements = 0;
     this.bytes = 0;
     this.hasDeadlines = hasDeadlines;

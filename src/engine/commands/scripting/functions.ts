@@ -22,6 +22,7 @@ import { cacheProgram, LibraryProgram, programOfLibrary } from "../../scripts/li
 import { client } from "../../scripts/redis-library.ts";
 import { rulesOf, scriptMemoryOf } from "../../scripts/rules.ts";
 import { messageOf, refusesArguments, runScript } from "../../scripts/run-script.ts";
+import { oversizedSource } from "../../scripts/source-size.ts";
 import { type FunctionInfo, type Library, metadataBytesOf } from "../../state/scripts/functions.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
 import { isTooRecent, recentPayloadAt } from "../dump/recent-payloads.ts";
@@ -144,8 +145,8 @@ function load(x: Execution): void {
 
 /** Compiles a library and lets it register its functions. Returns an error message if that fails. */
 function prepare(x: Execution, code: string): Loaded | string {
-  if (code.length > x.state.limits.scriptBytesMax)
-    return `TOO_LARGE a library may have ${x.state.limits.scriptBytesMax} bytes`;
+  const refusal = oversizedSource(x, "library", code);
+  if (refusal !== "") return refusal;
   const head = readLibraryName(code);
   if ("error" in head) return `ERR ${head.error}`;
   x.work += stepsPerCompiledByte * code.length;

@@ -5,6 +5,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { nameAt, nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { refusesArguments, runScript } from "../../scripts/run-script.ts";
+import { oversizedSource } from "../../scripts/source-size.ts";
 import { introducedIn } from "../../version.ts";
 import { reject } from "../shared/errors.ts";
 import { readKeyCount } from "../shared/key-count.ts";
@@ -101,8 +102,8 @@ export function chargeCompilation(
  * Compiles a script, or finds it in the cache. Replies with an error and returns undefined if it is invalid.
  */
 function compile(x: Execution, name: string, text: string): Program | undefined {
-  if (text.length > x.state.limits.scriptBytesMax)
-    return reject(x, `TOO_LARGE a script may have ${x.state.limits.scriptBytesMax} bytes`);
+  const refusal = oversizedSource(x, "script", text);
+  if (refusal !== "") return reject(x, refusal);
   const rules = rulesOf(x.state);
   let codeLength = 0;
   try {

@@ -1,3 +1,4 @@
+import { allocatePooled } from "../../../base/memory/allocations.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
@@ -55,7 +56,7 @@ export function describe(job: Job, client: ClientContext, { command, args, trans
 
 /** Returns a copy of a command's RESP bytes. */
 export function bytesOf({ bytes, from, to }: Arguments): Buffer {
-  const copy = Buffer.allocUnsafe(to - from);
+  const copy = allocatePooled(to - from);
   bytes.copy(copy, 0, from, to);
   return copy;
 }

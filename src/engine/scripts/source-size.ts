@@ -1,0 +1,37 @@
+import { limits } from "../../base/limits.ts";
+import { LuaError } from "../../lua/error.ts";
+import { endOfText, Lexer } from "../../lua/syntax/lexer.ts";
+import { stepsPerCompiledByte } from "../costs.ts";
+import type { Execution } from "../executor/execution.ts";
+
+/**
+ * Returns the error for the source of a script or library that is too large to compile, or "". The memory budget
+ * assumes one token per byte, so a source with comments, indentation or long strings may be longer.
+ */
+export function oversizedSource(x: Execution, what: "script" | "library", text: string): string {
+  const budget = x.state.limits.scriptBytesMax;
+  if (text.length <= budget) return "";
+  const bytesMax = x.state.settings.hasBudgets
+    ? Math.min(limits.scriptBytesMax, budget * bytesPerTokenMax)
+    : budget;
+  if (text.length > bytesMax) return `TOO_LARGE a ${what} may have ${bytesMax} bytes`;
+  x.work += Math.ceil(stepsPerCompiledByte / 4) * text.length;
+  return hasMoreTokens(text, budget)
+    ? `TOO_LARGE the memory of the smallest member allows a ${what} of ${budget} tokens: pass data as arguments`
+    : "";
+}
+
+function hasMoreTokens(text: string, tokensMax: number): boolean {
+  try {
+    const lexer = new Lexer(text.replace(/^#![^\n]*/, ""), "");
+    while (lexer.type !== endOfText && lexer.tokens <= tokensMax) lexer.next();
+    return lexer.type !== endOfText;
+  } catch (error) {
+    // The compiler stops at the same token, and reports it.
+    if (error instanceof LuaError) return false;
+    throw error;
+  }
+}
+
+/** A string of escape sequences takes about an eighth of the memory of dense code. */
+const bytesPerTokenMax = 8;
