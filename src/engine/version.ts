@@ -59,6 +59,8 @@ export const introducedIn = {
   accurateScriptCosts: 9,
   /** A log entry can limit the pages that its scripts allocate, so that they run in a large store. Release 0.3.0. */
   scriptPageLimits: 9,
+  /** A log entry can limit the data that its scripts add, to enforce maxmemory. Release 0.3.0. */
+  scriptGrowthLimits: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. Release 0.3.0. */
   backlogReports: 9,
   /** Members tell the leader how far they have applied the log. Release 0.3.0. */

@@ -205,8 +205,17 @@ export interface Request {
 
 export type ReadMode = "linearizable" | "quorum" | "stale";
 
+/** The part of maxmemory that scripts may still use. See engine/state/scripts/growth-limit.ts. */
+export interface ScriptMemory {
+  readonly isLimited: boolean;
+  /** Returns the growth from now on after which scripts run as if memory were full (soft), or are rolled back (hard). */
+  allowance(): readonly [softBytes: number, hardBytes: number];
+}
+
 /** The source of commands, usually a client connection, as the replica sees it. */
 export interface Origin {
+  /** Absent if maxmemory does not apply to the scripts of this origin. */
+  readonly scriptMemory?: ScriptMemory;
   /** Called before each time slice of a long read. If it returns true, the read is answered with an incomplete reply. */
   abortsRead?(): boolean;
   readonly out: ReplyWriter;

@@ -98,6 +98,43 @@ test("a pipeline of RESTORE with a compressed payload exceeds maxmemory by at mo
   assert.ok(Math.abs(Number(await leader.call("DBSIZE")) - freeBytes / size) <= 1);
 });
 
+let scripts = 0;
+
+/** Returns calls of a new script that has stored one byte so far, and now stores `bytes` with the same arguments. */
+async function mispredicted(bytes: number): Promise<(key: string) => Line> {
+  const script = `return redis.call('SETRANGE', KEYS[1], redis.call('GET', 'size'), 'x')${" ".repeat(scripts++)}`;
+  await leader.call("SET", "size", "0");
+  for (const client of all) await client.call("EVAL", script, "1", "size:probe");
+  await leader.call("SET", "size", `${bytes}`);
+  return (key) => ["EVAL", script, "1", key];
+}
+
+const wrappers: Readonly<Record<string, (call: Line, i: number, session: string) => Line[]>> = {
+  "in a pipeline": (call) => [call],
+  "in MULTI": (call) => [["MULTI"], call, ["EXEC"]],
+  "in a session": (call, i, session) => [["SESSION", "ID", session, `${i + 1}`, "1", ...call]],
+};
+
+for (const [name, wrap] of Object.entries(wrappers)) {
+  test(`scripts ${name} that store more than predicted exceed maxmemory by at most one`, async () => {
+    for (const clients of [[leader], [follower], all]) {
+      await empty();
+      const call = await mispredicted(size);
+      await Promise.all(
+        clients.map(async (client, c) => {
+          const session = String(await client.call("SESSION", "OPEN", "60000"));
+          await client.pipeline(
+            Array.from({ length: count }, (_, i) => wrap(call(`${c}:${i}`), i, session)).flat(),
+          );
+        }),
+      );
+      const keys = Number(await leader.call("DBSIZE")) - 2;
+      assert.ok(keys >= freeBytes / size - 3 && keys <= freeBytes / size + 1, `${keys} keys`);
+      for (const client of all) assert.equal(Number(await client.call("DBSIZE")) - 2, keys);
+    }
+  });
+}
+
 test("many connections exceed maxmemory by at most one command", async () => {
   const clients = await Promise.all(Array.from({ length: count }, () => cluster.client(followerId)));
   for (const name of ["SET", "SETBIT", "MULTI"]) await check(name, clients, 1);
@@ -131,6 +168,30 @@ test("with an eviction policy, a pipeline waits for eviction and gets no error",
     for (const reply of await client.pipeline(lines.flat()))
       assert.ok(Number(reply) <= freeBytes / size + 1, String(reply));
   }
+});
+
+test("a cache rolls back scripts that store far more than predicted, but no others", async () => {
+  await empty();
+  const call = await mispredicted(12 * size);
+  const keys = Array.from({ length: 16 }, (_, i) => `${i}`);
+  const small = ["EVAL", fill, "1", "small", "100"];
+  await follower.call(...small);
+  const replies = await follower.pipeline(keys.flatMap((key) => [call(key), small, ["EXISTS", ...keys]]));
+  for (let i = 0; i < replies.length; i += 3) {
+    assert.equal(Number(replies[i + 1]), 101);
+    // The fourth value exceeds the free memory plus the margin of 32 MiB.
+    assert.ok(Number(replies[i + 2]) <= 4, `${replies[i + 2]} values`);
+  }
+});
+
+test("a cache accepts predictable scripts that store many times its size", async () => {
+  const length = count / all.length;
+  const replies = await Promise.all(
+    all.map((client, c) =>
+      client.pipeline(Array.from({ length }, (_, i) => ["EVAL", fill, "1", `${c}:${i}`, `${size}`])),
+    ),
+  );
+  assert.deepEqual(new Set(replies.flat().map(Number)), new Set([size + 1]));
 });
 
 test("writes that wait for a write that times out fail with it", async () => {

@@ -1,3 +1,4 @@
+import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
@@ -62,6 +63,19 @@ export class WriteMemory {
     return bytes;
   }
 }
+
+/** Returns the memory that a command may allocate to store its arguments. */
+export function requestGrowth(args: Arguments): number {
+  return (args.to - args.from + smallBytes) * growthMax;
+}
+
+/** Fixed overhead added to the size of each request, so that tiny requests are not underestimated. */
+const smallBytes = 64;
+/**
+ * Maximum ratio of allocated memory to counted request size. It covers record headers, rounding to fixed
+ * record sizes, and the index entry.
+ */
+const growthMax = 4;
 
 /** Whether a command can make the data grow. Redis allows some of these above maxmemory. */
 export function addsData({ denyOom, name }: Command): boolean {

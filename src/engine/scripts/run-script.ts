@@ -9,6 +9,8 @@ import { Table } from "../../lua/table.ts";
 import type { Values } from "../../lua/value.ts";
 import { refusesMemory } from "../executor/command-work.ts";
 import type { Execution } from "../executor/execution.ts";
+import { requestGrowth } from "../executor/write-memory.ts";
+import { overGrowthLimit } from "../state/scripts/growth-limit.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import { client } from "./redis-library.ts";
 import { writeValue } from "./reply.ts";
@@ -40,13 +42,15 @@ export interface Run {
  */
 export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFullMemory, body }: Run): void {
   const { state, out, now } = x;
-  if (client.isMemoryFull && mayWrite && allowsFullMemory === false) {
+  const isRead = !state.isInTransaction;
+  const isLimited = state.growthLimit.isOn && !isRead;
+  const isFull = client.isMemoryFull || (isLimited && state.growthLimit.isFull);
+  if (isFull && mayWrite && allowsFullMemory === false) {
     out.error(overMaxmemory);
     return;
   }
-  if (allowsFullMemory === true) client.isMemoryFull = false;
+  client.isMemoryFull = isFull && allowsFullMemory !== true;
   const before = out.length;
-  const isRead = !state.isInTransaction;
   const isMeasured = !isRead && !client.isMemoryFull && state.scriptGrowth.shouldMeasure();
   const signature = isMeasured ? signatureOf(x.keyspace, x.command, x.args, 0) : 0;
   const bytesBefore = isMeasured ? state.recordBytes : 0;
@@ -87,6 +91,13 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     client.end();
     finish();
   }
+  // Growth in proportion to the request was accounted for when the script was admitted.
+  if (
+    isLimited &&
+    Math.abs(client.addedBytes) > requestGrowth(x.args) &&
+    !state.growthLimit.add(client.addedBytes)
+  )
+    state.budget.error ||= overGrowthLimit;
 }
 
 /** The message of a Lua error, starting with its error code. */

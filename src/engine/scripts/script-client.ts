@@ -26,6 +26,7 @@ import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialOf, type User } from "../state/users/user.ts";
 import { introducedIn } from "../version.ts";
+import { bytesAdded, bytesOfTargets } from "./added-bytes.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 
@@ -49,6 +50,8 @@ export class ScriptClient {
   isMemoryExhausted = false;
   /** Whether LEASE GRANT is rejected. */
   hasTooManyLeases = false;
+  /** The net growth caused by the script, if its log entry has a `GrowthLimit`. */
+  addedBytes = 0;
   /** Number of `redis.log` calls that the script has made. */
   logged = 0;
   readonly out: ReplyWriter = new ReplyWriter();
@@ -71,6 +74,7 @@ export class ScriptClient {
     this.mayWrite = mayWrite;
     this.isLoading = false;
     this.logged = 0;
+    this.addedBytes = 0;
     this.out.protocol = 2;
     this.out.limitBytes = state.limits.outputBytesMax;
   }
@@ -158,8 +162,14 @@ export class ScriptClient {
       throw new Exhausted();
     }
     if (command.isWrite) this.isMemoryFull = false;
-    budget.steps -= this.#executor.executeInside(command, this.args, this.db, this.out, budget.steps);
+    const { state, args, db, out } = this;
+    const { errors } = out;
+    const isMeasured = state.growthLimit.isOn && command.isWrite;
+    const before = isMeasured ? bytesOfTargets(state.keyspaces[db]!, command, args) : 0;
+    budget.steps -= this.#executor.executeInside(command, args, db, out, budget.steps);
     if (budget.steps < 0) throw new Exhausted();
+    if (isMeasured && out.errors === errors)
+      this.addedBytes += bytesAdded(state.keyspaces[db]!, command, args, before);
     if (!command.isWrite && !budget.rules.isLegacy) budget.steps += stepsSavedByScript;
   }
 
@@ -211,6 +221,7 @@ export class ScriptClient {
   /** Resets the client after a script, and releases buffers that grew for a large command. */
   end(): void {
     if (this.#bytes.length > retainedBytesMax) this.#bytes = allocateBuffer(retainedBytesMax);
+    this.isMemoryFull = false;
     this.callerOut = this.out;
     this.args.clear();
     this.args.release();

@@ -20,6 +20,7 @@ import { RangeCountCache } from "./history/range-count-cache.ts";
 import { Leases } from "./leases.ts";
 import { type LongArgument, LongArguments } from "./long-arguments/long-arguments.ts";
 import { Functions } from "./scripts/functions.ts";
+import { GrowthLimit } from "./scripts/growth-limit.ts";
 import { ScriptGrowth } from "./scripts/script-growth.ts";
 import { ScriptTime } from "./scripts/script-time.ts";
 import { Scripts } from "./scripts/scripts.ts";
@@ -94,6 +95,8 @@ export class State {
   readonly scriptTime: ScriptTime;
   /** What the running transaction or script may still use. */
   readonly budget: TransactionBudget;
+  /** How much data the scripts of the current log entry may add. */
+  readonly growthLimit: GrowthLimit;
   readonly settings: StoredSettings;
   /** Function libraries, for FCALL. */
   readonly functions: Functions;
@@ -147,6 +150,7 @@ export class State {
     this.scripts = new Scripts(this.tables, this);
     this.scriptTime = new ScriptTime(this.tables, this);
     this.budget = new TransactionBudget(this.scriptTime, this);
+    this.growthLimit = new GrowthLimit(this.tables);
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables, this);
     this.users = new Users(this.tables);
@@ -296,6 +300,7 @@ export class State {
     context.revision = this.revision + 1;
     this.#scriptsRun = 0;
     this.budget.limitScriptPages(Number.POSITIVE_INFINITY);
+    this.growthLimit.isOn = false;
     this.history.beginEntry();
     const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
     if (removed > 0) this.revision++;
@@ -324,6 +329,7 @@ export class State {
 
   /** Makes the changes of the running transaction permanent. */
   commit(): void {
+    this.growthLimit.commit();
     this.databases.commit();
     this.tables.commit();
     this.waiters.commit();
@@ -332,6 +338,7 @@ export class State {
 
   /** Reverts the changes of the running transaction. */
   undo(): void {
+    this.growthLimit.undo();
     this.databases.undo();
     this.history.undo();
     if (this.tables.undo()) this.reloadTables();
@@ -363,12 +370,15 @@ export class State {
     const { changes, onScriptLog } = this;
     const { onMiss } = changes;
     const scriptsRun = this.#scriptsRun;
+    const { isOn } = this.growthLimit;
+    this.growthLimit.isOn = false;
     changes.onMiss = undefined;
     this.onScriptLog = () => {};
     const result = dryRun();
     changes.onMiss = onMiss;
     this.onScriptLog = onScriptLog;
     this.#scriptsRun = scriptsRun;
+    this.growthLimit.isOn = isOn;
     return result;
   }
 
@@ -461,6 +471,7 @@ export class State {
     this.waiters.reload();
     this.scripts.reload();
     this.scriptTime.reload();
+    this.growthLimit.reload();
     this.users.changes++;
     this.functions.reload();
     for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();

@@ -85,10 +85,12 @@ export class Batch {
   writes = 0;
   /** Maximum number of memory pages that applying the batch can allocate (see Executor.hasRoomFor). */
   pages = 0;
-  /** Whether the batch contains KVORUM SCRIPTPAGES (script-pages.ts). */
+  /** Whether the batch contains KVORUM SCRIPTPAGES (script-limits.ts). */
   limitsScripts = false;
   /** The scripts and other potentially slow writes, if the batch has any. */
   work: BatchWork | undefined;
+  /** The arguments of the last KVORUM SCRIPTGROWTH in the batch. */
+  growthLimits: readonly [soft: number, hard: number] | undefined;
   /** The session ID and sequence number that deduplicate the batch; 0 if it has none. */
   session = 0;
   sequence = 0;

@@ -11,7 +11,7 @@ import type { Condition } from "../condition.ts";
 import { FULL, LATER, type Origin, type Request, type Verdict } from "../contract.ts";
 import { outOfMemory, partLost } from "../errors.ts";
 import { maxPagesOf } from "./batch.ts";
-import { limitScriptPages } from "./script-pages.ts";
+import { limitScripts } from "./script-limits.ts";
 import { joinCommand, type Split } from "./split.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -192,7 +192,7 @@ class LongWrite implements Origin {
       else queue.later(this);
       return;
     }
-    limitScriptPages(engine, queue, { command: this.#command, args: this.#args }, quorum);
+    limitScripts(engine, queue, { command: this.#command, args: this.#args, origin: this.#origin }, quorum);
     const join = joinCommand(id, this.#args, index);
     const pages = maxPagesOf(index === 0 ? this.#args : join);
     if (queue.addWrite(join, this.#db, this.#origin, quorum, pages) === FULL) {

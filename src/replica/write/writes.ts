@@ -15,7 +15,7 @@ import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts
 import { versionForSize } from "./legacy-sizes.ts";
 import { LongWrites } from "./long-writes.ts";
 import { workSignatureOf } from "./pending-work.ts";
-import { limitScriptPages } from "./script-pages.ts";
+import { limitScripts } from "./script-limits.ts";
 import { splitOf } from "./split.ts";
 import type { VersionGate } from "./version-gate.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -102,7 +102,7 @@ export class Writes {
     if (!command.isPlain) {
       const signature = workSignatureOf(command, args);
       if (signature !== undefined && !this.#queue.work.admits(signature)) return this.#queue.later(origin);
-      limitScriptPages(this.#engine, this.#queue, request, wanted);
+      limitScripts(this.#engine, this.#queue, request, wanted);
       if (signature !== undefined) return this.#queue.addSlowWrite(logged, db, origin, wanted, signature);
     }
     return this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);

@@ -8,7 +8,14 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { mayWait } from "../../protocol/commands/table.ts";
 import type { PushMessage } from "../../protocol/push-message.ts";
 import { BROKEN, COMMAND, PARTIAL } from "../../protocol/request-decoder.ts";
-import { FULL, LATER, type Origin, type Request, type Verdict } from "../../replica/contract.ts";
+import {
+  FULL,
+  LATER,
+  type Origin,
+  type Request,
+  type ScriptMemory,
+  type Verdict,
+} from "../../replica/contract.ts";
 import type { ClientContext } from "../context.ts";
 import type { Server } from "../server.ts";
 import { ClientState } from "./client-state.ts";
@@ -182,6 +189,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       readLagMs: 0,
       writeQuorum: 0,
     };
+  }
+
+  get scriptMemory(): ScriptMemory {
+    return this.server.reservations;
   }
 
   received(buffer: Buffer, length: number): boolean {

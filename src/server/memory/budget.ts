@@ -183,4 +183,4 @@ const unevictableShare = 0.25;
  */
 const etcdMarginShare = 0.05;
 /** The fraction by which the consumers of a queue or stream may exceed the default maxmemory, to drain it. */
-const drainMarginShare = 0.125;
+export const drainMarginShare = 0.125;

@@ -1,4 +1,5 @@
 import { commandsById } from "../../engine/commands/index.ts";
+import { requestGrowth } from "../../engine/executor/write-memory.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 
@@ -37,19 +38,6 @@ export class MemoryLimit {
     this.#credit = 0;
   }
 }
-
-/** Returns the memory that a command may allocate to store its arguments. */
-export function requestGrowth(args: Arguments): number {
-  return (args.to - args.from + smallBytes) * growthMax;
-}
-
-/** Fixed overhead added to the size of each request, so that tiny requests are not underestimated. */
-const smallBytes = 64;
-/**
- * Maximum ratio of allocated memory to counted request size. It covers record headers, rounding to fixed
- * record sizes, and the index entry.
- */
-const growthMax = 4;
 
 /**
  * Whether the request's length bounds the memory that the command allocates. This is false for COPY, which

@@ -1,15 +1,15 @@
 import { limits } from "../../base/limits.ts";
-import type { Replica, Request } from "../../replica/contract.ts";
+import { requestGrowth } from "../../engine/executor/write-memory.ts";
+import type { Replica, Request, ScriptMemory } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
 import type { Waiter } from "../pause.ts";
-import type { MemoryBudget } from "./budget.ts";
+import { drainMarginShare, type MemoryBudget } from "./budget.ts";
 import type { Evictor } from "./evictor.ts";
-import { requestGrowth } from "./limit.ts";
 
 interface Parts {
   readonly replica: Replica;
   readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
-  readonly budget: Pick<MemoryBudget, "freeBytes" | "isExhausted">;
+  readonly budget: Pick<MemoryBudget, "freeBytes" | "countedBytes" | "isExhausted">;
   readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
 }
 
@@ -18,7 +18,7 @@ interface Parts {
  * may allocate. When the reservations exceed this member's share of the free memory, further writes wait until the
  * pending ones are applied, and are then checked against the real memory use. An estimate never causes OOM.
  */
-export class Reservations {
+export class Reservations implements ScriptMemory {
   readonly #parts: Parts;
   /** The reservations since the last time at which no write was pending. */
   #reservedBytes = 0;
@@ -40,6 +40,24 @@ export class Reservations {
     this.#reservedBytes += replica.store.growth.add(command, args, db);
     // The evictor has its own limit on the size of pending requests.
     if (!evictor.isOn) this.#reservedBytes += requestGrowth(args);
+  }
+
+  get isLimited(): boolean {
+    return this.#parts.settings.maxmemoryBytes > 0;
+  }
+
+  allowance(): readonly [softBytes: number, hardBytes: number] {
+    const { settings, budget, evictor } = this.#parts;
+    const { maxmemoryBytes, hasDefaultLimit } = settings;
+    const unlimited = Number.POSITIVE_INFINITY;
+    if (maxmemoryBytes === 0) return [unlimited, unlimited];
+    const freeBytes = maxmemoryBytes - budget.countedBytes;
+    const marginBytes = maxmemoryBytes * drainMarginShare;
+    // A cache is always full, and evicts keys after the scripts have run.
+    if (evictor.isOn || evictor.awaitsLeader)
+      return [unlimited, Math.max(freeBytes, 0) + Math.max(marginBytes, cacheMarginBytesMin)];
+    const softBytes = Math.max(freeBytes, 0) + maxmemoryBytes * limits.pendingWritesShare;
+    return [softBytes, hasDefaultLimit ? freeBytes + marginBytes : unlimited];
   }
 
   /** Whether a write that may allocate memory has to wait for the pending ones. */
@@ -108,3 +126,6 @@ export class Reservations {
     this.#parts.replica.store.growth.reset();
   }
 }
+
+/** Lets the scripts in flight store a few large values even in a small cache. */
+const cacheMarginBytesMin = 32 * 2 ** 20;

@@ -22,7 +22,14 @@ export const scriptUserCommands: EngineCommands = {
   "kvorum|full": { run: runAs, since: 7, allocates: "script", event: "none", isTransaction: true },
   "kvorum|exhausted": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
   "kvorum|nolease": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
+  "kvorum|scriptgrowth": { run: limitGrowth, since: 9, allocates: "none", event: "none" },
 };
+
+/** KVORUM SCRIPTGROWTH soft hard: covers the following scripts of this log entry, in case memory fills up before they run. */
+function limitGrowth({ args, state, out }: Execution): void {
+  state.growthLimit.set(Number(args.text(2)), Number(args.text(3)));
+  out.ok();
+}
 
 function runAs(x: Execution): void {
   const { args, db, state, out } = x;

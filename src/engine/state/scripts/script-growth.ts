@@ -6,7 +6,7 @@ import { storedBytesAt } from "../../structures/collections/size.ts";
 
 /**
  * Remembers how much memory script calls have allocated on this member, to predict it for similar calls. It is
- * not replicated, and no reply depends on it.
+ * not replicated. It makes calls wait for memory that growth-limit.ts would otherwise have to reject.
  */
 export class ScriptGrowth {
   /** The last signature that could not be predicted, until a call with it has been measured. */

@@ -200,6 +200,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "kvorum|forget",
     "kvorum|part",
     "kvorum|present",
+    "kvorum|scriptgrowth",
     "kvorum|scriptpages",
     "kvorum|unblock",
     "kvorum|used",

@@ -1,0 +1,58 @@
+import { type Tables, tables } from "../tables/tables.ts";
+import { TextRows } from "../tables/text-rows.ts";
+
+/**
+ * Enforces maxmemory for scripts that are already in the log. Memory use differs between members, so all of them
+ * keep a running total of the bytes that scripts have added (scripts/added-bytes.ts). A proposer adds its free memory to
+ * the total that it has applied, and logs the sum as a limit. That covers the entries in flight of all members.
+ */
+export class GrowthLimit {
+  /** The running total. It changes only when a transaction commits, so none is rejected halfway. */
+  totalBytes = 0;
+  /** Whether the current log entry has limits. Otherwise its scripts are not measured. */
+  isOn = false;
+  #uncommittedBytes = 0;
+  #softBytes = 0;
+  #hardBytes = 0;
+  readonly #rows: TextRows;
+
+  constructor(store: Tables) {
+    this.#rows = new TextRows(store, tables.scriptGrowth);
+  }
+
+  /** Sets the limits on `totalBytes` until the next log entry. */
+  set(softBytes: number, hardBytes: number): void {
+    this.isOn = true;
+    this.#softBytes = softBytes;
+    this.#hardBytes = hardBytes;
+  }
+
+  /** Whether the soft limit is exceeded, so that scripts run as they do above maxmemory. */
+  get isFull(): boolean {
+    return this.totalBytes > this.#softBytes;
+  }
+
+  /** Counts the net growth of a script. Returns false if it must be rolled back because of the hard limit. */
+  add(bytes: number): boolean {
+    this.#uncommittedBytes += bytes;
+    return bytes <= 0 || this.totalBytes <= this.#hardBytes;
+  }
+
+  commit(): void {
+    if (this.#uncommittedBytes === 0) return;
+    this.totalBytes += this.#uncommittedBytes;
+    this.#uncommittedBytes = 0;
+    this.#rows.set("", `${this.totalBytes}`);
+  }
+
+  undo(): void {
+    this.#uncommittedBytes = 0;
+  }
+
+  reload(): void {
+    this.totalBytes = Number(this.#rows.get(""));
+  }
+}
+
+export const overGrowthLimit =
+  "OOM concurrent scripts have stored more than fits into 'maxmemory': this one has changed nothing. Try again, or send fewer at once";

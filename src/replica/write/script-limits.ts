@@ -1,0 +1,46 @@
+import type { Engine } from "../../engine/engine.ts";
+import { forEachWithin } from "../../engine/executor/within.ts";
+import { introducedIn } from "../../engine/version.ts";
+import { noOrigin } from "../apply/applier.ts";
+import { encodeCall } from "../caller.ts";
+import { LATER, type Request } from "../contract.ts";
+import type { WriteQueue } from "./write-queue.ts";
+
+/**
+ * Must be called directly before a write is queued. If it runs a script, puts the script's memory limits into the
+ * same log entry: the pages that `Executor.hasRoomFor` has assumed while page numbers are scarce, and the growth
+ * that maxmemory allows. A queue that has no capacity for a limit has none for the write either.
+ */
+export function limitScripts(
+  { executor, growthLimit, version }: Engine,
+  queue: WriteQueue,
+  { command, args, origin: { scriptMemory } }: Pick<Request, "command" | "args" | "origin">,
+  quorum: number,
+): void {
+  const { open } = queue;
+  const pages = executor.scriptPagesMax;
+  const limitsPages = pages < Number.POSITIVE_INFINITY && !open.limitsScripts;
+  const limitsGrowth =
+    scriptMemory !== undefined &&
+    (scriptMemory.isLimited || open.growthLimits !== undefined) &&
+    version >= introducedIn.scriptGrowthLimits;
+  if (!limitsPages && !limitsGrowth) return;
+  let hasScript = false;
+  forEachWithin(command, args, ({ id }) => {
+    hasScript ||= executor.table.commandsById[id]?.allocates === "script";
+  });
+  if (!hasScript) return;
+  if (limitsPages)
+    open.limitsScripts =
+      queue.addWrite(encodeCall(["KVORUM", "SCRIPTPAGES", pages]), 0, noOrigin, quorum, pages) === LATER;
+  if (!limitsGrowth) return;
+  const [softBytes, hardBytes] = scriptMemory.allowance();
+  const soft = growthLimit.totalBytes + Math.ceil(softBytes);
+  const hard = growthLimit.totalBytes + Math.ceil(hardBytes);
+  if (soft === open.growthLimits?.[0] && hard === open.growthLimits[1]) return;
+  if (
+    queue.addWrite(encodeCall(["KVORUM", "SCRIPTGROWTH", `${soft}`, `${hard}`]), 0, noOrigin, quorum, 0) ===
+    LATER
+  )
+    open.growthLimits = [soft, hard];
+}
