@@ -1,5 +1,4 @@
 import { Fifo } from "../../base/fifo.ts";
-import { WaitJob } from "./jobs/broadcast.ts";
 import type { Job, Part } from "./jobs/job.ts";
 import type { LinkUser, ShardLink } from "./link.ts";
 import { memberUnfit, slotsRequest } from "./link-protocol.ts";
@@ -93,7 +92,7 @@ export class Lane implements LinkUser {
       link.user = this;
       for (const { job, part } of this.#sent) write(link, job, part);
       const first = this.oldest!;
-      if (!first.mayBlock && !(first instanceof WaitJob))
+      if (!first.mayBlock)
         this.#links.watchIfDelayed(first.startMs, () => {
           if (this.oldest === first) link.destroy();
         });
