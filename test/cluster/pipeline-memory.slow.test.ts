@@ -135,6 +135,18 @@ for (const [name, wrap] of Object.entries(wrappers)) {
   });
 }
 
+test("copies of a value that a script made larger than predicted exceed maxmemory by at most one", async () => {
+  for (const isChain of [false, true])
+    for (const client of [leader, follower]) {
+      await empty();
+      const call = (await mispredicted(size))("0");
+      const copies = Array.from({ length: count }, (_, i) => ["COPY", `${isChain ? i : 0}`, `${i + 1}`]);
+      await client.pipeline([call, ...copies]);
+      const keys = Number(await leader.call("DBSIZE")) - 2;
+      assert.ok(keys >= freeBytes / size - 3 && keys <= freeBytes / size + 1, `${keys} keys`);
+    }
+});
+
 test("many connections exceed maxmemory by at most one command", async () => {
   const clients = await Promise.all(Array.from({ length: count }, () => cluster.client(followerId)));
   for (const name of ["SET", "SETBIT", "MULTI"]) await check(name, clients, 1);

@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import { keyPositions, keySpecsOf, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import type { State } from "../state/state.ts";
@@ -24,6 +24,12 @@ export class Growth {
   #largestBytes = 0;
   /** Whether a pending write moves values away from their keys. */
   #hasMoves = false;
+  #hasScripts = false;
+  /**
+   * Marks, by hash, the keys that pending scripts may have made larger than predicted. A script can also write
+   * keys that it does not declare, so the keys of each later command that copies data are marked too.
+   */
+  readonly #uncertainKeys = new Uint8Array(2 ** hashBits);
 
   constructor(state: State, table: CommandTable) {
     this.#state = state;
@@ -49,6 +55,8 @@ export class Growth {
     this.#requestBytes = 0;
     this.#largestBytes = 0;
     this.#hasMoves = false;
+    if (this.#hasScripts) this.#uncertainKeys.fill(0);
+    this.#hasScripts = false;
   }
 
   #addTransaction(item: Arguments): number {
@@ -122,8 +130,10 @@ export class Growth {
     let storedBytes = 0;
     let pendingBytes = this.#requestBytes;
     for (const spec of keySpecsOf(command)) {
-      if (spec.use.startsWith("OW")) continue;
       for (const at of keyPositions(spec, args, 0) ?? []) {
+        const isUncertain = this.#hasScripts && (this.#markUncertain(args, at) || this.#hasMoves);
+        if (spec.use.startsWith("OW")) continue;
+        if (isUncertain) return unknown;
         storedBytes += storedBytesAt(keyspace, args, at);
         pendingBytes += this.#largestBytes;
       }
@@ -153,8 +163,21 @@ export class Growth {
     // The call will fail with NOSCRIPT. A pending command that loads the script has its own estimate.
     if (bytes === unknown && runner.script === "hash" && !scripts.has(args.text(at + 1).toLowerCase()))
       return 0;
+    this.#hasScripts = true;
+    const keysEnd = Math.min(at + 3 + parseKeyCount(args, at + 2), args.count);
+    for (let i = at + 3; i < keysEnd; i++) this.#markUncertain(args, i);
     this.#creates(bytes);
     return this.#largestBytes;
+  }
+
+  /** Adds a key to `#uncertainKeys`, and returns whether it may have been there already. */
+  #markUncertain({ bytes, start, end }: Arguments, index: number): boolean {
+    let hash = 0;
+    for (let i = start[index]!; i < end[index]!; i++) hash = Math.imul(hash + bytes[i]!, 0x9e3779b1);
+    const slot = hash >>> (32 - hashBits);
+    const wasMarked = this.#uncertainKeys[slot] === 1;
+    this.#uncertainKeys[slot] = 1;
+    return wasMarked;
   }
 
   /** Records that a pending write may create a value of this size, and returns the size. */
@@ -177,6 +200,7 @@ function bitfieldEnd(args: Arguments): number {
   return Math.ceil(bits / 8);
 }
 
+const hashBits = 16;
 const unknown: number = Number.POSITIVE_INFINITY;
 /** LZF expands a payload up to 88 times, and its elements take more space in a tree than in a listpack. */
 const restoreFactor = 128;
