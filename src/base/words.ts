@@ -8,6 +8,13 @@ export function viewOf(bytes: Uint8Array): DataView {
   return otherView(bytes);
 }
 
+/** Empties the cache of `viewOf`, which may hold the last reference to a large buffer. */
+export function clearViewCache(): void {
+  viewOf(new Uint8Array(0));
+  cachedBuffers.fill(lastBytes);
+  cachedViews.fill(lastView);
+}
+
 function otherView(bytes: Uint8Array): DataView {
   let slot = cachedBuffers.indexOf(bytes);
   if (slot < 0) {

@@ -285,7 +285,10 @@ export class EtcdServer implements CallHost {
       },
     });
     const unread: UnreadOutput = new UnreadOutput(connection.output, client.memory, this.clock);
-    client.memory.onCutOff = () => this.#flushSoon(connection);
+    client.memory.onCutOff = () => {
+      connection.discardOutput();
+      this.#flushSoon(connection);
+    };
     this.#grpc.add(connection);
     return connection;
   }

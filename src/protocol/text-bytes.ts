@@ -1,3 +1,5 @@
+import { noteAllocation } from "../base/memory/allocations.ts";
+
 /** Maximum string length for which a JavaScript loop is faster than `Buffer.write`. */
 const loopCharactersMax = 32;
 /** Maximum string length for which `String.fromCharCode` is faster than `Buffer.toString`. */
@@ -20,7 +22,10 @@ export function writeText(buffer: Buffer, at: number, text: string): number {
 
 /** Returns buffer[from, to) as a latin1 string. Short ones are built without the cost of a native call. */
 export function readText(buffer: Buffer, from: number, to: number): string {
-  if (to - from > shortCharactersMax) return buffer.toString("latin1", from, to);
+  if (to - from > shortCharactersMax) {
+    if (to - from > 65_536) noteAllocation(to - from);
+    return buffer.toString("latin1", from, to);
+  }
   const codes = codesByLength[to - from] ?? [];
   for (let i = 0; i < codes.length; i++) codes[i] = buffer[from + i]!;
   return String.fromCharCode(...codes);

@@ -126,6 +126,7 @@ export class Server implements ServerContext {
     const containerBytes = containerBytesOf(settings, parts.process);
     this.settings = new Settings(settings, Math.min(memoryBytes, containerBytes), openFilesMax);
     this.#collector = new Collector(parts.process, parts.clock, containerBytes);
+    this.#collector.onCollected = () => this.clientMemory.evictReaders();
     const memory = memberMemoryOf(containerBytes, parts.process);
     this.ownLimits = limitsWithin(memory);
     this.memoryReport = new MemoryReport(this.replica, parts.nodeId, memory);

@@ -20,7 +20,7 @@ const names = new Set([
   "lua-values",
   "writes-when-full",
   "long-members",
-  "grpc-calls",
+  "script-during-grpc",
   "pipelined-groups",
   ...Object.keys(memoryLoads),
 ]);

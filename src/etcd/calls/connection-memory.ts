@@ -49,8 +49,13 @@ export class ConnectionMemory implements CountedClient {
 
   /** Records that the unread output has grown or shrunk by `bytes`, which include the new responses. */
   outputChanged(bytes: number): void {
-    this.#host.clientMemory.responseBytes += bytes - this.#newResponseBytes;
+    const { clientMemory } = this.#host;
+    clientMemory.responseBytes += bytes - this.#newResponseBytes;
     this.#newResponseBytes = 0;
+    if (bytes === 0 || this.isGone) return;
+    const unreadBytes = (clientMemory.readers.get(this) ?? 0) + bytes;
+    if (unreadBytes > 0) clientMemory.readers.set(this, unreadBytes);
+    else clientMemory.readers.delete(this);
   }
 
   cutOff(reason: string): void {
@@ -63,6 +68,7 @@ export class ConnectionMemory implements CountedClient {
   close(): void {
     this.isGone = true;
     this.outputChanged(0);
+    this.#host.clientMemory.readers.delete(this);
     this.#host.clientMemory.release(this);
   }
 }

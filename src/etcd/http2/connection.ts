@@ -137,6 +137,11 @@ export class Http2Connection implements SocketHandler, FrameHandler {
     this.closed(undefined);
   }
 
+  /** Frees the queued responses before `destroy`. It notifies no handler, so it may be called during a command. */
+  discardOutput(): void {
+    for (const stream of this.#streams.values()) stream.drop();
+  }
+
   /** Writes pending frames to the socket, as far as flow control allows. */
   flush(): void {
     if (this.#isGone) return;

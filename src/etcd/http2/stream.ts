@@ -69,8 +69,11 @@ export class Http2Stream {
     const at = this.waitingBytes === 0 ? this.#send(bytes, from, to) : from;
     if (at === to) return true;
     const rest = bytes.subarray(at, to);
+    const part = isImmutable ? rest : copyForQueue(rest);
+    // Any allocation can evict the client, which drops this stream.
+    if (this.#hasEnded) return false;
     this.#waiting ??= new Fifo();
-    this.#waiting.push(isImmutable ? rest : copyForQueue(rest));
+    this.#waiting.push(part);
     this.#outlet.waits(this);
     this.#wait(to - at, 1);
     return false;
@@ -105,7 +108,7 @@ export class Http2Stream {
     const part = this.#waiting?.peek();
     if (part === undefined) return false;
     const at = this.#send(part, this.#sent, Math.min(part.length, this.#sent + framePayloadMax));
-    if (at === this.#sent) return false;
+    if (at === this.#sent || this.#waiting === undefined) return false;
     this.#wait(this.#sent - at, at === part.length ? -1 : 0);
     this.#sent = at;
     if (at === part.length) {

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { copyForQueue } from "../../base/memory/allocations.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { KeyChange, KeyState } from "../../engine/state/history/change-reader.ts";
 import type { ChangeBatch, PartEncoder } from "../../watches/contract.ts";
@@ -76,7 +77,7 @@ export class WatchEvents {
       fields.raw(events);
       const { buffer, length } = this.#answers.frame(revision, fields.buffer, 0, fields.length);
       fields.clear();
-      return Buffer.from(buffer.subarray(0, length));
+      return copyForQueue(buffer.subarray(0, length));
     });
   }
 }

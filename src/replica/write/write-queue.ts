@@ -97,7 +97,8 @@ export class WriteQueue {
 
   /** Announces how many bytes of a large write are still to be added, so that they share few buffers. */
   expect(bytes: number): void {
-    this.#slab.expectedBytes = bytes;
+    // A buffer lives as long as any of its entries is cached, so a small container needs small ones.
+    this.#slab.expectedBytes = Math.min(bytes, this.#bytesMax / 2);
   }
 
   addRead(args: Arguments, db: number, origin: Origin, mode: ReadMode, quorum: number): Verdict {

@@ -34,6 +34,8 @@ export class ClientMemory {
   newReplyBytes = 0;
   /** Bytes of the unread etcd responses, including those that `bytes` exempts or does not count yet. */
   responseBytes = 0;
+  /** The etcd clients that have unread responses, and the bytes of those. */
+  readonly readers: Map<CountedClient, number> = new Map();
   readonly #server: Server;
   /** The clients whose memory is counted, on any port. */
   readonly #clients = new Set<CountedClient>();
@@ -54,6 +56,26 @@ export class ClientMemory {
       this.responseBytes > settings.clientBytesMax / 2 &&
       parts.process.residentBytes() > settings.memoryBytes * share
     );
+  }
+
+  /**
+   * Disconnects the etcd clients with the most unread responses if the process is about to run out of memory,
+   * and returns whether it did. Unlike `enforce`, this may be called during any allocation, even in a script.
+   */
+  evictReaders(): boolean {
+    if (!this.hasTooManyResponses(limits.containerEvictShare)) return false;
+    const { settings, stats } = this.#server;
+    const before = stats.evictedClients;
+    let totalBytes = 0;
+    for (const [client, bytes] of [...this.readers].sort(([, a], [, b]) => a - b)) {
+      totalBytes += bytes;
+      if (totalBytes <= settings.clientBytesMax / 2) continue;
+      stats.evictedClients++;
+      client.cutOff(
+        `the node is near its memory limit, and this client has ${bytes} bytes of unread responses`,
+      );
+    }
+    return stats.evictedClients > before;
   }
 
   /** Sets the current memory use of `client`. */

@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { allocations } from "../../base/memory/allocations.ts";
+import { clearViewCache } from "../../base/words.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { HostProcess } from "../../platform/process.ts";
 
@@ -10,6 +11,8 @@ import type { HostProcess } from "../../platform/process.ts";
 export class Collector {
   readonly #process: HostProcess;
   readonly #clock: Clock;
+  /** Called after each collection, possibly during a command. Returns true if it has released more memory. */
+  onCollected: (() => boolean) | undefined;
   containerBytes: number;
   /** The lowest amount of allocated memory since the last collection. Only the excess can be new garbage. */
   #floorBytes = 0;
@@ -46,7 +49,9 @@ export class Collector {
     // Recent buffers of this size may not be resident yet, and more copies of a large value usually follow.
     const leftBytes = Math.max(headroomBytes - 2 * wantedBytes, untilStepBytes) - wantedBytes;
     if (leftBytes <= 0) {
+      clearViewCache();
       heap.collect();
+      if (this.onCollected?.()) heap.collect();
       this.#floorBytes = heap.allocatedBytes();
     }
     return leftBytes;
