@@ -139,6 +139,8 @@ test("copies of a value that a script made larger than predicted exceed maxmemor
   for (const isChain of [false, true])
     for (const client of [leader, follower]) {
       await empty();
+      // A member admits many COPY commands at once only after they have proved to be fast.
+      await client.pipeline(Array.from({ length: 2_000 }, (_, i) => ["COPY", `absent${i}`, "copy"]));
       const call = (await mispredicted(size))("0");
       const copies = Array.from({ length: count }, (_, i) => ["COPY", `${isChain ? i : 0}`, `${i + 1}`]);
       await client.pipeline([call, ...copies]);
