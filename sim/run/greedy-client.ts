@@ -25,6 +25,8 @@ export class GreedyClient implements Disposable {
   /** The members that have not completed their write yet, each with its last error. */
   readonly starved: Map<string, string> = new Map();
   isLeaking = true;
+  /** The number of commands without a reply. */
+  pending = 0;
 
   static isIn(seed: number): boolean {
     return seed % 8 === 7;
@@ -68,8 +70,10 @@ export class GreedyClient implements Disposable {
     }
     const events = { settlement: this.#settlement, executed: () => {} };
     const link = new ClientLink(alive, this.#scheduler, this.#random, events);
+    this.pending++;
     const answered = (reply: Reply): void => {
       if (!link.isOpen) return;
+      this.pending--;
       link.close();
       onReply(reply);
     };

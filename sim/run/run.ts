@@ -213,6 +213,8 @@ export class SimRun {
     greedy.isLeaking = false;
     for (const [id, error] of greedy.starved)
       this.#violations.add(`${id} completes no write after a client has leaked sessions: ${error}`);
+    // A command at a node outside the cluster is answered only at its timeout.
+    await this.#until(() => greedy.pending === 0, this.world.scheduler.nowMs + writeMsMax);
   }
 
   /** Checks the final state on one member, since all have the same state. */
