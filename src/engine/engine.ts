@@ -1,7 +1,11 @@
+import { endScratchTracking } from "../base/memory/scratch.ts";
 import { commandTable } from "./commands/index.ts";
 import { Executor } from "./executor/executor.ts";
 import { State } from "./state/state.ts";
 import { introducedIn } from "./version.ts";
+
+// The imports above have loaded all commands.
+endScratchTracking();
 
 /**
  * The deterministic state machine: a State with an Executor for all commands. The same entries produce the same state and the

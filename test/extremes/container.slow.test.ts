@@ -21,6 +21,7 @@ const names = new Set([
   "writes-when-full",
   "long-members",
   "script-during-grpc",
+  "long-elements",
   "pipelined-groups",
   ...Object.keys(memoryLoads),
 ]);

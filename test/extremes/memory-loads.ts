@@ -148,6 +148,23 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       ].flatMap((step) => [step, single("DEL", "b")]);
     }),
   }),
+  // Each command family has scratch objects, which could keep a request or a deleted value alive.
+  "long-elements": (scale) => {
+    const value = "v".repeat(Math.min(30 * scale, 60) * MiB);
+    const lines = [
+      "RPUSH b V; LINDEX b 0; LPOS b V; LSET b 0 V; LREM b 0 V",
+      "HSET b f V; HGET b f; HSETNX b f V; HGETALL b; HDEL b V",
+      "SADD b V; SISMEMBER b V; SMEMBERS b; SREM b V",
+      "ZADD b 1 V; ZSCORE b V; ZRANK b V; ZRANGE b 0 0; ZREM b V",
+      "XADD b * f V; XRANGE b - +",
+      "APPEND b V; GETRANGE b 0 -1; GETDEL b; PFADD b V",
+      "GEOADD b 1 1 V; GEOPOS b V",
+    ];
+    const commands = lines.flatMap((line) => [...line.split("; "), "DEL b"]);
+    return {
+      steps: commands.map((line) => stepOf(line.split(" ").map((word) => (word === "V" ? value : word)))),
+    };
+  },
   "many-arguments": (scale) => ({
     steps: growing(125_000, 1_500_000 * Math.min(scale, 2), (count) => {
       const words = times(count - (count % 2), String);

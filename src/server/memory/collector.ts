@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { allocations } from "../../base/memory/allocations.ts";
+import { releaseScratch } from "../../base/memory/scratch.ts";
 import { clearViewCache } from "../../base/words.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { HostProcess } from "../../platform/process.ts";
@@ -35,7 +36,10 @@ export class Collector {
 
   #check(): void {
     const delayMs = Math.min(Math.max(this.#collectIfNeeded(0) / growthBytesPerMs, checkMsMin), checkMsMax);
-    this.#timer = this.#clock.after(delayMs, () => this.#check());
+    this.#timer = this.#clock.after(delayMs, () => {
+      releaseScratch();
+      this.#check();
+    });
   }
 
   /** Collects garbage if `wantedBytes` more would be near the limit. Returns the bytes left until then. */

@@ -1,3 +1,4 @@
+import { releaseScratch } from "../../base/memory/scratch.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Heap } from "../../platform/process.ts";
 import type { Replica } from "../../replica/contract.ts";
@@ -30,6 +31,7 @@ export class Releaser {
 
   tick(): void {
     if (this.#replica.trouble?.everything !== undefined) return;
+    releaseScratch();
     const { eviction } = this.#replica.store;
     const nowMs = this.#clock.monotonicMs();
     // Defragmentation is paced by writes, and would take minutes without them.

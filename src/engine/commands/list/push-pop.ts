@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { stepsPerListEnd } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
@@ -40,7 +39,6 @@ const list = new List();
 /** The destination list of LMOVE. */
 const target = new List();
 const element = new Span();
-const noElement = new Span();
 
 /**
  * Pushes the elements one by one, so LPUSH reverses their order. `creates` is false for LPUSHX and RPUSHX.
@@ -53,9 +51,6 @@ function push(x: Execution, end: End, creates: boolean): void {
     list.insert(end === "left" ? 0 : list.count, readArgument(x, 2, element));
     for (let i = 3; i < args.count; i++) list.insertBeside(readArgument(x, i, element), end === "right");
     x.extraWork += (args.count - 3) * stepsPerListEnd;
-    // These spans would keep a large request in memory until the next push.
-    if (args.to - args.from > limits.wholeArgumentBytesMax)
-      list.elements.item.key.assign(element.assign(noElement));
   }
   x.out.integer(list.count);
 }

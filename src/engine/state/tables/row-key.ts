@@ -17,6 +17,12 @@ export class RowKey extends Span {
     this.set(this.#buffer, 0, 0);
   }
 
+  override releaseAbove(bytesMax: number): void {
+    if (this.#buffer.length <= bytesMax) return;
+    this.#buffer = Buffer.alloc(256);
+    this.set(this.#buffer, 0, 0);
+  }
+
   clear(): this {
     this.to = 0;
     return this;

@@ -1,11 +1,22 @@
+import { type Scratch, trackIfShared } from "../../../base/memory/scratch.ts";
 import { compareRanges, copyBytes, viewOf } from "../../../base/words.ts";
 
 /** A range of bytes in a borrowed buffer: an argument of a request, or an element in the engine's memory. */
-export class Span {
+export class Span implements Scratch {
   bytes: Buffer = noBytes;
   view: DataView = noView;
   from = 0;
   to = 0;
+
+  constructor() {
+    trackIfShared(this);
+  }
+
+  releaseAbove(bytesMax: number): void {
+    if (this.bytes.length <= bytesMax) return;
+    this.bytes = noBytes;
+    this.view = noView;
+  }
 
   get length(): number {
     return this.to - this.from;

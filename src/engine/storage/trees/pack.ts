@@ -1,3 +1,4 @@
+import { type Scratch, trackIfShared } from "../../../base/memory/scratch.ts";
 import { compareRanges, copyRange } from "../../../base/words.ts";
 import { type Item, type Shape, Span } from "./item.ts";
 import { compareScores } from "./scores.ts";
@@ -17,7 +18,7 @@ import { compareScores } from "./scores.ts";
  * A pack is scanned from the front. It holds a few kilobytes at most, so a search takes tens of nanoseconds
  * and benefits from CPU prefetching.
  */
-export class Pack {
+export class Pack implements Scratch {
   bytes: Buffer = noBytes;
   view: DataView = noView;
   /** The byte offsets at which the items start and end (exclusive). */
@@ -36,6 +37,16 @@ export class Pack {
   /** Cached item offsets for backward steps. `offsets[slot]` is known for slots below `#indexed`. */
   #offsets: Int32Array = noOffsets;
   #indexed = 0;
+
+  constructor() {
+    trackIfShared(this);
+  }
+
+  releaseAbove(bytesMax: number): void {
+    if (this.bytes.length <= bytesMax) return;
+    this.bytes = noBytes;
+    this.view = noView;
+  }
 
   open(bytes: Buffer, view: DataView, first: number, end: number, count: number, shape: Shape): void {
     this.bytes = bytes;

@@ -1,4 +1,5 @@
 import { joinInt64 } from "../../../base/int64.ts";
+import { type Scratch, trackIfShared } from "../../../base/memory/scratch.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { compareRanges, viewOf } from "../../../base/words.ts";
 import { writeNumber } from "../../../protocol/text-bytes.ts";
@@ -13,7 +14,7 @@ import type { Pack } from "../../storage/trees/pack.ts";
  *
  *     open ──► first, last ──► id, isDeleted, fields ──► readField, readValue … ──► next, back
  */
-export class Block {
+export class Block implements Scratch {
   /** The number of live entries, and of deleted ones that still take space. */
   count = 0;
   deleted = 0;
@@ -46,6 +47,16 @@ export class Block {
   #fieldAt = 0;
   #textAt = 0;
   #textsLeft = 0;
+
+  constructor() {
+    trackIfShared(this);
+  }
+
+  releaseAbove(bytesMax: number): void {
+    if (this.#bytes.length <= bytesMax) return;
+    this.#bytes = noBytes;
+    this.#view = viewOf(noBytes);
+  }
 
   /** Opens the block in the current row of a leaf. */
   open(leaf: Pack): void {
