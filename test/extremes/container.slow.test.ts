@@ -26,7 +26,7 @@ const names = new Set([
   ...Object.keys(memoryLoads),
 ]);
 
-for (const name of [...names].slice(0, testSize(5, names.size)))
+for (const name of [...names].slice(0, testSize(6, names.size)))
   test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
     assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
   });
