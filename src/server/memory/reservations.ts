@@ -24,6 +24,8 @@ export class Reservations implements ScriptMemory {
   #reservedBytes = 0;
   /** The cached limit for `#reservedBytes`; 0 if it has to be recomputed. */
   #shareBytes = 0;
+  /** The memory in use at a revision. Summing it for each script of a pipeline would be slow. */
+  #counted: { readonly revision: number; readonly bytes: number } | undefined;
   #members = 1;
   #isWaiting = false;
   readonly #held = new Set<Waiter>();
@@ -51,7 +53,9 @@ export class Reservations implements ScriptMemory {
     const { maxmemoryBytes, hasDefaultLimit } = settings;
     const unlimited = Number.POSITIVE_INFINITY;
     if (maxmemoryBytes === 0) return [unlimited, unlimited];
-    const freeBytes = maxmemoryBytes - budget.countedBytes;
+    const { revision } = this.#parts.replica.store;
+    if (this.#counted?.revision !== revision) this.#counted = { revision, bytes: budget.countedBytes };
+    const freeBytes = maxmemoryBytes - this.#counted.bytes;
     const marginBytes = maxmemoryBytes * drainMarginShare;
     // A cache is always full, and evicts keys after the scripts have run.
     if (evictor.isOn || evictor.awaitsLeader)
@@ -80,6 +84,7 @@ export class Reservations implements ScriptMemory {
 
   /** Called at the end of an event loop iteration, since the memory in use may have changed. */
   forgetShare(): void {
+    this.#counted = undefined;
     this.#shareBytes = 0;
   }
 
