@@ -69,6 +69,7 @@ export interface Execution {
 
 /** The part of the Executor that a handler may use. */
 export interface NestedExecutor {
+  readonly table: { readonly commandsById: readonly ({ readonly allocates: unknown } | undefined)[] };
   /** Tracks which IF/ELSE branch of the running transaction is executed. */
   readonly branch: Branch;
   /** Whether `command` is an engine command that the cluster's engine version supports. */

@@ -50,6 +50,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     return;
   }
   client.isMemoryFull = isFull && allowsFullMemory !== true;
+  if (isLimited) client.unmeasuredBytes = requestGrowth(x.args);
   const before = out.length;
   const isMeasured = !isRead && !client.isMemoryFull && state.scriptGrowth.shouldMeasure();
   const signature = isMeasured ? signatureOf(x.keyspace, x.command, x.args, 0) : 0;

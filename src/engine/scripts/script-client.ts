@@ -52,6 +52,8 @@ export class ScriptClient {
   hasTooManyLeases = false;
   /** The net growth caused by the script, if its log entry has a `GrowthLimit`. */
   addedBytes = 0;
+  /** The bytes of small string writes that need not be measured, because admission has reserved them. */
+  unmeasuredBytes = 0;
   /** Number of `redis.log` calls that the script has made. */
   logged = 0;
   readonly out: ReplyWriter = new ReplyWriter();
@@ -164,7 +166,7 @@ export class ScriptClient {
     if (command.isWrite) this.isMemoryFull = false;
     const { state, args, db, out } = this;
     const { errors } = out;
-    const isMeasured = state.growthLimit.isOn && command.isWrite;
+    const isMeasured = state.growthLimit.isOn && command.isWrite && !this.#isCoveredByRequest(command);
     const before = isMeasured ? bytesOfTargets(state.keyspaces[db]!, command, args) : 0;
     budget.steps -= this.#executor.executeInside(command, args, db, out, budget.steps);
     if (budget.steps < 0) throw new Exhausted();
@@ -216,6 +218,12 @@ export class ScriptClient {
     const grown = allocateBuffer(Math.min(2 * (used + more), Math.floor(bytesMax), limits.commandBytesMax));
     this.#bytes.copy(grown, 0, 0, used);
     this.#bytes = grown;
+  }
+
+  #isCoveredByRequest({ id }: Command): boolean {
+    if (this.addedBytes !== 0 || this.#executor.table.commandsById[id]?.allocates !== "request") return false;
+    this.unmeasuredBytes -= 2 * (this.args.to - this.args.from);
+    return this.unmeasuredBytes >= 0;
   }
 
   /** Resets the client after a script, and releases buffers that grew for a large command. */

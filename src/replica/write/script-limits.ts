@@ -25,10 +25,11 @@ export function limitScripts(
     (scriptMemory.isLimited || open.growthLimits !== undefined) &&
     version >= introducedIn.scriptGrowthLimits;
   if (!limitsPages && !limitsGrowth) return;
-  let hasScript = false;
-  forEachWithin(command, args, ({ id }) => {
-    hasScript ||= executor.table.commandsById[id]?.allocates === "script";
-  });
+  let hasScript = executor.table.commandsById[command.id]?.allocates === "script";
+  if (!hasScript)
+    forEachWithin(command, args, ({ id }) => {
+      hasScript ||= executor.table.commandsById[id]?.allocates === "script";
+    });
   if (!hasScript) return;
   if (limitsPages)
     open.limitsScripts =
