@@ -85,6 +85,7 @@ export const unknownSinceOutdated =
 
 /** The error for writes that had not been proposed when the leader's snapshot replaced the state. */
 export const notApplied = "CLUSTERDOWN the leader has changed: this was not applied, try again";
+export const stopped = "CLUSTERDOWN this member is stopping: this was not applied, try another member";
 export const noLeader = "CLUSTERDOWN no leader is known: this was not applied, try again";
 /** The error for a command that timed out while it waited for earlier ones, or for the disk. */
 export const notStarted =

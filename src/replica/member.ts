@@ -29,7 +29,7 @@ import {
   type Verdict,
   type WriteTracer,
 } from "./contract.ts";
-import { notStarted } from "./errors.ts";
+import { notStarted, stopped } from "./errors.ts";
 import { type Lag, LagHistory } from "./members/lag.ts";
 import { Pipeline, type PipelineParts } from "./pipeline.ts";
 import type { Reads } from "./read/reads.ts";
@@ -116,6 +116,10 @@ export class Member implements Replica, Administration {
 
   submit(request: Request): Verdict {
     const { args, origin } = request;
+    if (!this.#pipeline.isOpen) {
+      origin.out.error(stopped);
+      return DONE;
+    }
     request.command = routedScript(this.#engine, request.command, args);
     const { command } = request;
     if (this.#reads.isBusyWith(origin)) return FULL;

@@ -14,7 +14,7 @@ import { type AppliedState, ApplyProgress } from "./apply/progress.ts";
 import type { Condition } from "./condition.ts";
 import { Consensus, type ConsensusParts } from "./consensus/consensus.ts";
 import type { ConsensusHost } from "./consensus/host.ts";
-import { notApplied, unknownInTime } from "./errors.ts";
+import { notApplied, stopped, unknownInTime } from "./errors.ts";
 import { AppliedReports } from "./members/applied-reports.ts";
 import { MembershipChanges } from "./members/changes.ts";
 import { Holders, noRound } from "./members/holders.ts";
@@ -109,6 +109,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   #wantsRun = false;
   #isRunning = false;
   #isOpen = true;
+  #closed: Promise<void> | undefined;
   /** The value of `Users.writes` when the commit index was last saved. */
   #savedUserWrites: number;
   /** When the leader was lost, in monotonic ms; Infinity while one is known. */
@@ -294,8 +295,18 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   }
 
   /** Waits until all accepted commands are answered, then stops consensus. */
-  async close(): Promise<void> {
-    if (!this.queue.isIdle) {
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  /** Whether commands can still be executed. */
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  async #close(): Promise<void> {
+    if (this.#isOpen && !this.queue.isIdle) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });
@@ -303,6 +314,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.consensus.notices.flush();
     this.#isOpen = false;
     this.consensus.stop();
+    // The caller of the last command may have submitted another one since.
+    this.queue.failAll(unknownInTime, stopped);
     this.changes.failAll();
     this.reads.close();
   }

@@ -374,3 +374,11 @@ test("a failed snapshot is retried only after a delay", async () => {
   assert.equal(tries, 2);
   await run.close();
 });
+
+test("a write that a background task submits during the shutdown fails, and the shutdown ends", async () => {
+  const run = await DurableRun.start(new SimDisk());
+  await run.durable.replica.close();
+  const reply = run.client().call("SET", "late", "1");
+  await run.close();
+  assert.match(await reply, /^-CLUSTERDOWN this member is stopping/);
+});
