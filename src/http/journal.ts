@@ -4,7 +4,7 @@ import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/to
 import type { ServerContext } from "../server/context.ts";
 import type { ClusterEvent } from "./api.ts";
 import { EventList } from "./event-list.ts";
-import { type Refusals, refusalsOf } from "./refusals.ts";
+import { type Refusals, refusalsOf, withCount } from "./refusals.ts";
 
 /**
  * Records cluster events and their causes as seen by this node. It detects events by polling the state that
@@ -59,7 +59,7 @@ export class Journal {
       if (added <= 0) continue;
       const key = `${this.#id} ${reason}`;
       const sum = added + Number.parseInt(this.events.get(key)?.text ?? "0", 10);
-      this.events.record({ key, kind: "refusal", grade: "bad", text: `${sum} ${text}` });
+      this.events.record({ key, kind: "refusal", grade: "bad", text: withCount(sum, text) });
     }
     this.#refusals = now;
   }

@@ -20,11 +20,11 @@ export function endedConnectionsOf({
     [
       "clients-per-address",
       stats.rejectedForAddress + address,
-      "connections were refused: their host reached clients-per-address",
+      "connections were refused: the host reached clients-per-address",
     ],
-    ["login-timeout", stats.loginTimeouts, "clients were disconnected: they did not log in in time"],
-    ["tls handshake", handshake, "connections were closed: their TLS handshake failed"],
-    ["tls-plain", plain, "connections were refused: they did not use TLS"],
+    ["login-timeout", stats.loginTimeouts, "clients were disconnected: login-timeout expired"],
+    ["tls handshake", handshake, "connections were closed: the TLS handshake failed"],
+    ["tls-plain", plain, "connections were refused: TLS was not used"],
     [
       "maxmemory-clients",
       stats.evictedClients,
@@ -33,7 +33,7 @@ export function endedConnectionsOf({
     [
       "client-output-buffer-limit",
       stats.overflowedClients,
-      "clients were disconnected: they exceeded client-output-buffer-limit",
+      "clients were disconnected: client-output-buffer-limit was exceeded",
     ],
     ["protocol error", stats.protocolErrors, "connections were closed: protocol error"],
   ];
@@ -50,6 +50,11 @@ export function refusalsOf(server: ServerContext): Refusals {
   );
 }
 
+/** Puts a count before a description, which starts with a plural noun and its verb. */
+export function withCount(count: number, text: string): string {
+  return `${count} ${count === 1 ? text.replace("s ", " ").replace(" were ", " was ") : text}`;
+}
+
 /**
  * Descriptions of rejected commands, by error code. Errors caused by a mistake in the command itself are not
  * listed.
@@ -59,10 +64,10 @@ const reasons: Readonly<Record<string, string>> = {
   MISCONF: "writes were refused: the disk is full or has failed",
   CLUSTERDOWN: "commands were refused: no leader was known",
   NOREPLICAS: "writes were refused: too few members could be reached",
-  UNKNOWN_OUTCOME: "writes had an unknown outcome: they may or may not have been applied",
-  UNDER_REPLICATED: "writes were applied, but too few members acknowledged them in time",
+  UNKNOWN_OUTCOME: "writes had an unknown outcome: the data may or may not have changed",
+  UNDER_REPLICATED: "writes were applied, but too few members acknowledged in time",
   BUSY: "commands were refused: the node was busy",
-  TOO_LARGE: "commands were refused: they exceeded a size limit",
+  TOO_LARGE: "commands were refused: a size limit was exceeded",
   NOAUTH: "commands were refused: the client had not logged in",
   NOPERM: "commands were refused: the user lacks permission",
 };

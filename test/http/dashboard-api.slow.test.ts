@@ -218,7 +218,7 @@ test("the overview reports each event once, with its reason", async () => {
     // A sample that is taken between two refusals divides them into two events.
     refused = 0;
     for (const { text } of overview.events.filter(({ kind }) => kind === "refusal"))
-      refused += Number(/^(\d+) connections were refused: maxclients was reached$/.exec(text)?.[1]);
+      refused += Number(/^(\d+) connection(?: was|s were) refused: maxclients was reached$/.exec(text)?.[1]);
   } while (refused < 3 || overview.samples.length < 2);
   assert.equal(refused, 3);
   assert.equal(overview.figures.keys, 50);
