@@ -205,6 +205,10 @@ export class Admission {
     if (maxmemoryBytes === 0) return false;
     if (evictor.isOn) return !evictor.admits(args.to - args.from, growsWithRequest(command));
     if (evictor.awaitsLeader) return false;
+    if (command.script !== undefined && this.#server.reservations.freeBytes >= 0) {
+      this.#memoryLimit.forget();
+      return false;
+    }
     return this.#memoryLimit.isExceeded(maxmemoryBytes, command, args);
   }
 

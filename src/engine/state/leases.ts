@@ -77,7 +77,7 @@ export class Leases {
 
   /** The approximate memory of all leases without their keys, in bytes. */
   get bytes(): number {
-    return this.count * leaseBytes;
+    return this.earliest === Number.POSITIVE_INFINITY ? 0 : this.count * leaseBytes;
   }
 
   get count(): number {

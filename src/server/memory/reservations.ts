@@ -48,14 +48,20 @@ export class Reservations implements ScriptMemory {
     return this.#parts.settings.maxmemoryBytes > 0;
   }
 
+  /** The free memory below maxmemory, computed once for each revision and event loop iteration. */
+  get freeBytes(): number {
+    const { settings, budget, replica } = this.#parts;
+    const { revision } = replica.store;
+    if (this.#counted?.revision !== revision) this.#counted = { revision, bytes: budget.countedBytes };
+    return settings.maxmemoryBytes - this.#counted.bytes;
+  }
+
   allowance(): readonly [softBytes: number, hardBytes: number] {
-    const { settings, budget, evictor } = this.#parts;
+    const { settings, evictor } = this.#parts;
     const { maxmemoryBytes, hasDefaultLimit } = settings;
     const unlimited = Number.POSITIVE_INFINITY;
     if (maxmemoryBytes === 0) return [unlimited, unlimited];
-    const { revision } = this.#parts.replica.store;
-    if (this.#counted?.revision !== revision) this.#counted = { revision, bytes: budget.countedBytes };
-    const freeBytes = maxmemoryBytes - this.#counted.bytes;
+    const { freeBytes } = this;
     const marginBytes = maxmemoryBytes * drainMarginShare;
     // A cache is always full, and evicts keys after the scripts have run.
     if (evictor.isOn || evictor.awaitsLeader)
