@@ -39,7 +39,7 @@ export class ProcessTree {
       try {
         process.kill(pid, "SIGKILL");
       } catch {
-        // It has exited since it was listed.
+        // The process has exited since it was listed.
       }
     }
   }

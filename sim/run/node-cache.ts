@@ -1,7 +1,7 @@
 import type { Engine } from "../../src/engine/engine.ts";
 import type { Clock } from "../../src/platform/clock.ts";
 import type { Command } from "../../src/protocol/commands/definition.ts";
-import type { Replica } from "../../src/replica/contract.ts";
+import type { Replica, ScriptMemory } from "../../src/replica/contract.ts";
 import { Evictor } from "../../src/server/memory/evictor.ts";
 
 /** A node's memory limit and eviction policy. */
@@ -15,7 +15,8 @@ const tickMs = 100;
 export const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
 
 /** Keeps a node's data below a limit, as src/server does. */
-export class NodeCache {
+export class NodeCache implements ScriptMemory {
+  readonly isLimited = true;
   readonly #evictor: Evictor;
 
   constructor(replica: Replica, engine: Engine, clock: Clock, { bytes, policy }: CacheOptions) {
@@ -35,6 +36,11 @@ export class NodeCache {
     });
     this.#evictor.leaderEvicts = true;
     clock.every(tickMs, () => this.#evictor.tick());
+  }
+
+  /** Rejects no script, but makes the members count their growth, which is part of the compared state. */
+  allowance(): readonly [softBytes: number, hardBytes: number] {
+    return [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
   }
 
   /** Evicts keys for a command that may need memory. Returns false if the command must be rejected. */

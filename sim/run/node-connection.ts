@@ -13,6 +13,7 @@ import {
   type ReadMode,
   type Replica,
   type Request,
+  type ScriptMemory,
   type Unavailability,
 } from "../../src/replica/contract.ts";
 import type { Settlement } from "../checkers/settlement.ts";
@@ -48,6 +49,7 @@ export interface ConnectionEvents {
  */
 export class NodeConnection implements Origin {
   readonly out: ReplyWriter;
+  readonly scriptMemory?: ScriptMemory;
   isGone = false;
   readonly #nodeProcess: NodeProcess;
   readonly #replica: Replica;
@@ -67,6 +69,7 @@ export class NodeConnection implements Origin {
     this.#nodeProcess = nodeProcess;
     this.#replica = nodeProcess.durable!.replica;
     this.#events = events;
+    if (nodeProcess.cache !== undefined) this.scriptMemory = nodeProcess.cache;
     this.out = new ConnectionOutput(nodeProcess.engine!, ({ bytes, from, to }, hasChanged) => {
       const { revision, now: time } = nodeProcess.engine!;
       const wire = bytes.toString("latin1", from, to);

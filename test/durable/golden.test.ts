@@ -207,6 +207,18 @@ async function writeOffers(run: DurableRun, key: string): Promise<void> {
   assert.equal(await client.call("LLEN", key), ":1\r\n");
 }
 
+/** Logs a script that is within its growth limit, and one that is not. */
+async function writeLimitedScripts(run: DurableRun): Promise<void> {
+  const grow = (softBytes: number): Promise<string> => {
+    const scriptMemory = { isLimited: true, allowance: () => [softBytes, Number.POSITIVE_INFINITY] };
+    const client = Object.assign(run.client(), { scriptMemory });
+    return client.call("EVAL", "return redis.call('append', 'grown', string.rep('x', 5000))", "0");
+  };
+  assert.match(await grow(0), /^:/);
+  assert.ok(run.engine.growthLimit.totalBytes > 0);
+  assert.match(await grow(-1), /^-OOM /);
+}
+
 async function writeGolden(folder: string): Promise<void> {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 4_096 });
@@ -223,6 +235,7 @@ async function writeGolden(folder: string): Promise<void> {
     for (const words of waiting) void run.client().call(...words);
     while (run.engine.waiters.count < waiters + waiting.length) await client.call("DBSIZE");
     await writeOffers(run, `offered ${isSaved}`);
+    await writeLimitedScripts(run);
     if (isSaved) await run.durable.save(true);
   }
   await client.call("KVORUM", "SCRIPTTIME", "20");
