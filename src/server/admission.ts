@@ -1,6 +1,7 @@
 import { commandsById } from "../engine/commands/index.ts";
 import { addsData } from "../engine/executor/write-memory.ts";
-import { overMaxmemory, tooManyLeases } from "../engine/scripts/script-client.ts";
+import { tooManyLeases } from "../engine/scripts/script-client.ts";
+import { overMaxmemory } from "../engine/state/scripts/growth-limit.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../protocol/commands/families/session.ts";

@@ -10,12 +10,11 @@ import type { Values } from "../../lua/value.ts";
 import { refusesMemory } from "../executor/command-work.ts";
 import type { Execution } from "../executor/execution.ts";
 import { requestGrowth } from "../executor/write-memory.ts";
-import { overGrowthLimit } from "../state/scripts/growth-limit.ts";
+import { overGrowthLimit, overMaxmemory } from "../state/scripts/growth-limit.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import { client } from "./redis-library.ts";
 import { writeValue } from "./reply.ts";
 import { rulesOf, scriptMemoryOf } from "./rules.ts";
-import { overMaxmemory } from "./script-client.ts";
 
 /** Estimated memory of one argument as a Lua value, excluding its text. */
 const bytesPerArgument = 48;

@@ -22,6 +22,7 @@ import type { Execution, NestedExecutor } from "../executor/execution.ts";
 import { slotRefusal } from "../executor/slot-check.ts";
 import { requestWork } from "../executor/work.ts";
 import { addsData } from "../executor/write-memory.ts";
+import { overMaxmemory } from "../state/scripts/growth-limit.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialOf, type User } from "../state/users/user.ts";
@@ -332,8 +333,6 @@ const denied: Readonly<Record<Denial["reason"], string>> = {
 };
 
 const nonLocalKey = "ERR Script attempted to access a non local key in a cluster node";
-
-export const overMaxmemory = "OOM command not allowed when used memory > 'maxmemory'.";
 
 export function errorOf(message: string): Table {
   return Table.of({ err: message, ignore_error_stats_update: true });

@@ -88,3 +88,13 @@ test("the total follows the real growth of all types", () => {
     assert.ok(ratio > 0.75 && ratio < 1.3, `${ratio}: ${script}`);
   }
 });
+
+test("a script that is aborted because the store is full does not count as too slow", (t) => {
+  const { engine } = newestClient();
+  const out = new ReplyWriter();
+  const throttled = t.mock.method(out, "exceededBudget");
+  const words = ["KVORUM", "EXHAUSTED", "default", "EVAL", `redis.call('DEL', 'a') ${fill("a")}`, 0];
+  engine.executor.execute(commandOf(words), argumentsOf(words), 0, out);
+  assert.match(show(decode(out)[0]!), /^-OOM /);
+  assert.equal(throttled.mock.callCount(), 0);
+});

@@ -56,3 +56,4 @@ export class GrowthLimit {
 
 export const overGrowthLimit =
   "OOM concurrent scripts have stored more than fits into 'maxmemory': this one has changed nothing. Try again, or send fewer at once";
+export const overMaxmemory = "OOM command not allowed when used memory > 'maxmemory'.";

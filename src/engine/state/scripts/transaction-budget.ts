@@ -4,7 +4,7 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerCompiledByte, stepsPerGeneratedByte, stepsPerMs } from "../../costs.ts";
 import { limitsOf, type ReplicatedLimits } from "../../replicated-limits.ts";
 import { pageBytes } from "../../storage/memory/pages.ts";
-import { overGrowthLimit } from "./growth-limit.ts";
+import { overGrowthLimit, overMaxmemory } from "./growth-limit.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
 import type { ScriptTime } from "./script-time.ts";
 
@@ -208,8 +208,8 @@ export class TransactionBudget {
    * limit is so low that no client can block the cluster for long.
    */
   recordAbort(out: ReplyWriter): void {
-    // Such a script has finished within its time limit.
-    if (this.error === overGrowthLimit) return;
+    // A full store is not the script's fault, and its client must learn of it without delay.
+    if (this.error === overGrowthLimit || this.error === overMaxmemory) return;
     const time = this.#time;
     if (time.isLegacy) {
       if (this.#aborted !== undefined) time.penalize(...this.#aborted, this.#now, this.#isRead);
