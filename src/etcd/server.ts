@@ -95,8 +95,8 @@ export class EtcdServer implements CallHost {
   /** When a leader was last known, in monotonic ms. */
   #sawLeaderMs = Number.NEGATIVE_INFINITY;
   #isStartingHistory = false;
-  /** The ACL change counter (`users.changes`) at the last permission recheck of all long-running calls. */
-  #reviewedAt = -1;
+  /** The users against which all long-running calls were last checked. */
+  #reviewedUsers: unknown;
 
   constructor(
     server: ServerContext,
@@ -182,7 +182,7 @@ export class EtcdServer implements CallHost {
     this.stats.began(path);
     const permissions = this.#services.auth.check(client, pass);
     pass.permissions = permissions;
-    pass.checkedAt = this.#server.replica.store.users.changes;
+    pass.checkedUsers = this.#server.access.users;
     const method = permissions === undefined ? found : withPermissionCheck(found, permissions);
     if (!this.#hasHistory() && writesKeys.test(path) && !client.isUnauthenticated) this.#startHistory();
     if (needsLeader && this.#isLeaderless()) throw noLeader;
@@ -196,9 +196,9 @@ export class EtcdServer implements CallHost {
 
   review(call: Call): void {
     const { pass: credentials } = call;
-    const { changes } = this.#server.replica.store.users;
-    if (credentials.checkedAt === changes || call.isOver) return;
-    credentials.checkedAt = changes;
+    const { users } = this.#server.access;
+    if (credentials.checkedUsers === users || call.isOver) return;
+    credentials.checkedUsers = users;
     try {
       const before = credentials.permissions;
       credentials.permissions = this.#services.auth.check(call.client, credentials);
@@ -324,9 +324,9 @@ export class EtcdServer implements CallHost {
     this.#guard.enforce();
     const nowMs = this.clock.monotonicMs();
     for (const connection of this.#grpc) connection.checkProgress(nowMs);
-    const { changes } = this.#server.replica.store.users;
-    if (changes !== this.#reviewedAt) for (const call of this.longCalls) this.review(call);
-    this.#reviewedAt = changes;
+    const { users } = this.#server.access;
+    if (users !== this.#reviewedUsers) for (const call of this.longCalls) this.review(call);
+    this.#reviewedUsers = users;
   }
 }
 

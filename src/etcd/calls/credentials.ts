@@ -7,6 +7,6 @@ export class CallCredentials {
   token = "";
   /** The user's permissions; undefined means unrestricted. */
   permissions: KeyPermissions | undefined;
-  /** The value of the ACL change counter when the permissions were last checked. */
-  checkedAt = -1;
+  /** The value of `AccessControl.users` when the permissions were last checked. */
+  checkedUsers: unknown;
 }

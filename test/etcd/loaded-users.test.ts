@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { loading } from "../../src/replica/errors.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+
+test("a watch ends if a snapshot from the leader has revoked its access", async () => {
+  await using front = await Front.start();
+  await using client = await GrpcClient.connect(front.port);
+  await using admin = await RawClient.connect(front.redis.port);
+  await admin.call("ACL", "SETUSER", "admin", "on", ">secret", "~*", "+@all");
+  await admin.call("AUTH", "admin", "secret");
+  const watch = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  watch.send({ create_request: { key: Buffer.from("key") } });
+  await watch.next();
+
+  const { replica } = front.redis.server;
+  Object.assign(replica, { trouble: loading });
+  replica.store.users.set("default", "off");
+  // This request has the call checked while the previous users are still in effect.
+  watch.send({ cancel_request: { watch_id: 99n } });
+  await client.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
+  Object.assign(replica, { trouble: undefined });
+
+  assert.equal(await admin.call("SET", "key", "value"), "OK");
+  await assert.rejects(watch.next(), { code: 14, message: /user have changed/ });
+});
