@@ -88,12 +88,13 @@ export class ProgressCheck {
 
   /** Must be called periodically. */
   tick(): void {
-    const { clock, consensus, condition } = this.#parts;
+    const { clock, consensus, condition, queue } = this.#parts;
     const nowMs = clock.monotonicMs();
     this.#observeLog(nowMs);
     if (this.#sinceMs === undefined) {
       if (!this.#isDue(nowMs)) return;
-      this.#sinceMs = this.#committedMs;
+      // A write can complete long after the last commit, and must not count for all later checks.
+      this.#sinceMs = Math.max(this.#committedMs, queue.writtenMs);
     }
     const { trouble } = condition;
     if (consensus.leaderId === undefined || (trouble?.everything ?? trouble?.everyWrite) !== undefined)
