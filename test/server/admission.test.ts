@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { HttpServer } from "../../src/http/http-server.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import type { Replica } from "../../src/replica/contract.ts";
+import { loading } from "../../src/replica/errors.ts";
 import { SentinelServer } from "../../src/sentinel/server.ts";
 import type { ServerSettings } from "../../src/settings/settings.ts";
 import { Front } from "../support/etcd/front.ts";
@@ -196,4 +197,12 @@ test("the Sentinel port answers a pipeline in order, apart from the clients of t
   );
   assert.equal(await operator.call("PUBLISH", "+sdown", "x"), 0);
   assert.doesNotMatch(String(await operator.call("CLIENT", "LIST")), /sub=1/);
+});
+
+test("a loading node rejects CONFIG SET requirepass, because it cannot store the password", async () => {
+  await using node = await startNode();
+  Object.assign(node.server.replica, { trouble: loading });
+  assert.match(String(await node.operator.call("CONFIG", "SET", "requirepass", "secret")), /^-LOADING/);
+  assert.equal(node.server.settings.requirepass, "");
+  assert.equal(await node.operator.call("CONFIG", "SET", "slowlog-max-len", "1"), "OK");
 });

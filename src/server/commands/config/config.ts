@@ -67,6 +67,12 @@ function set(client: ClientContext, args: Arguments): void {
     out.error(changes);
     return;
   }
+  // A loading member cannot store the password, and the one that it loads would replace it.
+  const unavailable = server.replica.trouble?.everything;
+  if (changes.requirepass !== undefined && unavailable !== undefined) {
+    out.error(unavailable);
+    return;
+  }
   const reply = (error?: Error): void => (error === undefined ? out.ok() : out.error(error.message));
   const steps = stepsFor(client, changes);
   if (steps.length === 0) {
