@@ -86,3 +86,15 @@ test("--reset-default-user at a single node restores the initial rules, and requ
     ["-WRONGPASS", "OK"],
   );
 });
+
+test("a login with a trailing NUL byte does not replace the stored password", async () => {
+  using folder = new TemporaryFolder();
+  {
+    await using node = await SpawnedNode.startIn(folder.path);
+    await using client = await RawClient.connect(node.port);
+    assert.equal(await client.call("CONFIG", "SET", "requirepass", "secret"), "OK");
+  }
+  await using node = await SpawnedNode.startIn(folder.path);
+  await login(node.port, "secret\0");
+  assert.equal(await login(node.port, "secret"), "OK");
+});

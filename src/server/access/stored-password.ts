@@ -70,6 +70,8 @@ export class StoredPassword {
 
   /** Called after a login that matched `hash`. Members need the password itself to accept each other's etcd tokens. */
   reveal(password: Buffer): void {
+    // scrypt ignores trailing NUL bytes, so this may not be the password that other clients send.
+    if (password.at(-1) === 0) return;
     this.#server.settings.update({ requirepass: password.toString() });
     this.hash = undefined;
   }
