@@ -4,6 +4,7 @@ import { type Clock, pause, type Timer } from "../platform/clock.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
 import { OutputPool } from "../protocol/output-pool.ts";
+import { catchUp } from "../replica/caller.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
 import { topologyOf } from "../server/cluster/topology.ts";
@@ -15,7 +16,7 @@ import { Client } from "./calls/client.ts";
 import type { CallCredentials } from "./calls/credentials.ts";
 import { CallDeadlines } from "./calls/deadlines.ts";
 import type { Store } from "./calls/lane.ts";
-import { codes, EtcdError, noLeader, stopped } from "./calls/status.ts";
+import { codes, EtcdError, errorOf, etcdError, noLeader, stopped } from "./calls/status.ts";
 import { UnreadOutput } from "./calls/unread-output.ts";
 import { FirstRanges } from "./first-ranges.ts";
 import { Gateway } from "./gateway/gateway.ts";
@@ -186,7 +187,26 @@ export class EtcdServer implements CallHost {
     const method = permissions === undefined ? found : withPermissionCheck(found, permissions);
     if (!this.#hasHistory() && writesKeys.test(path) && !client.isUnauthenticated) this.#startHistory();
     if (needsLeader && this.#isLeaderless()) throw noLeader;
+    if (!this.#server.access.early.isCaughtUp && changesCluster.test(path)) return this.#afterCatchUp(method);
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
+  }
+
+  /** Delays a unary method until this member has the cluster's current users, and authorizes the call again. */
+  #afterCatchUp(method: Method): Method {
+    const answer = async (call: Call, request: Buffer): Promise<void> => {
+      const error = await catchUp(this.#server.replica);
+      if (error !== "") throw etcdError(error);
+      this.#server.access.early.caughtUp();
+      this.review(call);
+      if (!call.isOver) method.answer!(call, request, 0, request.length);
+    };
+    return {
+      ...method,
+      answer: (call, bytes, from, to) =>
+        void answer(call, Buffer.from(bytes.subarray(from, to))).catch((error) =>
+          call.refused(errorOf(error)),
+        ),
+    };
   }
 
   answered({ path }: CallCredentials, method: Method | undefined, startMs: number, code: number): void {
@@ -344,3 +364,6 @@ function unknownMethod(path: string): EtcdError {
   const [, service = "", method = ""] = path.split("/");
   return new EtcdError(codes.unimplemented, `unknown method ${method} for service ${service}`);
 }
+/** The methods that change users or members. They do not pass admission control, which delays other writes. */
+const changesCluster =
+  /\/(?:Auth(?:En|Dis)able|(?:User|Role)(?:Add|Delete|Change|Grant|Revoke)|Member(?:Add|Remove|Promote)|MoveLeader)/;

@@ -26,3 +26,17 @@ test("a watch ends if a snapshot from the leader has revoked its access", async 
   assert.equal(await admin.call("SET", "key", "value"), "OK");
   await assert.rejects(watch.next(), { code: 14, message: /user have changed/ });
 });
+
+test("a put that waits for a snapshot fails if that has revoked its access", async () => {
+  await using front = await Front.start();
+  await using client = await GrpcClient.connect(front.port);
+  const status = () => client.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
+  await status();
+  const { replica } = front.redis.server;
+  Object.assign(replica, { trouble: loading });
+  const put = client.call("KV/Put", ["PutRequest", { key: Buffer.from("key") }], "PutResponse");
+  await status();
+  replica.store.users.set("default", "off");
+  Object.assign(replica, { trouble: undefined });
+  await assert.rejects(put, { code: 14, message: /user have changed/ });
+});

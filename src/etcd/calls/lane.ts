@@ -27,6 +27,8 @@ export interface ReplyReceiver {
   /** Like `replied`, for a large response, which is the concatenation of `parts`. They remain valid. */
   repliedInParts?(revision: number, parts: Buffer[]): void;
   refused(error: EtcdError): void;
+  /** Ends the call if its user has lost permissions while the request was queued. */
+  review?(): void;
 }
 
 /**
@@ -138,6 +140,7 @@ export class RequestLane implements Origin {
     if (this.#isOffering) return;
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
       const { command, body, receiver: replyReceiver } = held;
+      replyReceiver.review?.();
       // Resubmit even a canceled read if the replica asked for its retry. The replica may have confirmed a
       // read index for it, which would be too old for a later read.
       const isWanted = replyReceiver.isOver !== true || (this.#isRetrying && !command.isWrite);

@@ -189,6 +189,10 @@ export class JsonCall implements Call, Output {
     this.#close(codes.ok);
   }
 
+  review(): void {
+    this.#host.review(this);
+  }
+
   refused(error: EtcdError): void {
     if (this.isOver) return;
     JsonCall.refuse(this.#response, error);

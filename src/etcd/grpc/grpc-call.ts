@@ -121,6 +121,10 @@ export class GrpcCall implements StreamHandler, Call {
     this.#finish(okTrailer, codes.ok);
   }
 
+  review(): void {
+    this.#host.review(this);
+  }
+
   refused({ code, message }: EtcdError): void {
     this.#finish(errorTrailer(code, message, !this.#hasBegun), code);
   }
