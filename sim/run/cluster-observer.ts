@@ -206,7 +206,7 @@ export class ClusterObserver implements NodeObserver {
     const { engine } = nodeProcess;
     if (engine!.now > this.clusterTime) this.clusterTime = engine!.now;
     // There is no valid state while a snapshot from the leader is being loaded.
-    if (!nodeProcess.isServing || nodeProcess.member!.trouble?.everything !== undefined) return;
+    if (!nodeProcess.isServing || nodeProcess.member!.unavailability?.everything !== undefined) return;
     const index = nodeProcess.member!.appliedIndex;
     if (index % hashEvery !== 0) return;
     const name = `${nodeProcess.id} ${nodeProcess.node.incarnation} ${index}`;

@@ -128,7 +128,7 @@ export class NodeConnection implements Origin {
   #offer(call: Call): boolean {
     const command = commandOf(call.args);
     const refusal =
-      refusalOf(this.#replica.trouble, command) ??
+      refusalOf(this.#replica.unavailability, command) ??
       (this.#nodeProcess.cache?.hasRoomFor(command) === false ? outOfMemory : undefined);
     // A rejection must also be sent in request order.
     if (refusal !== undefined && this.isWaiting) return false;
@@ -202,9 +202,11 @@ class ConnectionOutput extends ReplyWriter {
 }
 
 /** Returns the error with which src/server rejects a command while the replica is unavailable, if any. */
-function refusalOf(trouble: Unavailability | undefined, command: Command): string | undefined {
-  if (trouble === undefined) return undefined;
-  if (trouble.everything !== undefined) return trouble.everything;
+function refusalOf(unavailability: Unavailability | undefined, command: Command): string | undefined {
+  if (unavailability === undefined) return undefined;
+  if (unavailability.everything !== undefined) return unavailability.everything;
   const isWrite = command.isWrite || command.name === "exec";
-  return isWrite ? (trouble.everyWrite ?? (command.denyOom ? trouble.growth : undefined)) : undefined;
+  return isWrite
+    ? (unavailability.everyWrite ?? (command.denyOom ? unavailability.growth : undefined))
+    : undefined;
 }

@@ -24,7 +24,7 @@ const triesMax = 8;
 const changesMembers: readonly string[] = ["members", "amnesia", "old directory", "bit flip"];
 
 function isHealthy({ alive }: SimNode): boolean {
-  return alive?.isServing === true && !alive.isClosing && alive.member!.trouble === undefined;
+  return alive?.isServing === true && !alive.isClosing && alive.member!.unavailability === undefined;
 }
 
 /**

@@ -35,7 +35,7 @@ export class TimeObserver {
       if (member === undefined) continue;
       const isRunning = machine.isUp && !machine.process!.isPaused;
       const leads = member.leads && member.appliedTerm === member.consensus.term;
-      if (isRunning && leads && member.trouble === undefined) this.#sample(machine, member, nowMs);
+      if (isRunning && leads && member.unavailability === undefined) this.#sample(machine, member, nowMs);
       else this.#serving.delete(member);
     }
   }

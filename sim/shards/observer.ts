@@ -42,7 +42,7 @@ export class ShardObserver {
       this.#steps.look(node);
       const { member } = node;
       if (member === undefined || member.appliedIndex === seen.index || !member.isBetweenEntries) continue;
-      if (node.running!.replica.trouble?.everything !== undefined) continue;
+      if (node.running!.replica.unavailability?.everything !== undefined) continue;
       seen.index = member.appliedIndex;
       // A new shard's first entry is a configuration, after which its state still names the parent.
       if (seen.index === member.placed.index) continue;

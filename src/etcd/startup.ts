@@ -33,7 +33,7 @@ export class StartupGate {
   }
 
   get isOpen(): boolean {
-    return this.#isStopped || (this.#hasStarted && this.#server.replica.trouble !== loading);
+    return this.#isStopped || (this.#hasStarted && this.#server.replica.unavailability !== loading);
   }
 
   /** Runs `task` once the gate is open, which may be immediately, or when it has timed out. */
@@ -67,9 +67,9 @@ export class StartupGate {
     const { replica, clock } = this.#server;
     let leaderlessSinceMs = clock.monotonicMs();
     while (!this.#isStopped && clock.monotonicMs() - leaderlessSinceMs < limits.etcdLeaderWaitMs) {
-      const isLoading = replica.trouble === loading;
+      const isLoading = replica.unavailability === loading;
       // A member with a failed or full disk may never catch up, and operators need its status.
-      if (!isLoading && replica.trouble !== undefined) break;
+      if (!isLoading && replica.unavailability !== undefined) break;
       const hasLeader = !isLoading && replica.status?.leaderId !== undefined;
       if (hasLeader && (await catchUp(replica)) === "") break;
       await pause(clock, pollIntervalMs);

@@ -129,7 +129,7 @@ export class Journal {
   }
 
   #checkDisk(): void {
-    const text = textOf(this.#server.replica.trouble);
+    const text = textOf(this.#server.replica.unavailability);
     if (text === this.#diskProblem) return;
     this.#diskProblem = text;
     if (text === "") this.#recordLocal("trouble", "disk", "good", `${this.#id} accepts writes again`);
@@ -168,8 +168,8 @@ function byId({ members }: Topology): ReadonlyMap<string, MemberInfo> {
  * Returns the disk problem (MISCONF) that causes writes to be rejected, or "" if there is none. Loading and
  * elections do not count.
  */
-function textOf(trouble: Unavailability | undefined): string {
-  const text = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth ?? "";
+function textOf(unavailability: Unavailability | undefined): string {
+  const text = unavailability?.everything ?? unavailability?.everyWrite ?? unavailability?.growth ?? "";
   return text.startsWith("MISCONF ") ? text.slice("MISCONF ".length) : "";
 }
 

@@ -263,14 +263,14 @@ function aboutStateCheck(text: MetricsText, server: ServerContext): void {
 }
 
 function aboutDisk(text: MetricsText, server: ServerContext): void {
-  const { persistence, trouble } = server.replica;
+  const { persistence, unavailability } = server.replica;
   if (persistence === undefined) return;
   const { logWriteTimes } = persistence;
   const { scheduledBackups } = server.parts;
   text
     .gauge("kvorum_disk_ok", "Whether the disk is healthy.", [persistence.diskState === "ok"])
     .gauge("kvorum_disk_full", "Whether writes are rejected for lack of disk space.", [
-      trouble === diskAlmostFull || trouble === diskFull,
+      unavailability === diskAlmostFull || unavailability === diskFull,
     ])
     .gauge("kvorum_log_bytes", "Size of the log on disk.", [persistence.logBytes])
     .gauge("kvorum_snapshot_time_seconds", "When the last snapshot was finished, in Unix seconds.", [

@@ -146,14 +146,15 @@ function stateAlarm({ replica, clock }: ServerContext): Alarm | undefined {
   return { severity: "warning", summary: "corrupt data was repaired", detail };
 }
 
-function unavailabilityAlarm({ replica: { trouble } }: ServerContext): Alarm | undefined {
-  if (trouble === corrupt) return undefined;
-  const error = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
+function unavailabilityAlarm({ replica: { unavailability } }: ServerContext): Alarm | undefined {
+  if (unavailability === corrupt) return undefined;
+  const error = unavailability?.everything ?? unavailability?.everyWrite ?? unavailability?.growth;
   return error === undefined ? undefined : refusalAlarm(error);
 }
 
-function stallAlarm({ replica: { stall, trouble } }: ServerContext): Alarm | undefined {
-  if (stall === undefined || (trouble?.everything ?? trouble?.everyWrite) !== undefined) return undefined;
+function stallAlarm({ replica: { stall, unavailability } }: ServerContext): Alarm | undefined {
+  if (stall === undefined || (unavailability?.everything ?? unavailability?.everyWrite) !== undefined)
+    return undefined;
   const { reason, advice } = stallTexts[stall.cause];
   const detail = `The member cannot complete requests, and is not ready. ${advice}`;
   return { severity: "critical", summary: reason, detail };

@@ -9,6 +9,8 @@ export interface PublicReplica
     Pick<Store, "eviction" | "events" | "users" | "isFull" | "revisionOf"> {
   /** The same object as `store.history`. */
   readonly changes: Store["history"];
+  /** The same as `unavailability`. */
+  readonly trouble: Replica["unavailability"];
 }
 
 export function publicReplica(replica: Replica): PublicReplica {
@@ -18,6 +20,7 @@ export function publicReplica(replica: Replica): PublicReplica {
     events: { value: store.events },
     changes: { value: store.history },
     users: { value: store.users },
+    trouble: { get: () => replica.unavailability },
     isFull: { get: () => store.isFull },
     revisionOf: { value: store.revisionOf.bind(store) },
   }) as PublicReplica;

@@ -92,8 +92,9 @@ export class ScheduledBackups implements BackupState {
   #checkWhenServing(waitMs: number): Timer {
     const { clock, replica } = this.#parts;
     return clock.after(startPollMs, () => {
-      const { trouble, status } = replica;
-      const isStarting = trouble === loading || (trouble === undefined && status?.leaderId === undefined);
+      const { unavailability, status } = replica;
+      const isStarting =
+        unavailability === loading || (unavailability === undefined && status?.leaderId === undefined);
       if (isStarting && waitMs > startPollMs) this.#timer = this.#checkWhenServing(waitMs - startPollMs);
       else this.#work = this.#check();
     });

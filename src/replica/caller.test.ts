@@ -19,7 +19,7 @@ test("a call is submitted again after FULL, and resolves with its later reply", 
 
 test("a read-only node refuses a call that writes without submitting it", async () => {
   const target: CallTarget = {
-    trouble: { everything: undefined, everyWrite: "MISCONF the disk has failed", growth: undefined },
+    unavailability: { everything: undefined, everyWrite: "MISCONF the disk has failed", growth: undefined },
     submit({ origin }) {
       origin.out.integer(1);
       return DONE;

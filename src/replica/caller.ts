@@ -11,7 +11,7 @@ import { DONE, FULL, LATER, type Origin, type Replica, type Request, type Verdic
  * The target of an internal command: the replication layer (`Replica`), or a wrapper that applies further
  * checks first.
  */
-export type CallTarget = Pick<Replica, "submit"> & Partial<Pick<Replica, "trouble">>;
+export type CallTarget = Pick<Replica, "submit"> & Partial<Pick<Replica, "unavailability">>;
 
 /**
  * Options of an internal command. The defaults are database 0, linearizable reads and the configured write
@@ -86,8 +86,9 @@ export class Call implements Origin {
   submit(): Verdict {
     assert(!this.isWaiting, "a call is in flight at most once");
     this.#awaitsDrain = false;
-    const { trouble } = this.#target;
-    const error = trouble?.everything ?? (this.#request.command.isWrite ? trouble?.everyWrite : undefined);
+    const { unavailability } = this.#target;
+    const error =
+      unavailability?.everything ?? (this.#request.command.isWrite ? unavailability?.everyWrite : undefined);
     if (error !== undefined) {
       this.#onReply(new ReplyError(error));
       return DONE;

@@ -29,7 +29,7 @@ export class Condition {
   /** Why this member has left consensus. A failure is permanent. */
   #failure: Unavailability | undefined;
 
-  get trouble(): Unavailability | undefined {
+  get unavailability(): Unavailability | undefined {
     const failure = this.#failure;
     if (this.#stage === "serving") return failure ?? this.shortage;
     // A member that failed while installing a snapshot has a partial state, and can never serve from it.

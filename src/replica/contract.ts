@@ -55,7 +55,7 @@ export interface Replica {
   readonly waiting: WaitingCommands;
 
   /** Which commands are currently rejected, and why; undefined if none are. */
-  readonly trouble: Unavailability | undefined;
+  readonly unavailability: Unavailability | undefined;
 
   /** Set while this node has been unable to complete reads or writes for several seconds, whatever the cause. */
   readonly stall?: Stall | undefined;

@@ -68,7 +68,7 @@ export class DurableReplica implements Replica {
 
   submit(request: Request): Verdict {
     if (this.member !== undefined) return this.member.submit(request);
-    request.origin.out.error(this.trouble!.everything!);
+    request.origin.out.error(this.unavailability!.everything!);
     return DONE;
   }
 
@@ -76,8 +76,8 @@ export class DurableReplica implements Replica {
     return this.member?.afterPendingWrites(onEnd) ?? false;
   }
 
-  get trouble(): Unavailability | undefined {
-    return this.#condition.trouble;
+  get unavailability(): Unavailability | undefined {
+    return this.#condition.unavailability;
   }
 
   get stall(): Stall | undefined {

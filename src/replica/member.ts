@@ -166,8 +166,8 @@ export class Member implements Replica, Administration {
     return !this.#reads.isAtOnce && !this.#pipeline.check.hasCaughtUp;
   }
 
-  get trouble(): Unavailability | undefined {
-    return this.#condition.trouble;
+  get unavailability(): Unavailability | undefined {
+    return this.#condition.unavailability;
   }
 
   get status(): NodeStatus {
@@ -344,10 +344,10 @@ export class Member implements Replica, Administration {
   }
 
   /**
-   * Leaves consensus permanently. Pending commands get the error `outcome`, and `trouble` states which later commands are rejected.
+   * Leaves consensus permanently. Pending commands get the error `outcome`, and `unavailability` states which later commands are rejected.
    */
-  fail(trouble: Unavailability, outcome: string): void {
-    this.#condition.fails(trouble);
+  fail(unavailability: Unavailability, outcome: string): void {
+    this.#condition.fails(unavailability);
     this.#pipeline.fail(outcome);
   }
 }

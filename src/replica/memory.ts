@@ -38,7 +38,7 @@ const caller: Caller = { member: "memory", deadline: 0, session: 0, sequence: 0,
 export class MemoryReplica implements Replica {
   readonly store: EngineStore;
   readonly waiting: WaitingClients;
-  readonly trouble = undefined;
+  readonly unavailability = undefined;
   readonly persistence = undefined;
   readonly writeTimes = undefined;
   readonly status = undefined;

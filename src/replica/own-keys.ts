@@ -2,12 +2,12 @@ import { limits } from "../base/limits.ts";
 import type { ShardView } from "../engine/state/shard/shard-state.ts";
 import type { Replica, Store } from "./contract.ts";
 
-type Source = Pick<Replica, "store" | "trouble">;
+type Source = Pick<Replica, "store" | "unavailability">;
 
 /** Estimates the keys that a split has moved to another shard and that await deletion here. */
-export function foreignSizeOf({ store, trouble }: Source): ReturnType<ShardView["foreignSize"]> {
+export function foreignSizeOf({ store, unavailability }: Source): ReturnType<ShardView["foreignSize"]> {
   // A partly loaded database would give a wrong sample.
-  return trouble?.everything === undefined ? store.shard.foreignSize() : { keys: 0, bytes: 0 };
+  return unavailability?.everything === undefined ? store.shard.foreignSize() : { keys: 0, bytes: 0 };
 }
 
 /** Returns the metrics of a database without the keys of other shards, so that those of all shards add up. */

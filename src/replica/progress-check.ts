@@ -96,8 +96,11 @@ export class ProgressCheck {
       // A write can complete long after the last commit, and must not count for all later checks.
       this.#sinceMs = Math.max(this.#committedMs, queue.writtenMs);
     }
-    const { trouble } = condition;
-    if (consensus.leaderId === undefined || (trouble?.everything ?? trouble?.everyWrite) !== undefined)
+    const { unavailability } = condition;
+    if (
+      consensus.leaderId === undefined ||
+      (unavailability?.everything ?? unavailability?.everyWrite) !== undefined
+    )
       this.#probe = undefined;
     else if (!this.#hasPassed(this.#sinceMs)) this.#sendProbes(this.#sinceMs, nowMs);
     if (!this.#hasPassed(this.#sinceMs)) return;

@@ -136,8 +136,8 @@ export class Admission {
     const { replica } = this.#server;
     const options = { ...request, db };
     const target: CallTarget = {
-      get trouble() {
-        return replica.trouble;
+      get unavailability() {
+        return replica.unavailability;
       },
       submit: (step) =>
         this.#isPaused(step.origin, step.command, step.args, undefined) ? FULL : replica.submit(step),
@@ -160,7 +160,7 @@ export class Admission {
       !pause.isOn &&
       !this.#server.budget.wasExhausted &&
       !access.configured.isStarting &&
-      replica.trouble === undefined &&
+      replica.unavailability === undefined &&
       (settings.redirect !== "moved" || replica.leads || state.isLink)
     );
   }
@@ -267,11 +267,12 @@ export class Admission {
    * anyway.
    */
   #unavailable(command: Command): string {
-    const { trouble } = this.#server.replica;
-    if (trouble === undefined) return "";
-    if (trouble.everything !== undefined && !command.flags.includes("loading")) return trouble.everything;
+    const { unavailability } = this.#server.replica;
+    if (unavailability === undefined) return "";
+    if (unavailability.everything !== undefined && !command.flags.includes("loading"))
+      return unavailability.everything;
     if (!command.isWrite) return "";
-    return trouble.everyWrite ?? (command.denyOom ? trouble.growth : undefined) ?? "";
+    return unavailability.everyWrite ?? (command.denyOom ? unavailability.growth : undefined) ?? "";
   }
 
   /**
@@ -280,7 +281,7 @@ export class Admission {
    */
   #awaitsUsers({ state }: ClientContext, { flags }: Command): string {
     const { replica, access } = this.#server;
-    const error = replica.trouble?.everything;
+    const error = replica.unavailability?.everything;
     return error !== undefined && flags.includes("admin") && access.isUnproven(state) ? error : "";
   }
 

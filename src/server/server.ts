@@ -152,20 +152,20 @@ export class Server implements ServerContext {
     this.#history = new HistoryMaintenance(this.replica, this.clock, () => this.budget.overdueChanges());
     this.access = new AccessControl(this);
     const hasLeader = (): boolean =>
-      this.replica.trouble?.everything === undefined &&
+      this.replica.unavailability?.everything === undefined &&
       (this.replica.leads || this.replica.status?.leaderId !== undefined);
     this.watches = new WatchHub({
       reader: this.replica.store.history,
       clock: parts.clock,
       enableHistory: (db) => this.#history.keep(db),
       hasLeader,
-      isLoading: () => this.replica.trouble?.everything !== undefined,
+      isLoading: () => this.replica.unavailability?.everything !== undefined,
     });
     this.messages = new PubSubHub({
       ...parts,
       limits: this.ownLimits,
       events: this.replica.store.events,
-      isLoading: () => this.replica.trouble?.everything !== undefined,
+      isLoading: () => this.replica.unavailability?.everything !== undefined,
     });
     this.tracking = new Tracking({
       limits: this.ownLimits,

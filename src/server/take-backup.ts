@@ -40,8 +40,8 @@ export function refuseDivergent({ persistence }: Replica, failedChecks?: number)
 }
 
 /** Throws if the member has no usable state, for example while it loads a snapshot. */
-function refuseUnavailable({ trouble }: Replica): void {
-  if (trouble?.everything !== undefined) throw notCurrent(trouble.everything);
+function refuseUnavailable({ unavailability }: Replica): void {
+  if (unavailability?.everything !== undefined) throw notCurrent(unavailability.everything);
 }
 
 /**

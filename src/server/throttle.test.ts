@@ -8,19 +8,19 @@ import { Throttle } from "./throttle.ts";
 
 test("no trial run touches a state that is being loaded", () => {
   let trials = 0;
-  let trouble: Unavailability | undefined = loading;
+  let unavailability: Unavailability | undefined = loading;
   const store = {
     scripting: { scripts: 0, functions: 0, libraries: 0, limitMs: 5_000 },
     finishesWithin: () => ++trials > 0,
   };
-  const throttle = new Throttle(new TurnClock(), () => ({ store, trouble }));
+  const throttle = new Throttle(new TurnClock(), () => ({ store, unavailability }));
   const client = { state: { id: 1, user: "default", remoteAddress: "127.0.0.1:1" }, drain() {} };
   const request = { command: execCommand } as Request;
   throttle.recordAbort(client);
   throttle.recordAbort(client);
   throttle.holds(client, request);
   assert.equal(trials, 0);
-  trouble = undefined;
+  unavailability = undefined;
   throttle.holds(client, request);
   assert.equal(trials, 1);
 });

@@ -12,7 +12,7 @@ interface Client extends Waiter {
 }
 
 /** The parts of the replication layer that the throttle needs. */
-interface Target extends Pick<Replica, "trouble"> {
+interface Target extends Pick<Replica, "unavailability"> {
   readonly store: Pick<Store, "scripting" | "finishesWithin">;
 }
 
@@ -119,9 +119,9 @@ export class Throttle {
     if (offender === undefined || nowMs >= offender.untilMs || !includes(offender, client)) return false;
     if (nowMs < offender.nextTrialMs)
       return this.#hold(client, Math.min(offender.nextTrialMs, offender.untilMs) - nowMs);
-    const { store, trouble } = this.#replica();
+    const { store, unavailability } = this.#replica();
     // EXEC is admitted while a snapshot is being loaded. A trial run and its rollback would damage that state.
-    if (trouble?.everything !== undefined) return false;
+    if (unavailability?.everything !== undefined) return false;
     const trialMs = Math.max(Math.floor(store.scripting.limitMs / trialsPerLimit), limits.reducedScriptMsMin);
     const isShort = store.finishesWithin(trialMs, request);
     if (isShort === undefined) return this.#hold(client, trialMs);

@@ -36,7 +36,7 @@ export class OwnShard {
    */
   get isCurrent(): boolean {
     const { group } = this.#network.self;
-    const isLoaded = this.#server.replica.trouble?.everything === undefined;
+    const isLoaded = this.#server.replica.unavailability?.everything === undefined;
     const isKnown =
       group === undefined || group === this.#currentGroup || group === this.state.ownership.ticket;
     return isLoaded && isKnown && this.state.ownership.parent === undefined;

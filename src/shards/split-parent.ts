@@ -77,7 +77,8 @@ export class SplitParent {
     requests.onAction("get-ready", () => this.#getReady().then(() => ({})));
     requests.onAction("catch-up", async () => {
       const isLoading =
-        server.replica.trouble?.everything !== undefined || server.replica.status?.leaderId === undefined;
+        server.replica.unavailability?.everything !== undefined ||
+        server.replica.status?.leaderId === undefined;
       const late = pause(server.clock, caughtUpMs).then(() => "late");
       const isCaughtUp = !isLoading && (await Promise.race([catchUp(server.replica), late])) === "";
       return { isCaughtUp, keys: own.info.keys, tlsAuthClients: server.settings.tlsAuthClients };

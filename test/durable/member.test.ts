@@ -107,7 +107,7 @@ test("a failed write returns UNKNOWN_OUTCOME to its callers and MISCONF afterwar
   await one.call("SET", "a", "1");
   disk.inject({ call: "write", code: "EIO" });
   assert.match(await one.call("SET", "a", "2"), /^-UNKNOWN_OUTCOME the disk failed \(EIO\)/);
-  assert.match(run.durable.member.trouble?.everyWrite ?? "", /^MISCONF the disk failed \(EIO\)/);
+  assert.match(run.durable.member.unavailability?.everyWrite ?? "", /^MISCONF the disk failed \(EIO\)/);
   assert.match(await two.call("EXEC", "0", "0", "*2\r\n$3\r\nDEL\r\n$1\r\na\r\n"), /^-MISCONF/);
   assert.equal(await two.call("GET", "a"), "$1\r\n1\r\n");
   assert.equal(run.durable.diskState, "EIO");
@@ -154,16 +154,16 @@ test("a disk without space for the next segment refuses growth, lets data shrink
   disk.capacityBytes = files;
   const value = Buffer.alloc(1_000_000, "v");
   const { member } = run.durable;
-  for (let i = 0; member.trouble === undefined; i++) {
+  for (let i = 0; member.unavailability === undefined; i++) {
     assert.ok(i < 200, "the disk is full in the end");
     await client.call("SET", "big", value);
   }
-  assert.match(member.trouble.growth ?? "", /^MISCONF the disk is almost full/);
-  assert.equal(member.trouble.everyWrite, undefined);
+  assert.match(member.unavailability.growth ?? "", /^MISCONF the disk is almost full/);
+  assert.equal(member.unavailability.everyWrite, undefined);
   assert.equal(await client.call("DEL", "big"), ":1\r\n");
   assert.equal(run.durable.diskState, "ENOSPC");
   disk.capacityBytes = Number.POSITIVE_INFINITY;
-  while (member.trouble !== undefined) await new Promise(setImmediate);
+  while (member.unavailability !== undefined) await new Promise(setImmediate);
   assert.equal(run.durable.diskState, "ok");
   assert.equal(await client.call("SET", "a", "2"), "+OK\r\n");
   await run.close();

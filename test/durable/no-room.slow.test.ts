@@ -73,11 +73,11 @@ for (const [kind, refusals] of Object.entries(volumes)) {
     const client = run.client();
     const { member } = run.durable;
     let written = 0;
-    for (; member.trouble === undefined; written++) {
+    for (; member.unavailability === undefined; written++) {
       assert.ok(written < 500, "the disk is full in the end");
       assert.equal(await client.call("SET", `big${written}`, "v".repeat(100_000)), "+OK\r\n");
     }
-    assert.match(member.trouble.growth ?? "", /^MISCONF the disk is almost full/);
+    assert.match(member.unavailability.growth ?? "", /^MISCONF the disk is almost full/);
     assert.equal(await client.call("DEL", "k0"), ":1\r\n");
     const next = disk.crash("all-lost");
     run.die();
@@ -87,7 +87,7 @@ for (const [kind, refusals] of Object.entries(volumes)) {
     assert.equal(size, `:${keys - 1 + written}\r\n`);
     next.capacityBytes = Number.POSITIVE_INFINITY;
     next.isOutOfInodes = false;
-    while (again.durable.member.trouble !== undefined)
+    while (again.durable.member.unavailability !== undefined)
       await new Promise((resolve) => setTimeout(resolve, 20));
     assert.equal(await again.client().call("SET", "k0", "back"), "+OK\r\n");
     await again.close();

@@ -51,11 +51,11 @@ test("freed space is used while a snapshot is still being verified", async () =>
   await until(
     () =>
       run.durable.isSaving &&
-      member.trouble !== undefined &&
+      member.unavailability !== undefined &&
       disk.snapshotFiles().has("/data/snapshots/manifest.json"),
   );
   disk.capacityBytes = Number.POSITIVE_INFINITY;
-  await until(() => member.trouble === undefined);
+  await until(() => member.unavailability === undefined);
   assert.ok(run.durable.isSaving);
   run.die();
 });

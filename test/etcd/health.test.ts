@@ -28,8 +28,8 @@ function watchHealth(client: GrpcClient, service: string = "") {
   return call;
 }
 
-function setTrouble(front: Front, value: Unavailability | undefined): void {
-  Object.defineProperty(front.redis.server.replica, "trouble", { value, configurable: true });
+function setUnavailability(front: Front, value: Unavailability | undefined): void {
+  Object.defineProperty(front.redis.server.replica, "unavailability", { value, configurable: true });
 }
 
 test("the health service needs no login, grants none, and knows only the whole server", async () => {
@@ -46,12 +46,12 @@ test("a member that loads a snapshot is NOT_SERVING, and answers its calls after
   await using client = await GrpcClient.connect(front.port);
   const health = watchHealth(client);
   equal((await health.next()).value!.status, serving);
-  setTrouble(front, loading);
+  setUnavailability(front, loading);
   const put = client.call("KV/Put", ["PutRequest", { key }], "PutResponse");
   equal((await health.next()).value!.status, notServing);
   // The put was sent before this call on the same connection, so it has arrived.
   deepEqual(await check(client), { status: notServing });
-  setTrouble(front, undefined);
+  setUnavailability(front, undefined);
   ok((await put).header!.revision > 0n);
   equal((await health.next()).value!.status, serving);
   const stopped = front[Symbol.asyncDispose]();
@@ -64,7 +64,7 @@ test("calls time out at a member that keeps loading, and are not applied", { tim
   await using front = await Front.start({ writeTimeoutMs: 100 });
   await using client = await GrpcClient.connect(front.port);
   await check(client);
-  setTrouble(front, loading);
+  setUnavailability(front, loading);
   const timedOut = { code: 14, message: "etcdserver: request timed out" };
   const range = () => client.call("KV/Range", ["RangeRequest", { key }], "RangeResponse");
   const put = () => client.call("KV/Put", ["PutRequest", { key }], "PutResponse");
@@ -77,7 +77,7 @@ test("calls time out at a member that keeps loading, and are not applied", { tim
   using newcomer = await RawClient.connect(front.port);
   newcomer.send(Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
   equal((await newcomer.rest()).text, "");
-  setTrouble(front, undefined);
+  setUnavailability(front, undefined);
   deepEqual((await range()).kvs, []);
 });
 

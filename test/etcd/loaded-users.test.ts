@@ -16,12 +16,12 @@ test("a watch ends if a snapshot from the leader has revoked its access", async 
   await watch.next();
 
   const { replica } = front.redis.server;
-  Object.assign(replica, { trouble: loading });
+  Object.assign(replica, { unavailability: loading });
   replica.store.users.set("default", "off");
   // This request has the call checked while the previous users are still in effect.
   watch.send({ cancel_request: { watch_id: 99n } });
   await client.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
-  Object.assign(replica, { trouble: undefined });
+  Object.assign(replica, { unavailability: undefined });
 
   assert.equal(await admin.call("SET", "key", "value"), "OK");
   await assert.rejects(watch.next(), { code: 14, message: /user have changed/ });
@@ -33,10 +33,10 @@ test("a put that waits for a snapshot fails if that has revoked its access", asy
   const status = () => client.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
   await status();
   const { replica } = front.redis.server;
-  Object.assign(replica, { trouble: loading });
+  Object.assign(replica, { unavailability: loading });
   const put = client.call("KV/Put", ["PutRequest", { key: Buffer.from("key") }], "PutResponse");
   await status();
   replica.store.users.set("default", "off");
-  Object.assign(replica, { trouble: undefined });
+  Object.assign(replica, { unavailability: undefined });
   await assert.rejects(put, { code: 14, message: /user have changed/ });
 });

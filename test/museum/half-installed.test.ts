@@ -24,7 +24,7 @@ test("a member whose disk fails while loading the leader's snapshot reports that
   member.install = () => {
     install();
     member.fail(diskFailed("EIO"), unknownOutcome("EIO"));
-    meanwhile = member.trouble?.everything;
+    meanwhile = member.unavailability?.everything;
   };
   member.installed = (state) => {
     installed(state);
@@ -34,7 +34,7 @@ test("a member whose disk fails while loading the leader's snapshot reports that
   await until(() => isLoaded);
   for (const said of [
     meanwhile,
-    durable.member.trouble?.everything,
+    durable.member.unavailability?.everything,
     await back.client().call("SET", "a", "1"),
   ])
     assert.match(said ?? "nothing", /^-?MISCONF the disk failed while/);

@@ -13,7 +13,7 @@ test("a leader whose disk is full transfers leadership, and the cluster continue
   assert.equal(await client.call("SET", "first", "1"), "+OK\r\n");
   disk.capacityBytes = disk.usedBytes;
   const value = "v".repeat(500_000);
-  for (let i = 0; member.trouble === undefined; i++) {
+  for (let i = 0; member.unavailability === undefined; i++) {
     assert.ok(i < 200, "the disk is full in the end");
     await client.call("SET", `k${i}`, value);
   }
@@ -21,10 +21,10 @@ test("a leader whose disk is full transfers leadership, and the cluster continue
   const leader = cluster.nodes.get(await cluster.leader())!;
   // Far more than the full disk can take.
   for (let i = 0; i < 60; i++) assert.equal(await leader.client().call("SET", "more", value), "+OK\r\n");
-  assert.equal(leader.durable.member.trouble, undefined);
+  assert.equal(leader.durable.member.unavailability, undefined);
   const { appliedIndex } = leader.durable.member;
   disk.capacityBytes = Number.POSITIVE_INFINITY;
-  await until(() => member.trouble === undefined && member.appliedIndex >= appliedIndex);
+  await until(() => member.unavailability === undefined && member.appliedIndex >= appliedIndex);
   assert.equal(await client.call("GET", "first"), "$1\r\n1\r\n");
   await cluster.close();
 });

@@ -38,7 +38,7 @@ for (const hasSnapshots of [false, true]) {
     // The machine crashes: unsynced writes are lost, but the replica has them.
     stopMaster();
     const again = await cluster.startNode("n1", first);
-    await until(() => replica.durable.member.trouble !== undefined);
+    await until(() => replica.durable.member.unavailability !== undefined);
     replica = await cluster.startAgain("n2");
     assert.equal(await again.client().call("INCR", "kept"), ":6\r\n");
     await cluster.settled();
@@ -60,12 +60,12 @@ test("a replica that was killed before it resynced does so later", async () => {
   await replica.durable.sync();
   stopMaster();
   await cluster.startNode("n1", first);
-  await until(() => replica.durable.member.trouble !== undefined);
+  await until(() => replica.durable.member.unavailability !== undefined);
   cluster.kill("n2");
   // The directory is either marked or unchanged. If it is unchanged, the replica detects the loss again.
   const next = await cluster.startNode("n2", { members: [] });
   const isMarked = next.durable.member.appliedIndex === 0;
-  if (!isMarked) await until(() => next.durable.member.trouble !== undefined);
+  if (!isMarked) await until(() => next.durable.member.unavailability !== undefined);
   const last = isMarked ? next : await cluster.startAgain("n2");
   await cluster.settled();
   assert.equal(await last.client().call("GET", "lost"), "$-1\r\n");

@@ -53,12 +53,12 @@ test("a corrupt member refuses clients, also after a restart, and still counts t
   await bad.durable.supervisor.guard.repair.settled();
   cluster.kill(id);
   bad = await cluster.startNode(id);
-  assert.match(bad.durable.member.trouble?.everything ?? "", /^LOADING .* differs from the majority/);
+  assert.match(bad.durable.member.unavailability?.everything ?? "", /^LOADING .* differs from the majority/);
 
   cluster.kill(third);
   assert.equal(await cluster.nodes.get(leader)!.client().call("SET", "later", "1"), "+OK\r\n");
   cluster.loses = () => false;
-  await until(() => bad.durable.member.trouble === undefined);
+  await until(() => bad.durable.member.unavailability === undefined);
   cluster.kill(id);
   bad = await cluster.startNode(id);
   assert.equal(bad.durable.stateCheck.alarm, "none");

@@ -15,7 +15,7 @@ for (const [rule, expected] of [
     const run = await DurableRun.start(new SimDisk());
     const { replica } = run.durable;
     await run.client().call("SET", "key", "value");
-    const trouble = t.mock.getter(replica, "trouble", () => loading);
+    const unavailability = t.mock.getter(replica, "unavailability", () => loading);
     const server = makeServer({ replica, clock: run.clock, net: systemNet }, { writeTimeoutMs: 100 });
     t.after(() => server.close().then(() => run.die()));
     await server.listen("127.0.0.1", 0);
@@ -27,6 +27,6 @@ for (const [rule, expected] of [
     const info = String(await other.call("INFO"));
     assert.deepEqual([info.includes("loading:1"), info.includes("keys=")], [true, false]);
     await run.client().call("KVORUM", "USER", "default", rule);
-    trouble.mock.restore();
+    unavailability.mock.restore();
     assert.match(String(await subscribed), expected);
   });

@@ -159,7 +159,11 @@ test("every port refuses writes over maxmemory", async () => {
 test("every port refuses writes while the node is read-only, and Sentinel still answers", async () => {
   await using node = await startNode();
   const replica: { -readonly [Field in keyof Replica]: Replica[Field] } = node.server.replica;
-  replica.trouble = { everything: undefined, everyWrite: "MISCONF the disk has failed", growth: undefined };
+  replica.unavailability = {
+    everything: undefined,
+    everyWrite: "MISCONF the disk has failed",
+    growth: undefined,
+  };
   await node.refusesAll(/MISCONF the disk has failed/, /database space exceeded/);
   assert.equal(await node.resp.call("GET", "a"), null);
   assert.equal(await node.leaderPort(), String(node.server.port));
@@ -201,7 +205,7 @@ test("the Sentinel port answers a pipeline in order, apart from the clients of t
 
 test("a loading node rejects CONFIG SET requirepass, because it cannot store the password", async () => {
   await using node = await startNode();
-  Object.assign(node.server.replica, { trouble: loading });
+  Object.assign(node.server.replica, { unavailability: loading });
   assert.match(String(await node.operator.call("CONFIG", "SET", "requirepass", "secret")), /^-LOADING/);
   assert.equal(node.server.settings.requirepass, "");
   assert.equal(await node.operator.call("CONFIG", "SET", "slowlog-max-len", "1"), "OK");

@@ -59,7 +59,7 @@ test("a client that connected while the users were loading needs the default use
   using admin = await RawClient.connect(node.port);
   await admin.call("PING");
   const loading = { value: { everything: "LOADING" }, configurable: true, writable: true };
-  Object.defineProperty(replica, "trouble", loading);
+  Object.defineProperty(replica, "unavailability", loading);
   using early = await RawClient.connect(node.port);
   await early.call("PING");
   const { state } = [...node.server.clients.values()].at(-1)!;
@@ -68,7 +68,7 @@ test("a client that connected while the users were loading needs the default use
   assert.equal(await early.call("CONFIG", "SET", "timeout", "1"), "-LOADING");
   using listener = await RawClient.connect(node.port);
   assert.equal(await listener.call("MONITOR"), "OK");
-  Object.defineProperty(replica, "trouble", { ...loading, value: undefined });
+  Object.defineProperty(replica, "unavailability", { ...loading, value: undefined });
   await admin.call("ACL", "SETUSER", "default", "resetpass", ">secret");
   await listener.rest();
   assert.match(String(await early.call("GET", "a")), /^-NOAUTH/);
@@ -82,7 +82,7 @@ test("the users stay in effect while a snapshot replaces the state", async () =>
   const { replica } = node.server;
   using admin = await RawClient.connect(node.port);
   await admin.call("ACL", "SETUSER", "default", ">secret");
-  Object.defineProperty(replica, "trouble", { value: { everything: "LOADING" } });
+  Object.defineProperty(replica, "unavailability", { value: { everything: "LOADING" } });
   (replica.store.users as Users).remove("default");
   using client = await RawClient.connect(node.port);
   assert.match(String(await client.call("SUBSCRIBE", "news")), /^-NOAUTH/);

@@ -68,8 +68,8 @@ export class LateReplica implements Replica {
     };
   }
 
-  get trouble(): Unavailability | undefined {
-    return this.#inner.trouble;
+  get unavailability(): Unavailability | undefined {
+    return this.#inner.unavailability;
   }
 
   readonly writeTimes = undefined;

@@ -32,12 +32,12 @@ export class HealthService {
       },
     },
   };
-  readonly #replica: Pick<Replica, "trouble" | "stall">;
+  readonly #replica: Pick<Replica, "unavailability" | "stall">;
   /** The open Watch calls, each with the status that it was last sent. */
   readonly #watchers = new Map<Call, number>();
   #isStopping = false;
 
-  constructor(replica: Pick<Replica, "trouble" | "stall">) {
+  constructor(replica: Pick<Replica, "unavailability" | "stall">) {
     this.#replica = replica;
   }
 
@@ -58,8 +58,8 @@ export class HealthService {
   }
 
   get #status(): number {
-    const { trouble, stall } = this.#replica;
-    return this.#isStopping || (trouble?.everything ?? stall) !== undefined ? notServing : serving;
+    const { unavailability, stall } = this.#replica;
+    return this.#isStopping || (unavailability?.everything ?? stall) !== undefined ? notServing : serving;
   }
 
   #watch(call: Call): void {

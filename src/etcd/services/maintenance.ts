@@ -65,14 +65,14 @@ export function maintenanceService(
 }
 
 function statusOf(server: ServerContext): Draft<"StatusResponse"> {
-  const { store, status, trouble, stall, appliedIndex } = server.replica;
+  const { store, status, unavailability, stall, appliedIndex } = server.replica;
   const { bytes, usedBytes } = server.budget.etcdSize;
   const topology = topologyOf(server);
   const applied = BigInt(appliedIndex ?? store.revision);
   const problem =
-    trouble?.everything ??
-    trouble?.everyWrite ??
-    trouble?.growth ??
+    unavailability?.everything ??
+    unavailability?.everyWrite ??
+    unavailability?.growth ??
     (stall && stallTexts[stall.cause].reason);
   return {
     version: etcdVersion,
@@ -92,11 +92,11 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
  * members'. Each alarm clears automatically when its cause is gone.
  */
 function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
-  const { trouble, persistence } = server.replica;
+  const { unavailability, persistence } = server.replica;
   const { isFull } = server.replica.store;
   const self = topologyOf(server)?.self;
   if (self === undefined) return [];
-  const alarms = isFull || isOverLimit(server) || trouble?.growth !== undefined ? [noSpace] : [];
+  const alarms = isFull || isOverLimit(server) || unavailability?.growth !== undefined ? [noSpace] : [];
   if ((persistence?.stateCheck.alarm ?? "none") !== "none") alarms.push(corrupt);
   return alarms.map((alarm) => ({ memberID: numberOf(self.name), alarm }));
 }

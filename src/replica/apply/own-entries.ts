@@ -24,7 +24,7 @@ export interface OwnEntriesParts {
   readonly consensus: Consensus;
   readonly progress: ApplyProgress;
   readonly outages: Outages;
-  readonly condition: Pick<Condition, "trouble">;
+  readonly condition: Pick<Condition, "unavailability">;
   readonly offers: Pick<Confirmations, "findStalled">;
 }
 
@@ -81,7 +81,7 @@ export class OwnEntries {
   #logIdleTime(timeMs: number): void {
     const { engine, consensus, progress, condition } = this.#parts;
     if (timeMs - engine.now < limits.idleTimeEntryMs || consensus.isAlone || !this.#mayWrite()) return;
-    if (!engine.hasTtls || condition.trouble !== undefined) return;
+    if (!engine.hasTtls || condition.unavailability !== undefined) return;
     if (consensus.status().lastIndex > progress.applied.index) return;
     const payload = Buffer.alloc(batchHeaderBytes);
     writeBatchTime(payload, timeMs);

@@ -89,7 +89,8 @@ export class Repair {
   requested({ from, index }: RepairRequest): void {
     const { member, snapshotter, directory, clock } = this.#parts;
     const { consensus } = member;
-    if (!consensus.leads || member.trouble?.everything !== undefined || member.appliedIndex < index) return;
+    if (!consensus.leads || member.unavailability?.everything !== undefined || member.appliedIndex < index)
+      return;
     const newestIndex = directory.snapshots.newest()?.index ?? -1;
     if (this.#offeredIndex >= index && newestIndex >= index) consensus.sendSnapshot(from);
     else if (!snapshotter.isSaving && clock.monotonicMs() >= snapshotter.failedMs + retryMs) {

@@ -177,9 +177,9 @@ export class StateCheck {
 
   get #canHash(): boolean {
     const { member, engine } = this.#parts;
-    const { trouble, persistence } = member;
+    const { unavailability, persistence } = member;
     const isBusy = engine.image !== undefined || persistence.isSaving;
-    return !isBusy && trouble?.everything === undefined;
+    return !isBusy && unavailability?.everything === undefined;
   }
 
   /**

@@ -66,7 +66,7 @@ export class Writes {
   submit(request: Request): Verdict {
     const { command, args, db, origin, writeQuorum } = request;
     if (this.#condition.hasFailed) {
-      const { everything, everyWrite } = this.#condition.trouble!;
+      const { everything, everyWrite } = this.#condition.unavailability!;
       origin.out.error(everything ?? everyWrite!);
       return DONE;
     }

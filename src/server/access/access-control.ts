@@ -90,7 +90,7 @@ export class AccessControl {
 
   /** Whether the leader's snapshot is being loaded. The store has no users then, so the previous ones stay in effect. */
   get #isReplacingState(): boolean {
-    return this.#hasServed && this.#server.replica.trouble?.everything !== undefined;
+    return this.#hasServed && this.#server.replica.unavailability?.everything !== undefined;
   }
 
   /** All users by name. */
@@ -207,7 +207,7 @@ export class AccessControl {
     state.user = user ?? defaultUser;
     state.isAuthenticated = user !== undefined;
     if (certifiedName !== undefined) this.#certifiedNames.set(state, certifiedName);
-    const isLoading = this.#server.replica.trouble?.everything !== undefined;
+    const isLoading = this.#server.replica.unavailability?.everything !== undefined;
     const isUnnamed = certifiedName !== undefined && this.userNamedBy(certifiedName) === undefined;
     if (isLoading || isUnnamed) this.#provisional.add(state);
     else this.#provisional.delete(state);
@@ -326,7 +326,7 @@ export class AccessControl {
    */
   enforce(): void {
     const { users } = this;
-    this.#hasServed ||= this.#server.replica.trouble?.everything === undefined;
+    this.#hasServed ||= this.#server.replica.unavailability?.everything === undefined;
     if (!this.#mustEnforce) return;
     this.#mustEnforce = false;
     for (const client of this.#server.clients.values()) {

@@ -275,7 +275,7 @@ export class ConfiguredUsers {
   }
 
   get #isRecovering(): boolean {
-    return this.#server.replica.trouble?.everything !== undefined;
+    return this.#server.replica.unavailability?.everything !== undefined;
   }
 
   #row(name: string): string {

@@ -126,7 +126,7 @@ export class EarlyClients {
     const sinceMs = this.#awaitingLoad.get(waiter) ?? clock.monotonicMs();
     this.#awaitingLoad.set(waiter, sinceMs);
     const isLate = clock.monotonicMs() - sinceMs >= settings.writeTimeoutMs;
-    return isLate && !name.endsWith("subscribe") ? replica.trouble!.everything : undefined;
+    return isLate && !name.endsWith("subscribe") ? replica.unavailability!.everything : undefined;
   }
 
   /** Retries the commands that wait for the load, and reviews the logins of idle clients. Call it periodically. */
@@ -196,6 +196,6 @@ export class EarlyClients {
   }
 
   get #isLoading(): boolean {
-    return this.#server.replica.trouble?.everything !== undefined;
+    return this.#server.replica.unavailability?.everything !== undefined;
   }
 }

@@ -13,7 +13,7 @@ export function leaderAddress(server: ServerContext): string {
 
 /** Whether this node would forward a write to another one. A client of the text protocol gets NOT_LEADER instead. */
 export function forwardsWrites({ replica }: ServerContext): boolean {
-  return replica.status !== undefined && !replica.leads && replica.trouble?.everyWrite === undefined;
+  return replica.status !== undefined && !replica.leads && replica.unavailability?.everyWrite === undefined;
 }
 
 /**

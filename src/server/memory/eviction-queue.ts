@@ -54,9 +54,9 @@ export class EvictionQueue {
     let isInFlight = false;
     const options = { db, writeQuorum: majority };
     const call = new Call(this.#replica, encodeCall(["kvorum", name, ...args]), options, (reply) => {
-      const { trouble } = this.#replica;
+      const { unavailability } = this.#replica;
       // A disk failure counts as "lost", so that the client's write gets the disk error instead of OOM.
-      const isLost = isInFlight || (trouble?.everything ?? trouble?.everyWrite) !== undefined;
+      const isLost = isInFlight || (unavailability?.everything ?? unavailability?.everyWrite) !== undefined;
       if (reply instanceof ReplyError) this.outcome = isLost ? "lost" : "refused";
       else this.outcome = "applied";
       if (!isInFlight) return;

@@ -180,7 +180,7 @@ export class Evictor {
     this.#isAfterGrowth = this.isEvictingAfterGrowth;
     if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
       this.#leaderKnownMs ??= this.#clock.monotonicMs();
-    if (this.#replica.trouble?.everything !== undefined) return;
+    if (this.#replica.unavailability?.everything !== undefined) return;
     const { eviction } = this.#replica.store;
     if (!this.isOn) {
       if (eviction.accesses.kind === undefined) this.#reportTouches();
@@ -308,12 +308,12 @@ export class Evictor {
    * no longer have to wait. `isAfterOwnWrite` means that a client of this member has just caused the excess.
    */
   #step(isAfterOwnWrite: boolean = false): void {
-    const { leads, trouble } = this.#replica;
+    const { leads, unavailability } = this.#replica;
     const queue = this.#queue;
     if (
       !this.isOn ||
       queue.outcome !== "applied" ||
-      (trouble?.everything ?? trouble?.everyWrite) !== undefined
+      (unavailability?.everything ?? unavailability?.everyWrite) !== undefined
     ) {
       this.#release();
       return;

@@ -30,7 +30,7 @@ export class Releaser {
   }
 
   tick(): void {
-    if (this.#replica.trouble?.everything !== undefined) return;
+    if (this.#replica.unavailability?.everything !== undefined) return;
     releaseScratch();
     const { eviction } = this.#replica.store;
     const nowMs = this.#clock.monotonicMs();

@@ -66,7 +66,7 @@ export class EtcdDatabase {
   /** Proposes the configured value if necessary, and logs a conflict. The server calls this periodically. */
   tick(): void {
     const { replica, logger } = this.#parts;
-    if (replica.trouble?.everything !== undefined) return;
+    if (replica.unavailability?.everything !== undefined) return;
     const configured = this.#configured;
     if (configured === 0 && this.isPending) this.#notify(true, "");
     this.refresh();
@@ -102,10 +102,10 @@ export class EtcdDatabase {
   }
 
   #onFailure(error: string): void {
-    const { store, trouble } = this.#parts.replica;
+    const { store, unavailability } = this.#parts.replica;
     // Members of release 0.1.0 serve etcd clients from database 0, so this one must too.
     const isUpgrading = store.version >= introducedIn.history && !store.settings.isSupported;
-    this.#notify(isUpgrading && trouble === undefined, error);
+    this.#notify(isUpgrading && unavailability === undefined, error);
   }
 
   /** Notifies in the next event loop iteration, since clients must not submit commands while an entry is applied. */

@@ -28,11 +28,11 @@ export class MemoryReport {
    * row precedes even the first script after startup in the log.
    */
   submit(): void {
-    const { store, trouble } = this.#replica;
+    const { store, unavailability } = this.#replica;
     const stored = store.settings.memberMemory.get(this.#nodeId);
     const own = this.#own;
     if (stored?.processBytes === own?.processBytes && stored?.heapBytes === own?.heapBytes) return;
-    if (trouble?.everything === undefined && this.#isMember(this.#nodeId))
+    if (unavailability?.everything === undefined && this.#isMember(this.#nodeId))
       void this.#write(this.#nodeId, own);
   }
 

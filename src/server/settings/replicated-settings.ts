@@ -140,7 +140,7 @@ export class ReplicatedSettings {
    */
   tick(): void {
     const { replica, clock } = this.#parts;
-    if (replica.persistence === undefined || replica.trouble?.everything !== undefined) return;
+    if (replica.persistence === undefined || replica.unavailability?.everything !== undefined) return;
     if (!this.#isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
     if (!replica.store.settings.isSupported) {
       if (replica.store.revision > 0) this.#upgradeGraceEndMs = clock.monotonicMs() + upgradeGraceMs;

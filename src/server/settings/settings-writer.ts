@@ -26,10 +26,10 @@ export class SettingsWriter {
 
   /** Whether a write is likely to succeed now: all members support KVORUM SETTINGS, and there is a leader. */
   get canWrite(): boolean {
-    const { store, trouble, leads, status } = this.#replica;
+    const { store, unavailability, leads, status } = this.#replica;
     return (
       store.settings.isSupported &&
-      trouble?.everything === undefined &&
+      unavailability?.everything === undefined &&
       (leads || status?.leaderId !== undefined)
     );
   }

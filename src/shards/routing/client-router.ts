@@ -71,7 +71,7 @@ export class ShardRouter implements ClientRouter {
     const { own, server } = this.#parts;
     const { state } = connection;
     // Admission control refuses the command, and must not reveal the layout first.
-    if (server.mustAuthenticate(state) || server.replica.trouble?.everything !== undefined)
+    if (server.mustAuthenticate(state) || server.replica.unavailability?.everything !== undefined)
       return state.forwarding?.isBusy ? false : undefined;
     const redirects = connection.isRedirected;
     if (redirects && isShardChannelCommand(command)) {

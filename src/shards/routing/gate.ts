@@ -35,8 +35,8 @@ export class Gate implements ShardTask {
   get isUnfit(): boolean {
     const { own, server } = this.#parts;
     const isCutOff = server.coarseMs - (this.#leaderlessSinceMs ?? server.coarseMs) > leaderlessMsMax;
-    const { trouble, stall } = server.replica;
-    return (isCutOff || (trouble ?? stall) !== undefined) && !own.leads && own.info.members.length > 1;
+    const { unavailability, stall } = server.replica;
+    return (isCutOff || (unavailability ?? stall) !== undefined) && !own.leads && own.info.members.length > 1;
   }
 
   /** Holds a connection's command, and returns false. After the write timeout it returns an error instead. */

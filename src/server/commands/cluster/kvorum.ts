@@ -122,7 +122,7 @@ function errorReplyOf(failure: Error, { server }: ClientContext): string {
 /** KVORUM STATUS: returns the node's status as a map, in which `alarms` and `members` are lists of maps. */
 function status({ out, server }: ClientContext): void {
   const { replica, parts } = server;
-  const { persistence, administration, trouble } = replica;
+  const { persistence, administration, unavailability } = replica;
   const state = replica.status;
   const members = state?.configuration.members ?? [];
   const fields: [string, string | number][] = [
@@ -131,7 +131,7 @@ function status({ out, server }: ClientContext): void {
     ["cluster", parts.clusterId()],
     ["version", version],
     ["role", roleOf(server)],
-    ["state", stateOf(trouble)],
+    ["state", stateOf(unavailability)],
     ["term", state?.term ?? 0],
     ["leader", state === undefined ? "" : (state.leaderId ?? "")],
     ["commit", state?.commitIndex ?? 0],
@@ -214,9 +214,9 @@ function writeField(out: ReplyWriter, name: string, value: string | number): voi
   else out.bulkText(value);
 }
 
-function stateOf(trouble: Unavailability | undefined): string {
-  if (trouble === undefined) return "ok";
-  const { everything, everyWrite, growth } = trouble;
+function stateOf(unavailability: Unavailability | undefined): string {
+  if (unavailability === undefined) return "ok";
+  const { everything, everyWrite, growth } = unavailability;
   return everything ?? everyWrite ?? growth ?? "ok";
 }
 

@@ -68,7 +68,7 @@ function set(client: ClientContext, args: Arguments): void {
     return;
   }
   // A loading member cannot store the password, and the one that it loads would replace it.
-  const unavailable = server.replica.trouble?.everything;
+  const unavailable = server.replica.unavailability?.everything;
   if (changes.requirepass !== undefined && unavailable !== undefined) {
     out.error(unavailable);
     return;

@@ -80,8 +80,8 @@ function listenerSteps({ clientPort, parts }: ServerContext, changes: SettingCha
 }
 
 async function setFsync(server: ServerContext, fsync: Persistence["fsync"]): Promise<void> {
-  const { persistence, trouble, status } = server.replica;
-  const unavailable = trouble?.everything ?? trouble?.everyWrite;
+  const { persistence, unavailability, status } = server.replica;
+  const unavailable = unavailability?.everything ?? unavailability?.everyWrite;
   if (unavailable !== undefined) throw new Error(unavailable);
   // Other members rely on the fsync mode that this node announced when it connected to them.
   if (fsync === "interval" && status?.configuration.members.length !== 1)

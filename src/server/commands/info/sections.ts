@@ -142,8 +142,8 @@ function percent(part: number, whole: number): string {
  */
 function persistenceFields(server: ServerContext): Field[] {
   const { replica } = server;
-  const { persistence, trouble } = replica;
-  const isLoading = trouble?.everything !== undefined;
+  const { persistence, unavailability } = replica;
+  const isLoading = unavailability?.everything !== undefined;
   const fields: Field[] = [
     ["loading", isLoading ? 1 : 0],
     ["async_loading", 0],
@@ -243,7 +243,7 @@ function followerFields(topology: Topology | undefined, { replica, settings }: S
     ["master_port", leader?.client?.port ?? 0],
     ["master_link_status", leader === undefined ? "down" : "up"],
     ["master_last_io_seconds_ago", leader === undefined ? -1 : 0],
-    ["master_sync_in_progress", replica.trouble?.everything === undefined ? 0 : 1],
+    ["master_sync_in_progress", replica.unavailability?.everything === undefined ? 0 : 1],
     ["slave_read_repl_offset", offset],
     ["slave_repl_offset", offset],
     ["slave_priority", 100],
