@@ -226,3 +226,14 @@ test("the pure tsconfig sees nothing of Node.js but Buffer", () => {
     rmSync(folder, { recursive: true });
   }
 });
+
+test("source files ask for named rules instead of comparing engine versions", () => {
+  const comparison = /[<>]=? introducedIn\.|(?:state|engine|store)\.version [<>]=? \d/;
+  const found = [...sources].filter(
+    ([file, source]) => !file.endsWith(".test.ts") && comparison.test(source),
+  );
+  assert.deepEqual(
+    found.map(([file]) => file),
+    [],
+  );
+});

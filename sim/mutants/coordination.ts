@@ -112,8 +112,8 @@ export const coordination: readonly Mutant[] = [
     // The checker judges the time after an outage only in runs without clock faults.
     run: { programs: 5, faults: ["crash", "partition"] },
     file: "replica/apply/outages.js",
-    right: "hasLeases(engine) && engine.version",
-    wrong: "false && engine.version",
+    right: "hasLeases(engine) && engine.rules",
+    wrong: "false && engine.rules",
   },
   {
     name: "keys-survive-lease",

@@ -38,7 +38,7 @@ export const sessions: readonly Mutant[] = [
     rule: "No client can exhaust what members need (docs/reference/limits.md, When a client exhausts a limit).",
     foundBy: ["simulator"],
     file: "engine/state/state.js",
-    right: 'this.version >= introducedIn.isolatedLimits || this.sessions.openRefusal === ""',
+    right: 'this.rules.isolatedLimits || this.sessions.openRefusal === ""',
     wrong: 'this.sessions.openRefusal === ""',
   },
   {

@@ -2,7 +2,6 @@ import { endScratchTracking } from "../base/memory/scratch.ts";
 import { commandTable } from "./commands/index.ts";
 import { Executor } from "./executor/executor.ts";
 import { State } from "./state/state.ts";
-import { introducedIn } from "./version.ts";
 
 // The imports above have loaded all commands.
 endScratchTracking();
@@ -20,7 +19,7 @@ export class Engine extends State {
    */
   override advance(now: number, limit: number): number {
     const removed = super.advance(now, limit);
-    if (this.waiters.hasReady && this.version >= introducedIn.productionSizes) this.executor.serveWaiters();
+    if (this.waiters.hasReady && this.rules.waitersServedOnTick) this.executor.serveWaiters();
     return removed;
   }
 }

@@ -1,9 +1,9 @@
 import { budgetedBytesMin, heapDivisors, memoryDivisors } from "../base/limits/budgets.ts";
 import { limits } from "../base/limits.ts";
-import { introducedIn } from "./version.ts";
+import { rulesAt } from "./version.ts";
 
 /**
- * The limits that decided the results of log entries before `introducedIn.productionSizes`. These values must
+ * The limits that decided the results of log entries before `introducedIn.generalLimits`. These values must
  * never change: a command that they rejected has to be rejected again when its entry is replayed.
  */
 const originalLimits = {
@@ -31,7 +31,7 @@ const originalLimits = {
 };
 
 /**
- * Limits of individual commands that apply only before `introducedIn.productionSizes`. General limits on CPU
+ * Limits of individual commands that apply only before `introducedIn.generalLimits`. General limits on CPU
  * cost and reply size replaced them.
  */
 const removedLimits = {
@@ -102,7 +102,7 @@ const earlierLimits: ReplicatedLimits = Object.assign(
 
 /** Returns the limits under which an engine version applies log entries if no member has a memory limit. */
 export function limitsOf(version: number): ReplicatedLimits {
-  return version >= introducedIn.productionSizes ? currentLimits : earlierLimits;
+  return rulesAt(version).generalLimits ? currentLimits : earlierLimits;
 }
 
 /** Returns the limits of `introducedIn.memoryBudgets` for a cluster whose smallest member has this memory. */

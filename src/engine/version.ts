@@ -2,12 +2,12 @@ import { KvorumError } from "../base/errors.ts";
 import { readU32, writeU32 } from "../base/numbers.ts";
 
 /**
- * Maps each feature to the engine version that introduces it. The engine version is a cluster-wide number
+ * Maps each rule to the engine version that introduces it. The engine version is a cluster-wide number
  * that selects the state machine's behaviour. A change needs a new one if members of two releases would
  * otherwise reach different states or replies from the same log, or could not read each other's snapshots.
  *
  * A cluster keeps its version until all members support a higher one; then the leader raises it permanently
- * with a log entry. Code therefore checks `state.version >= introducedIn.something`, and keeps the old behaviour
+ * with a log entry. Code therefore checks `state.rules.something`, and keeps the old behaviour
  * for rolling upgrades.
  */
 export const introducedIn = {
@@ -26,58 +26,111 @@ export const introducedIn = {
   longArguments: 6,
   /** Streams, scripts and blocking commands. Snapshot format 7. */
   applications: 7,
-  /**
-   * Limits on the stack and memory of scripts and on the work of etcd transactions, and checks that all
-   * members have the same state. Release 0.2.0.
-   */
-  containment: 8,
-  /**
-   * Higher limits, so that commands that take Redis a few seconds are accepted (replicated-limits.ts), and
-   * Redis 8 commands. Release 0.2.0.
-   */
-  productionSizes: 8,
-  /**
-   * etcd requests may delete any number of keys, and revoking a lease deletes all its keys in one revision.
-   * Release 0.2.0.
-   */
+
+  // Release 0.2.0
+  /** Higher limits on CPU cost and reply size replace those of individual commands (replicated-limits.ts). */
+  generalLimits: 8,
+  /** Large writes build, merge or trim their trees in bulk, which takes fewer steps. */
+  bulkWrites: 8,
+  /** A command of any shape can be replicated in parts, and its upload can be aborted. */
+  longCommands: 8,
+  /** Existing commands accept the options and DUMP payloads of Redis 8, such as BITOP DIFF and XREADGROUP CLAIM. */
+  redis8Arguments: 8,
+  /** RESTORE does not round large integers. */
+  exactRestoredIntegers: 8,
+  /** A constant BY pattern disables sorting even if another BY follows. */
+  constantSortPattern: 8,
+  /** Commands that multiply their input, such as SORT with GET, are limited and charged for that work. */
+  boundedAmplification: 8,
+  /** Function metadata and restored libraries count toward the size limit, and replaced libraries do not. */
+  boundedLibraries: 8,
+  /** The stack and memory of scripts are limited (lua/rules.ts). */
+  boundedScripts: 8,
+  /** `busy-reply-threshold` limits both scripts and transactions. */
+  sharedTimeLimit: 8,
+  /** Scripts may call INFO. */
+  infoInScripts: 8,
+  /** Every log entry continues to serve the blocked clients that are ready. */
+  waitersServedOnTick: 8,
+  /** The leader extends leases and sessions after a long command (KVORUM EXTEND). */
+  pauseCompensation: 8,
+  /** The work of an etcd transaction is limited. */
+  boundedEtcdRequests: 8,
+  /** Keys that etcd clients write have a flag that protects them from eviction. */
+  markedEtcdKeys: 8,
+  /** The history measures a flushed database by its keys instead of its memory. */
+  exactFlushedBytes: 8,
+  /** Cluster-wide settings are part of the state. */
+  storedSettings: 8,
+  /** Only ASCII whitespace separates ACL rules. */
+  asciiAclWhitespace: 8,
+  /** The key permissions that a command needs depend on its options, as with SET GET. */
+  keyUseByOptions: 8,
+  /** Snapshots have format 8. */
+  snapshotFormat8: 8,
+  /** A member accepts further parts of a snapshot before it has acknowledged the last. */
+  snapshotWindows: 8,
+  /** Members compare the hashes of their states. */
+  stateChecks: 8,
+  /** Members exchange their alarms. */
+  alarmReports: 8,
+  /** etcd requests may delete any number of keys, and revoking a lease deletes all its keys in one revision. */
   largeEtcdRequests: 8,
-  /** A new leader extends leases by the time without a leader. Release 0.2.0. */
+  /** A new leader extends leases by the time without a leader. */
   leasesSurviveOutages: 8,
   /**
    * Snapshots store the history as a journal, overwriting a large value no longer compacts the history, and a
-   * history can be stopped. Release 0.2.0.
+   * history can be stopped.
    */
   historyJournal: 8,
-  /** A member needs no reply to a forwarded batch that it receives back in an append. Release 0.2.0. */
+  /** A member needs no reply to a forwarded batch that it receives back in an append. */
   implicitForwardReplies: 8,
-  /** Database 0 can be split into shards. Release 0.2.0. */
+  /** Database 0 can be split into shards. */
   shards: 8,
+
+  // Release 0.3.0
   /**
    * Lua tables hash all bytes of a string. String comparisons and searches, BITPOS, FLUSHDB and floating point increments
-   * are charged for the work that they really do. Release 0.3.0.
+   * are charged for the work that they really do.
    */
   accurateScriptCosts: 9,
-  /** A log entry can limit the pages that its scripts allocate, so that they run in a large store. Release 0.3.0. */
+  /** A log entry can limit the pages that its scripts allocate, so that they run in a large store. */
   scriptPageLimits: 9,
-  /** A log entry can limit the data that its scripts add, to enforce maxmemory. Release 0.3.0. */
+  /** A log entry can limit the data that its scripts add, to enforce maxmemory. */
   scriptGrowthLimits: 9,
-  /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. Release 0.3.0. */
+  /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
   backlogReports: 9,
-  /** Members tell the leader how far they have applied the log. Release 0.3.0. */
+  /** Members tell the leader how far they have applied the log. */
   appliedReports: 9,
-  /** An element is popped for a blocked client only after its member has confirmed the client. Release 0.3.0. */
+  /** An element is popped for a blocked client only after its member has confirmed the client. */
   confirmedDelivery: 9,
   /**
    * A client that exhausts sessions, leases or the script cache does not affect members or the plain commands
-   * of other clients. Release 0.3.0.
+   * of other clients.
    */
   isolatedLimits: 9,
-  /** Limits on memory follow the smallest member (replicated-limits.ts). Release 0.3.0. */
+  /** Limits on memory follow the smallest member (replicated-limits.ts). */
   memoryBudgets: 9,
 } as const;
 
 /** The highest engine version that this release supports. */
 export const engineVersionMax: number = Math.max(...Object.values(introducedIn));
+
+/** Whether each rule of `introducedIn` applies. */
+export type EngineRules = { readonly [Name in keyof typeof introducedIn]: boolean };
+
+const rulesByVersion: readonly EngineRules[] = Array.from(
+  { length: engineVersionMax + 1 },
+  (_, version) =>
+    Object.fromEntries(
+      Object.entries(introducedIn).map(([name, since]) => [name, version >= since]),
+    ) as EngineRules,
+);
+
+/** Returns the rules of an engine version. That of another member may be unknown, or newer than this release. */
+export function rulesAt(version: number = 1): EngineRules {
+  return rulesByVersion[Math.max(0, Math.min(version, engineVersionMax))]!;
+}
 
 const payloadBytes = 4;
 

@@ -140,7 +140,7 @@ export function spend(steps: number): void {
 
 /** Like `spend`, for work that has become cheaper since release 0.1.0, which charged `legacySteps` for it. */
 export function spendReduced(steps: number, legacySteps: number): void {
-  spend(budget.rules.isLegacy ? legacySteps : steps);
+  spend(budget.rules.hasCalibratedCosts ? steps : legacySteps);
 }
 
 /**
@@ -148,8 +148,8 @@ export function spendReduced(steps: number, legacySteps: number): void {
  * they are charged to a separate allowance, `Rules.overdraft`.
  */
 export function spendExtra(steps: number): void {
-  if (budget.rules.isLegacy) budget.floor += steps;
-  else budget.steps -= steps;
+  if (budget.rules.hasCalibratedCosts) budget.steps -= steps;
+  else budget.floor += steps;
   checkSteps();
 }
 

@@ -45,11 +45,11 @@ export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => 
   noteAllocation(compilerBytesPerCharacter * text.length);
   const { main, levels, mentionsCoroutine } = parse(text, source, rules);
   const checkLength = (length: number): void => {
-    if (length <= codeLengthMax || rules.isLegacy) return;
+    if (length <= codeLengthMax || !rules.limitsSizes) return;
     pay(codeLengthMax);
     fail(`${chunkName(source)}:1: script is too complex: split it, or pass its data as arguments`, 0);
   };
-  const hasCoroutines = rules.isLegacy ? coroutineWord.test(text) : mentionsCoroutine;
+  const hasCoroutines = rules.allowsDeepNesting ? mentionsCoroutine : coroutineWord.test(text);
   const writer = new NativeWriter(globals, rules, hasCoroutines, checkLength);
   const code = writer.writeFunction(main, noScope);
   checkLength(code.length);

@@ -5,11 +5,22 @@ import { limits } from "../base/limits.ts";
  * limits.
  */
 export interface Rules {
-  /**
-   * True for the rules of release 0.1.0, which old log entries need in order to replay with their original
-   * results.
-   */
-  readonly isLegacy: boolean;
+  /** Whether Lua values, generated code, command arguments and function metadata have limits on their size. */
+  readonly limitsSizes: boolean;
+  /** Whether syntax levels and call frames are counted exactly, which permits the nesting that Redis accepts. */
+  readonly allowsDeepNesting: boolean;
+  /** Whether `ipairs`, `table.foreachi` and `cmsgpack.pack` read items in index order and without metamethods. */
+  readonly iteratesRaw: boolean;
+  /** Whether powers of zero and infinity, and subnormal powers, have the same results as in C. */
+  readonly hasExactPowers: boolean;
+  /** Whether a top-level call or return of a library counts as creating state. */
+  readonly detectsStatefulCalls: boolean;
+  /** Whether `os.clock` counts from the start of the script. */
+  readonly startsClockAtZero: boolean;
+  /** Whether `redis.REDIS_VERSION` is that of Redis 8 instead of Redis 7. */
+  readonly reportsRedis8: boolean;
+  /** Whether steps follow measured CPU time, including compilation and the fast paths of library functions. */
+  readonly hasCalibratedCosts: boolean;
   /** Whether tables hash all bytes of a string key, instead of at most 32. This affects the order of `pairs`. */
   readonly hashesAllBytes: boolean;
   /** Whether comparing and searching strings is charged for the bytes read, instead of for the worst case. */
@@ -33,7 +44,14 @@ export interface Rules {
 }
 
 export const currentRules: Rules = {
-  isLegacy: false,
+  limitsSizes: true,
+  allowsDeepNesting: true,
+  iteratesRaw: true,
+  hasExactPowers: true,
+  detectsStatefulCalls: true,
+  startsClockAtZero: true,
+  reportsRedis8: true,
+  hasCalibratedCosts: true,
   hashesAllBytes: true,
   chargesBytesRead: true,
   depthWords: limits.scriptFrameWordsMax,
@@ -52,7 +70,14 @@ export const sampledHashRules: Rules = { ...currentRules, hashesAllBytes: false,
  * limits are so high that they only stop scripts that would have crashed or hung that release.
  */
 export const legacyRules: Rules = {
-  isLegacy: true,
+  limitsSizes: false,
+  allowsDeepNesting: false,
+  iteratesRaw: false,
+  hasExactPowers: false,
+  detectsStatefulCalls: false,
+  startsClockAtZero: false,
+  reportsRedis8: false,
+  hasCalibratedCosts: false,
   hashesAllBytes: false,
   chargesBytesRead: false,
   depthWords: 60_000,

@@ -1,7 +1,7 @@
 import { parseAddress } from "../base/address.ts";
 import type { Alarm } from "../base/health.ts";
 import { limits } from "../base/limits.ts";
-import { introducedIn } from "../engine/version.ts";
+import { rulesAt } from "../engine/version.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
@@ -95,7 +95,7 @@ export class HealthMonitor implements HealthView {
       return;
     const address = parseAddress(network.addressOf(id) ?? "");
     // Skip members of earlier releases, which do not support the "alarms" request.
-    if (address === undefined || (network.engineVersionOf(id) ?? 0) < introducedIn.containment) return;
+    if (address === undefined || !rulesAt(network.engineVersionOf(id)).alarmReports) return;
     this.#sending.add(id);
     this.#sent.set(id, { alarms, atMs: this.#clock.monotonicMs() });
     // Errors can be ignored: active alarms are resent, and cleared ones expire at the receiver.

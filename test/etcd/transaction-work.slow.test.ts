@@ -21,7 +21,7 @@ import { lowerLimits } from "../support/with-limits.ts";
 type Txn = Draft<"TxnRequest">;
 type Op = Draft<"RequestOp">;
 
-const [old, current] = [introducedIn.applications, introducedIn.containment];
+const [old, current] = [introducedIn.applications, introducedIn.boundedEtcdRequests];
 const bytes = (text: string): Buffer => Buffer.from(text);
 const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));

@@ -165,7 +165,7 @@ test("the parts of a client that disconnects are released, and nothing is applie
 test("until all members are upgraded, writes have the sizes that the older release accepts", async () => {
   const mixed = new ClusterRun(ids, {}, patientRaft);
   // Two of them, so that each leader sees an older one.
-  for (const id of ["n2", "n3"]) mixed.engineVersions.set(id, introducedIn.productionSizes - 1);
+  for (const id of ["n2", "n3"]) mixed.engineVersions.set(id, introducedIn.longCommands - 1);
   await using started = await start(mixed);
   const client = started.cluster.nodes.get("n1")!.client();
   const many = Array<string>(70_000).fill("x");

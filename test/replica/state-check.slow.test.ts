@@ -117,7 +117,7 @@ test("a member whose hash keeps failing reports that until a hash succeeds", asy
 test("checks wait until all members run this release, and write nothing to the log", async (t) => {
   const cluster = new ClusterRun(["n1", "n2", "n3"], options);
   t.after(() => cluster.close());
-  for (const id of ["n1", "n2", "n3"]) cluster.engineVersions.set(id, introducedIn.containment - 1);
+  for (const id of ["n1", "n2", "n3"]) cluster.engineVersions.set(id, introducedIn.stateChecks - 1);
   let heartbeats = 0;
   const types = new Set<string>();
   cluster.loses = (message) => {

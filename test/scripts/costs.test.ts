@@ -5,7 +5,7 @@ import { EngineClient } from "../support/engine/harness.ts";
 
 /** Runs a script with a time limit of 20 ms, before and with `accurateScriptCosts`. */
 function repliesTo(script: string): string[] {
-  return [introducedIn.productionSizes, introducedIn.accurateScriptCosts].map((version) => {
+  return [introducedIn.boundedScripts, introducedIn.accurateScriptCosts].map((version) => {
     const client = new EngineClient();
     client.engine.raiseVersion(version);
     client.run("KVORUM", "SCRIPTTIME", 20);

@@ -122,7 +122,7 @@ test("old log entries keep the limits of their release", () => {
   const described =
     "redis.register_function{function_name = 'f', callback = function() end, description = ('a'):rep(4.5e6)}";
   assert.equal(client.run("FUNCTION", "LOAD", library("described", described)), '"described"');
-  engine.raiseVersion(introducedIn.containment);
+  engine.raiseVersion(introducedIn.boundedScripts);
   assert.equal(client.run("EVAL", chain, 0), "1");
   assert.ok(Number(client.run("EVAL", depth, 0)) > 16_384);
 });

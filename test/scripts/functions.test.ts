@@ -51,7 +51,7 @@ test("FUNCTION RESTORE adds all libraries of a payload or none", () => {
 
 test("from engine version 8, FUNCTION RESTORE does not count replaced libraries towards the size limit", () => {
   const client = new EngineClient();
-  client.engine.raiseVersion(introducedIn.containment - 1);
+  client.engine.raiseVersion(introducedIn.boundedLibraries - 1);
   const load = (name: string): void => {
     const code = `#!lua name=${name}\nredis.register_function('${name}', function() end) --`;
     assert.equal(
@@ -63,7 +63,7 @@ test("from engine version 8, FUNCTION RESTORE does not count replaced libraries 
   const payload = client.reply("FUNCTION", "DUMP") as Buffer;
   for (let i = 1; i < limits.scriptsBytesMax / client.engine.limits.scriptBytesMax; i++) load(`other${i}`);
   assert.match(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), /^-TOO_LARGE all libraries/);
-  client.engine.raiseVersion(introducedIn.containment);
+  client.engine.raiseVersion(introducedIn.boundedLibraries);
   assert.equal(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), "OK");
 });
 

@@ -64,7 +64,7 @@ test("an upgrade keeps a lowered limit, and replaces the old default and maximum
   ]) {
     const client = legacyClient(before);
     assert.match(client.run(...counted(160)), /^-TOO_LARGE/);
-    client.engine.raiseVersion(introducedIn.productionSizes);
+    client.engine.raiseVersion(introducedIn.sharedTimeLimit);
     assert.equal(client.engine.scriptTime.limitMs, after);
     assert.equal(client.run(...counted(25)), "1");
   }

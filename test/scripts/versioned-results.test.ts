@@ -40,9 +40,9 @@ const scripts: readonly (readonly [script: string, before: string, inRedis: stri
 for (const [script, before, inRedis] of scripts)
   test(`only engine version 8 corrects the result of: ${script}`, () => {
     const client = new EngineClient();
-    client.engine.raiseVersion(introducedIn.containment - 1);
+    client.engine.raiseVersion(introducedIn.boundedScripts - 1);
     assert.equal(client.run("EVAL", script, 0), before);
-    client.engine.raiseVersion(introducedIn.containment);
+    client.engine.raiseVersion(introducedIn.boundedScripts);
     assert.equal(client.run("EVAL", script, 0), inRedis);
   });
 
@@ -53,13 +53,13 @@ test("a function that was loaded before an upgrade sees the Redis version of the
     "local v = redis.REDIS_VERSION redis.register_function('f', function() return {v, redis.REDIS_VERSION} end)";
   client.run("FUNCTION", "LOAD", `#!lua name=lib\n${code}`);
   assert.equal(client.run("FCALL", "f", 0), '["7.0.15", "7.0.15"]');
-  client.engine.raiseVersion(introducedIn.productionSizes);
+  client.engine.raiseVersion(introducedIn.redis8Arguments);
   assert.equal(client.run("FCALL", "f", 0), '["8.4.0", "8.4.0"]');
 });
 
 test("a script gets an error for the sections of INFO that differ between members", () => {
   const client = new EngineClient();
-  client.engine.raiseVersion(introducedIn.productionSizes);
+  client.engine.raiseVersion(introducedIn.boundedScripts);
   assert.match(client.run("EVAL", "return redis.call('info', 'memory')", 0), /only the server section/);
   assert.match(client.run("EVAL", "return redis.call('info')", 0), /redis_version:8\.4\.0/);
 });

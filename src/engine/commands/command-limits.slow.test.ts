@@ -66,7 +66,7 @@ const sizes: readonly (readonly [string, number[], number | string, number | str
   ["XTRIM stream MAXLEN 0 DELREF", [], "10000", `${count}`],
 ];
 
-for (const [column, version] of [introducedIn.applications, introducedIn.productionSizes].entries())
+for (const [column, version] of [introducedIn.applications, introducedIn.generalLimits].entries())
   test(`engine version ${version} applies its own limits to individual commands`, () => {
     const client = withCollections(version);
     for (const [line, path, ...expected] of sizes)
@@ -74,7 +74,7 @@ for (const [column, version] of [introducedIn.applications, introducedIn.product
   });
 
 test("a command that would take too long is refused before it changes anything", () => {
-  const client = withCollections(introducedIn.productionSizes);
+  const client = withCollections(introducedIn.generalLimits);
   const commands: Word[][] = [
     "BITOP AND to bits bits bits bits bits bits bits bits bits bits bits bits",
     "BZMPOP 0 1 zset MIN COUNT 60000",
@@ -94,7 +94,7 @@ test("a command that would take too long is refused before it changes anything",
 });
 
 test("DUMP runs in slices, and returns the value as it was at the start", () => {
-  const client = withCollections(introducedIn.productionSizes);
+  const client = withCollections(introducedIn.generalLimits);
   for (const key of ["list", "set", "hash", "zset"]) {
     const [atOnce] = withLimits({ elementsAtOnce: 1e9, elementBytesAtOnce: 1e9 }, () => [
       client.run("DUMP", key),

@@ -43,7 +43,7 @@ test("new arguments of old commands need engine version 8, and old log entries k
       client.run("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM");
       return client.run(...words);
     });
-    assert.deepEqual([...replies, neededBy(words)], [before, now, introducedIn.productionSizes], `${line}`);
+    assert.deepEqual([...replies, neededBy(words)], [before, now, introducedIn.redis8Arguments], `${line}`);
   }
 });
 
@@ -53,5 +53,5 @@ test("values that look like new options need no new engine version", () => {
     "XREADGROUP GROUP claim claim STREAMS claim >",
     "BITOP OR one diff",
   ];
-  for (const line of lines) assert.ok(neededBy(line.split(" ")) < introducedIn.productionSizes, line);
+  for (const line of lines) assert.ok(neededBy(line.split(" ")) < introducedIn.redis8Arguments, line);
 });

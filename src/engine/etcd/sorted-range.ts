@@ -5,7 +5,6 @@ import type { KeyRange } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { Span } from "../storage/trees/item.ts";
-import { introducedIn } from "../version.ts";
 import { compacted, ResponseTooLarge } from "./fault.ts";
 import { keyOverheadBytes, writeKeyValue } from "./key-value.ts";
 import { type RangeReader, stepsPerKeyRead } from "./range-reader.ts";
@@ -29,7 +28,7 @@ export function* writeSorted(
   const sortedMax = limit > 0 && sortOrder === 0 && !isFiltered(request) ? limit : Number.POSITIVE_INFINITY;
   // Engine versions (rules for applying log entries) before 8 counted all values toward the size limit. Their
   // log entries must fail at the same size when replayed.
-  const countsValues = sortTarget === targets.value || state.version < introducedIn.largeEtcdRequests;
+  const countsValues = sortTarget === targets.value || !state.rules.largeEtcdRequests;
   const found = new SortKeys(sortTarget);
   let bytes = 0;
   yield* reader.forEach(range, false, (key, version) => {
@@ -85,11 +84,11 @@ class SortKeys {
     const bytes = this.#bytes;
     const target = this.#target;
     bytes.raw(key.bytes.subarray(key.from, key.to));
-    if (!this.isByNumber) this.#fields.push(bytes.length);
-    else
+    if (this.isByNumber)
       this.#fields.push(
         target === targets.version ? version : target === targets.created ? created : modified,
       );
+    else this.#fields.push(bytes.length);
     if (target === targets.value) bytes.raw(value.bytes.subarray(value.from, value.to));
     this.#starts.push(bytes.length);
   }

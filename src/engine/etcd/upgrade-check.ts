@@ -6,7 +6,6 @@ import { type Spend, stepsPerLegacyOperation } from "../costs.ts";
 import { withoutPauses } from "../executor/long/budget.ts";
 import { forEachWithin } from "../executor/within.ts";
 import type { State } from "../state/state.ts";
-import { introducedIn } from "../version.ts";
 import { holdsForKey, holdsForRange } from "./compare.ts";
 import { EtcdFault } from "./fault.ts";
 import { writeRange } from "./range.ts";
@@ -22,7 +21,7 @@ import { WorkFault, WorkMeter } from "./work-meter.ts";
  * limits, and measures a transaction's reads against its local data.
  */
 export function etcdRefusalWhileUpgrading(state: State, command: Command, args: Arguments): string {
-  if (state.version >= introducedIn.containment) return "";
+  if (state.rules.boundedEtcdRequests) return "";
   try {
     forEachWithin(command, args, ({ fullName }, { bytes, start, end }) => {
       if (fullName !== "etcd|put" && fullName !== "etcd|txn" && fullName !== "etcd|txndelete") return;

@@ -2,7 +2,6 @@ import { limits } from "../../base/limits.ts";
 import { type Spend, stepsPerMs } from "../costs.ts";
 import type { Budget } from "../executor/long/budget.ts";
 import type { State } from "../state/state.ts";
-import { introducedIn } from "../version.ts";
 import { EtcdFault } from "./fault.ts";
 import { sliceBudget } from "./range-reader.ts";
 
@@ -30,8 +29,8 @@ export class WorkMeter {
    * Returns a meter with the budget of a transaction. Log entries from before the limit was introduced have
    * none, because they must replay with their original results.
    */
-  static of({ version, scriptTime }: State): WorkMeter {
-    if (version < introducedIn.containment) return new WorkMeter(Number.POSITIVE_INFINITY);
+  static of({ rules, scriptTime }: State): WorkMeter {
+    if (!rules.boundedEtcdRequests) return new WorkMeter(Number.POSITIVE_INFINITY);
     return new WorkMeter(Math.max(scriptTime.limitMs * stepsPerMs, limits.etcdWorkMin));
   }
 

@@ -6,7 +6,6 @@ import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { markEtcdKey, valueLength } from "../storage/memory/record.ts";
 import { Span } from "../storage/trees/item.ts";
-import { introducedIn } from "../version.ts";
 import { EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import { partlyWriting } from "./partly-writing.ts";
@@ -77,7 +76,7 @@ export class EtcdWrites {
    * same request fail.
    */
   get #appliesImmediately(): boolean {
-    return this.#state.version < introducedIn.largeEtcdRequests;
+    return !this.#state.rules.largeEtcdRequests;
   }
 
   /**
@@ -102,7 +101,7 @@ export class EtcdWrites {
 
   /** Under engine versions before 8, throws EtcdFault if the request deletes too many keys. */
   checkDelete({ key, rangeEnd }: DeleteRequest): void {
-    if (rangeEnd === undefined || this.#state.version >= introducedIn.largeEtcdRequests) return;
+    if (rangeEnd === undefined || this.#state.rules.largeEtcdRequests) return;
     const count = countRecords(this.#state.etcdKeyspace, keyRangeOf(key, rangeEnd));
     this.#toDelete += count;
     if (this.#toDelete > oldDeletedMax) throw tooManyDeletes(count);
@@ -185,7 +184,7 @@ export class EtcdWrites {
     const owner = ignoresLease ? before.lease : lease;
     const bytes = ignoresValue ? before.value.copy() : value;
     const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
-    if (this.#state.version >= introducedIn.containment) markEtcdKey(keyspace.arena, record);
+    if (this.#state.rules.markedEtcdKeys) markEtcdKey(keyspace.arena, record);
     if (owner !== undefined) this.#state.leases.attach(keyspace.db, named.set(key, 0, key.length), owner);
     return stepsOfChange(key) + previousBytes + bytes.length;
   }

@@ -1,5 +1,4 @@
 import { limits } from "../../base/limits.ts";
-import { introducedIn } from "../version.ts";
 import type { Execution } from "./execution.ts";
 import { abortIfOutOfWork, isOutOfWork } from "./work.ts";
 
@@ -11,19 +10,11 @@ import { abortIfOutOfWork, isOutOfWork } from "./work.ts";
 export function workMaxOf(x: Execution, isSliced: boolean = false): number {
   // Engine versions before 8 had no such limit. Writes and transactions must give the same result on every
   // member, so they stay unlimited under those versions.
-  if (!hasProductionSizes(x) && (x.command.isWrite || !x.maySlice)) return Number.POSITIVE_INFINITY;
+  if (!x.state.rules.generalLimits && (x.command.isWrite || !x.maySlice)) return Number.POSITIVE_INFINITY;
   if (isSliced) return limits.slicedWorkMax;
   // A transaction or script may have been given more time.
   const isBudgeted = !x.maySlice && Number.isFinite(x.workLeft);
   return isBudgeted ? Math.max(x.workLeft, limits.atOnceWorkMax) : limits.atOnceWorkMax;
-}
-
-/**
- * Whether the cluster's engine version (the rules for applying log entries) is at least 8. From then on,
- * general limits on CPU cost and reply size replace the limits of individual commands (replicated-limits.ts).
- */
-export function hasProductionSizes({ state }: Execution): boolean {
-  return state.version >= introducedIn.productionSizes;
 }
 
 /**
@@ -57,7 +48,9 @@ function wouldTakeLonger({ command }: Execution, workMax: number): string {
  */
 export function isBatchFull(x: Execution, bytes: number): boolean {
   if (isOutOfWork(x)) return true;
-  return hasProductionSizes(x) && (bytes >= x.state.limits.listingBytesMax / 2 || x.work > workMaxOf(x));
+  return (
+    x.state.rules.generalLimits && (bytes >= x.state.limits.listingBytesMax / 2 || x.work > workMaxOf(x))
+  );
 }
 
 /**

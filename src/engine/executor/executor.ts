@@ -11,7 +11,7 @@ import type { ApplyContext } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { Demand, pagesAmple, pagesReserved, scriptPagesMaxOf } from "../storage/memory/demand.ts";
 import { createdOf } from "../storage/memory/record.ts";
-import { introducedIn } from "../version.ts";
+import { rulesAt } from "../version.ts";
 import { applyTransaction } from "./apply-transaction.ts";
 import { Branch } from "./branch.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
@@ -119,7 +119,7 @@ export class Executor implements NestedExecutor {
     const { state } = this;
     const { budget, changes } = state;
     const isDryRun = this.#dryRunMs !== undefined;
-    const isBounded = isDryRun || state.version >= introducedIn.boundedTransactions;
+    const isBounded = isDryRun || state.rules.boundedTransactions;
     context.revision = state.revision + 1;
     context.isUndoable = true;
     x.maySlice = false;
@@ -278,7 +278,7 @@ export class Executor implements NestedExecutor {
    * member that received the transaction checks it with a dry run.
    */
   staysInBounds(command: Command, args: Arguments): boolean {
-    if (this.state.version >= introducedIn.boundedTransactions) return true;
+    if (this.state.rules.boundedTransactions) return true;
     return this.finishesWithin(this.state.scriptTime.limitMs, command, args, 0);
   }
 
@@ -311,7 +311,7 @@ export class Executor implements NestedExecutor {
    */
   get scriptPagesMax(): number {
     const { version, pages } = this.state;
-    return version >= introducedIn.scriptPageLimits ? scriptPagesMaxOf(pages) : Number.POSITIVE_INFINITY;
+    return rulesAt(version).scriptPageLimits ? scriptPagesMaxOf(pages) : Number.POSITIVE_INFINITY;
   }
 
   /** Whether so few memory pages are free that commands that add data must be rejected. */
@@ -343,7 +343,7 @@ export class Executor implements NestedExecutor {
 
   /** The `Execution.extraWork` of the last command, if the engine version counts it. */
   #extraWork(): number {
-    return this.state.version >= introducedIn.productionSizes ? this.#execution.extraWork : 0;
+    return this.state.rules.generalLimits ? this.#execution.extraWork : 0;
   }
 
   /** Charges the running transaction for the memory of a write that took `steps`. Returns false if it holds too much. */

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { newestClient } from "../../../test/support/engine/harness.ts";
 import { withLimits } from "../../../test/support/with-limits.ts";
 import type { Functions, Library } from "../state/scripts/functions.ts";
-import { engineVersionMax } from "../version.ts";
+import { engineVersionMax, rulesAt } from "../version.ts";
 import { cacheProgram, programOfLibrary } from "./library-program.ts";
 import { rulesOf } from "./rules.ts";
 
@@ -11,7 +11,7 @@ test("generated code evicts older libraries from the cache, and they are compile
   const code = "#!lua name=lib\nredis.register_function('f', function() return 7 end)";
   const library: Library = { id: Symbol(), name: "lib", functions: [], bytes: code.length };
   const functions = { codeOf: (_: Library) => code } as Functions;
-  const rules = rulesOf({ version: engineVersionMax });
+  const rules = rulesOf({ rules: rulesAt(engineVersionMax) });
   const first = programOfLibrary(functions, library, rules);
   assert.equal(programOfLibrary(functions, library, rules), first);
   assert.ok(first.keptBytes > code.length);

@@ -4,7 +4,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { stepsPerMessage } from "../costs.ts";
 import { requestWork } from "../executor/work.ts";
-import { introducedIn, redisVersion } from "../version.ts";
+import { redisVersion, rulesAt } from "../version.ts";
 import type { ScriptClient } from "./script-client.ts";
 
 /**
@@ -22,7 +22,7 @@ const handlers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
 
 export function isOwn({ fullName, publishes, route }: Command, engineVersion: number): boolean {
   if (route !== "local") return false;
-  if (fullName === "info") return engineVersion >= introducedIn.productionSizes;
+  if (fullName === "info") return rulesAt(engineVersion).infoInScripts;
   return publishes !== undefined || handlers.has(fullName);
 }
 

@@ -121,7 +121,7 @@ export function byRedisVersion<T>(make: (version: Api) => T): (rules: Rules) => 
       REDIS_VERSION_NUM: version.split(".").reduce((number, part) => number * 256 + Number(part), 0),
     });
   const [legacy, current] = [makeFor(legacyRedisVersion), makeFor(redisVersion)];
-  return ({ isLegacy }) => (isLegacy ? legacy : current);
+  return ({ reportsRedis8 }) => (reportsRedis8 ? current : legacy);
 }
 
 /** Members of the Lua `redis` table that both library functions and scripts can use. */

@@ -26,7 +26,6 @@ import { overMaxmemory } from "../state/scripts/growth-limit.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialOf, type User } from "../state/users/user.ts";
-import { introducedIn } from "../version.ts";
 import { bytesAdded, bytesOfTargets } from "./added-bytes.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
@@ -173,7 +172,7 @@ export class ScriptClient {
     if (budget.steps < 0) throw new Exhausted();
     if (isMeasured && out.errors === errors)
       this.addedBytes += bytesAdded(state.keyspaces[db]!, command, args, before);
-    if (!command.isWrite && !budget.rules.isLegacy) budget.steps += stepsSavedByScript;
+    if (!command.isWrite && budget.rules.hasCalibratedCosts) budget.steps += stepsSavedByScript;
   }
 
   /** Puts the arguments of a command into `args`. Returns an error message, or "" if they are valid. */
@@ -195,7 +194,7 @@ export class ScriptClient {
       if (typeof word === "string") text = word;
       else if (typeof word === "number") text = exactTextOfNumber(word);
       else return "ERR Lua redis lib command arguments must be strings or integers";
-      if (text.length > limits.valueBytesMax && !budget.rules.isLegacy) return valueTooLong;
+      if (text.length > limits.valueBytesMax && budget.rules.limitsSizes) return valueTooLong;
       if (at + text.length > limits.commandBytesMax) return commandTooLong;
       if (at + text.length > this.#bytes.length) this.#grow(at, text.length);
       at += writeText(this.#bytes, at, text);
@@ -242,8 +241,7 @@ export class ScriptClient {
   #refusalOf(command: Command | undefined): string {
     const { args, state } = this;
     if (command === undefined) return "ERR Unknown Redis command called from script";
-    const legacy =
-      state.version < introducedIn.productionSizes ? legacyArities.get(command.fullName) : undefined;
+    const legacy = state.rules.redis8Arguments ? undefined : legacyArities.get(command.fullName);
     if (!arityFits(legacy ?? command, args.count))
       return "ERR Wrong number of args calling Redis command from script";
     if (isForbiddenById[command.id] || !(isOwn(command, state.version) || this.#executor.has(command)))

@@ -4,7 +4,6 @@ import type { State } from "../state/state.ts";
 import { Rows, Tables, tables } from "../state/tables/tables.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Pack } from "../storage/trees/pack.ts";
-import { introducedIn } from "../version.ts";
 import type { ChunkQueue } from "./chunk-queue.ts";
 import { addHistoryRows } from "./history-rows.ts";
 import { journalChunks } from "./journal-chunk.ts";
@@ -34,7 +33,7 @@ export class RowsPart {
     const rows = new Rows(state.tables);
     const leaf = rows.firstLeaf();
     state.tables.beginImage();
-    const hasJournal = state.version >= introducedIn.historyJournal || history.kept === 0;
+    const hasJournal = state.rules.historyJournal || history.kept === 0;
     this.#steps = hasJournal ? this.#addWithJournals(rows, leaf) : this.#addAsRows(rows);
   }
 

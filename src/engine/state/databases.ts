@@ -49,7 +49,7 @@ export class Databases {
     const { history, leases, changes, waiters } = this.#parts;
     const keyspace = this.keyspaces[db]!;
     if (keyspace.records === 0) return false;
-    if (history.isKept(db)) history.clears(keyspace, version);
+    if (history.isKept(db)) history.clears(keyspace);
     if (leases.hasKeysIn(db)) leases.detachAll(db);
     this.#saveMapping();
     // A keyspace that the running transaction created is not needed for an undo, so it can be cleared.

@@ -9,7 +9,7 @@ import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { PagePool } from "../storage/memory/pages.ts";
 import { modifiedOf } from "../storage/memory/record.ts";
 import { defaultEncodingLimits, type FormLimits } from "../structures/collections/encodings.ts";
-import { engineVersionMax, introducedIn } from "../version.ts";
+import { type EngineRules, engineVersionMax, rulesAt } from "../version.ts";
 import { Changes } from "./changes.ts";
 import { Databases } from "./databases.ts";
 import { Eviction } from "./eviction/eviction.ts";
@@ -231,7 +231,7 @@ export class State {
 
   /** The limits for the engine version and the smallest member. Code that applies log entries reads them here. */
   get limits(): ReplicatedLimits {
-    return this.version >= introducedIn.memoryBudgets ? this.settings.limits : limitsOf(this.version);
+    return this.rules.memoryBudgets ? this.settings.limits : limitsOf(this.version);
   }
 
   /**
@@ -239,7 +239,7 @@ export class State {
    * log entries.
    */
   get valueBytesMax(): number {
-    return this.version < introducedIn.longArguments ? this.limits.elementBytesMax : limits.valueBytesMax;
+    return this.rules.longArguments ? limits.valueBytesMax : this.limits.elementBytesMax;
   }
 
   /**
@@ -403,13 +403,13 @@ export class State {
   /** The reason why no further lease may be granted, or "" if one may. */
   get leaseRefusal(): string {
     const { leasesMax } = this.limits;
-    if (this.version < introducedIn.isolatedLimits || this.leases.count < leasesMax) return "";
+    if (!this.rules.isolatedLimits || this.leases.count < leasesMax) return "";
     return `too many leases: the limit is ${leasesMax}. Revoke some, or wait until they expire`;
   }
 
   /** Members are exempt from the session limit. Each needs one session at a time, which expires within a minute. */
   get admitsMemberSession(): boolean {
-    return this.version >= introducedIn.isolatedLimits || this.sessions.openRefusal === "";
+    return this.rules.isolatedLimits || this.sessions.openRefusal === "";
   }
 
   /**
@@ -423,6 +423,11 @@ export class State {
     return this.revision;
   }
 
+  /** The rules of the current engine version. */
+  get rules(): EngineRules {
+    return rulesAt(this.version);
+  }
+
   /**
    * Applies all further entries under this engine version, unless it is lower than the current one. Throws KvorumError if this
    * release does not know the version. The member must then stop applying entries, since its state would diverge.
@@ -432,8 +437,7 @@ export class State {
       const versions = `engine version ${version}, and this one knows ${engineVersionMax}`;
       throw new KvorumError("ERR", `a newer kvorum wrote this state (${versions}): start that one`);
     }
-    if (this.version < introducedIn.containment && version >= introducedIn.containment)
-      recordEtcdFlagStart(this);
+    if (!this.rules.markedEtcdKeys && rulesAt(version).markedEtcdKeys) recordEtcdFlagStart(this);
     this.version = Math.max(this.version, version);
     this.settings.onChange();
   }

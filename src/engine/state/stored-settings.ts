@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { limitsOf, limitsWithin, type MemberMemory, type ReplicatedLimits } from "../replicated-limits.ts";
 import { Span } from "../storage/trees/item.ts";
-import { introducedIn } from "../version.ts";
+import { type EngineRules, introducedIn } from "../version.ts";
 import { RowKey } from "./tables/row-key.ts";
 import { Rows, type Tables, tables } from "./tables/tables.ts";
 
@@ -62,11 +62,11 @@ export class StoredSettings {
   readonly memberMemory: Map<string, MemberMemory> = new Map();
   /** The limits that follow from the smallest values in `memberMemory`. */
   limits: ReplicatedLimits = limitsOf(introducedIn.memoryBudgets);
-  readonly #state: { readonly version: number };
+  readonly #state: { readonly rules: EngineRules };
   readonly #tables: Tables;
   readonly #rows: Rows;
 
-  constructor(engineTables: Tables, state: { readonly version: number }) {
+  constructor(engineTables: Tables, state: { readonly rules: EngineRules }) {
     this.#state = state;
     this.#tables = engineTables;
     this.#rows = new Rows(engineTables);
@@ -77,12 +77,12 @@ export class StoredSettings {
    * settings.
    */
   get isSupported(): boolean {
-    return this.#state.version >= introducedIn.containment;
+    return this.#state.rules.storedSettings;
   }
 
   /** Whether the cluster's engine version enforces `limits`. */
   get hasBudgets(): boolean {
-    return this.#state.version >= introducedIn.memoryBudgets;
+    return this.#state.rules.memoryBudgets;
   }
 
   get(name: string): StoredSetting | undefined {

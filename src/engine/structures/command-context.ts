@@ -1,10 +1,11 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { EngineRules } from "../version.ts";
 
 /** The parts of the running command that data structures need. `Execution` satisfies this interface. */
 export interface CommandContext {
-  readonly state: { readonly version: number };
+  readonly state: { readonly rules: EngineRules };
   readonly command: Command;
   readonly args: Arguments;
   readonly keyspace: Keyspace;

@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { allocateBuffer } from "../../base/memory/allocations.ts";
 import { readU32, writeU32, writeU48 } from "../../base/numbers.ts";
 import type { ShardRows } from "../../engine/snapshot/shard-rows.ts";
-import { engineVersionMax, introducedIn } from "../../engine/version.ts";
+import { engineVersionMax, rulesAt } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { DiskFile, FileSource, ReadableFile } from "../../platform/disk/disk.ts";
@@ -72,8 +72,8 @@ export const snapshotFormat = 8;
  * members, and releases only have engine versions 1, 7 and 8.
  */
 export function snapshotFormatOf(engineVersion: number): number {
-  if (engineVersion < introducedIn.calendarDeadlines) return 2;
-  return engineVersion < introducedIn.containment ? 7 : snapshotFormat;
+  if (!rulesAt(engineVersion).calendarDeadlines) return 2;
+  return rulesAt(engineVersion).snapshotFormat8 ? snapshotFormat : 7;
 }
 
 /** Writes a snapshot file with rate limiting and incremental fsync. */

@@ -48,7 +48,7 @@ export function writeExpression(writer: FunctionWriter, expression: Expression):
       // Reuse temporaries, except when replaying entries of release 0.1.0. There the number of temporaries
       // counts toward the call depth limit, so it must not change.
       mostHeld = Math.max(mostHeld, writer.held);
-      if (!writer.script.rules.isLegacy) writer.held = held;
+      if (writer.script.rules.allowsDeepNesting) writer.held = held;
     }
     code = writeLink(writer, link, code);
   }
@@ -176,7 +176,7 @@ function writeIndex(writer: FunctionWriter, table: Code, key: Expression, line: 
   writer.cost.steps += costs.index;
   // Long or computed keys use the runtime's `index()`, which unlike `field()` charges for the bytes that it
   // compares.
-  if (field === undefined || (field.length > fieldLengthMax && !writer.script.rules.isLegacy)) {
+  if (field === undefined || (field.length > fieldLengthMax && writer.script.rules.hasCalibratedCosts)) {
     const { text } = writeExpression(writer, key);
     return { text: writer.slowPath(`index(${table.text},${text}${nameArgument(table)})`, line), name };
   }

@@ -128,7 +128,7 @@ export class FunctionWriter {
   /** The steps to charge for the function body or loop iteration that has just been generated. */
   get steps(): number {
     const { steps, items } = this.cost;
-    if (this.script.rules.isLegacy) return steps;
+    if (!this.script.rules.hasCalibratedCosts) return steps;
     // Apply the multiplier for large functions only to the function's own code. Tables and closures are
     // created by runtime code, which is not slowed down.
     const ownSteps = Math.min(steps, costs.round + costs.index * items);

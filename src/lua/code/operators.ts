@@ -36,7 +36,7 @@ export function writeBinary(
   // V8 does not optimize a huge function, so an inline fast path would only make it slower to compile.
   if (
     writer.cost.items > compactFrom &&
-    !writer.script.rules.isLegacy &&
+    writer.script.rules.hasCalibratedCosts &&
     !first.isPlain &&
     operator[0] !== "<" &&
     operator[0] !== ">"

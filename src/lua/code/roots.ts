@@ -31,7 +31,7 @@ export class Roots {
 
   constructor(script: ScriptWriter, scope: string) {
     this.#script = script;
-    this.#isOn = !script.rules.isLegacy;
+    this.#isOn = script.rules.limitsSizes;
     this.scope = scope;
   }
 

@@ -148,7 +148,7 @@ export class HeapWriter extends BaseWriter {
 function depthWordsOf(writer: FunctionWriter): number {
   const { rules, hasCoroutines } = writer.script;
   const slots = writer.variables + writer.temporaries;
-  if (rules.isLegacy) return (hasCoroutines ? 200 : 24) + slots + writer.arguments;
+  if (!rules.allowsDeepNesting) return (hasCoroutines ? 200 : 24) + slots + writer.arguments;
   // The minimum limits the call depth to under 18,500, so infinite recursion overflows well before the step
   // limit.
   return Math.max(650, 300 + slots + writer.expressionWords);
@@ -160,7 +160,8 @@ function depthWordsOf(writer: FunctionWriter): number {
  */
 function writeBody(writer: FunctionWriter, block: string, depthWords: number): string {
   const { tree } = writer;
-  const steps = (writer.script.rules.isLegacy ? costs.legacyFunction : costs.function) + writer.steps;
+  const steps =
+    (writer.script.rules.hasCalibratedCosts ? costs.function : costs.legacyFunction) + writer.steps;
   return (
     `let L=${tree.line};const w=${depthWords}${tree.isVariadic ? "+va.length" : ""};` +
     `if((budget.steps-=${steps})<0||(budget.depth-=w)<0)exhausted();${writer.writeRegisters()}${writer.writeExtraCost()}` +

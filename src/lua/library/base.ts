@@ -155,5 +155,5 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
 export const osLibrary: Readonly<Record<string, Value>> = {
   // Derived from the remaining CPU budget (in steps of about a nanosecond) rather than from a real clock, so
   // that it is the same on every member.
-  clock: () => ((budget.rules.isLegacy ? idleSteps : budget.initialSteps) - budget.steps) / 1e9,
+  clock: () => ((budget.rules.startsClockAtZero ? budget.initialSteps : idleSteps) - budget.steps) / 1e9,
 };

@@ -18,7 +18,7 @@ const stepsToCompile = 50_000;
  * times the length of the source.
  */
 function payForCode(length: number, textLength: number): void {
-  spendExtra(budget.rules.isLegacy ? 20 * Math.max(length - 5 * textLength, 0) : 60 * length);
+  spendExtra(budget.rules.hasCalibratedCosts ? 60 * length : 20 * Math.max(length - 5 * textLength, 0));
   allocateForever(2_000 + 4 * length + textLength);
 }
 

@@ -75,7 +75,7 @@ function packTable(text: StringBuilder, table: Table, depth: number): void {
   else text.add(head(count, isArray ? arrayCodes : mapCodes));
   // Pack arrays in index order. Log entries of release 0.1.0 must be replayed with slot order, which differs
   // for items in the table's hash part.
-  if (isArray && !budget.rules.isLegacy) {
+  if (isArray && budget.rules.iteratesRaw) {
     for (let key = 1; key <= count; key++) pack(text, table.get(key), depth);
     return;
   }

@@ -101,7 +101,7 @@ export class LuaPattern implements Container {
     const items = this.#items;
     const first = items[items[0]?.kind === "open" ? 1 : 0];
     if (first?.kind !== "byte" || (first.repeat !== "" && first.repeat !== "+")) return from;
-    if (this.isAnchored || budget.rules.isLegacy) return from;
+    if (this.isAnchored || !budget.rules.hasCalibratedCosts) return from;
     let at = from;
     while (at < subject.length && first.set[subject.charCodeAt(at)] !== 1) at++;
     spend(2 * (at - from));

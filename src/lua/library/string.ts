@@ -63,11 +63,11 @@ const notAscii = /[\x80-\xff]/;
 function changeCase(name: string, letters: RegExp, change: (text: string) => string): LuaFunction {
   return (...args) => {
     const text = textAt(args, 0, name);
-    const { isLegacy } = budget.rules;
-    chargeForString(isLegacy ? 2 * text.length : text.length);
+    const { hasCalibratedCosts } = budget.rules;
+    chargeForString(hasCalibratedCosts ? text.length : 2 * text.length);
     spendExtra(text.length >>> 2);
     // JavaScript would also change the case of bytes above 127.
-    if (!isLegacy && !notAscii.test(text)) return detached(change(text));
+    if (hasCalibratedCosts && !notAscii.test(text)) return detached(change(text));
     const result = new StringBuilder();
     result.addReplaced(text, letters, ([run]) => {
       spend(150);
@@ -98,7 +98,7 @@ function findPlain(text: string, source: string, from: number): number {
     spendBytes(source.length >>> 2);
     if (text.slice(at, at + source.length) === source) return at;
   }
-  if (source.length >= 128 || budget.rules.isLegacy) {
+  if (source.length >= 128 || !budget.rules.hasCalibratedCosts) {
     // Charge for the worst case, in which a long search string almost matches at every position.
     spendBytes((4 + (source.length >>> 7) * 32) * (text.length - at) + 4 * source.length);
     return text.indexOf(source, at);

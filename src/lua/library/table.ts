@@ -182,7 +182,11 @@ function maxn(...args: Value[]): number {
 export const tableLibrary: Readonly<Record<string, Value>> = {
   concat,
   foreach: forEach("foreach", (table) => [next, table]),
-  foreachi: forEach("foreachi", (table) => [budget.rules.isLegacy ? nextOfList : itemsOf(table), table, 0]),
+  foreachi: forEach("foreachi", (table) => [
+    budget.rules.iteratesRaw ? itemsOf(table) : nextOfList,
+    table,
+    0,
+  ]),
   getn: (...args) => tableAt(args, 0, "getn").length,
   insert,
   maxn,

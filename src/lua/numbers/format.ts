@@ -10,7 +10,7 @@ export function textOfNumber(value: number): string {
   const isSame = Number.isInteger(value) ? size < 1e14 : text.length < 16 && size >= 1e-4 && size < 1e14;
   if (isSame) return Object.is(value, -0) ? "-0" : text;
   // JavaScript rounds like C except for a tie, which is impossible if the shortest text has more than 15 digits.
-  if (size < 1e-4 || !(size < 1e13) || digitsOf(text) <= 15 || budget.rules.isLegacy)
+  if (size < 1e-4 || !(size < 1e13) || digitsOf(text) <= 15 || !budget.rules.hasCalibratedCosts)
     return formatGeneral(value, 14);
   budget.steps -= 400;
   return String(Number(value.toPrecision(14)));

@@ -21,7 +21,7 @@ export function parseNumber(text: string): number | undefined {
 }
 
 function parseNumeral(text: string): number | undefined {
-  if (text.length <= plainLengthMax && !budget.rules.isLegacy && plainDecimal.test(text)) {
+  if (text.length <= plainLengthMax && budget.rules.hasCalibratedCosts && plainDecimal.test(text)) {
     budget.steps -= 120;
     return Number(text);
   }

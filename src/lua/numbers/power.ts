@@ -6,7 +6,7 @@ import { budget } from "../budget.ts";
  */
 export function power(x: number, y: number): number {
   // ECMAScript defines the powers of zero and infinity exactly, with the same results as C.
-  if ((x === 0 || !Number.isFinite(x)) && !budget.rules.isLegacy) return x ** y;
+  if ((x === 0 || !Number.isFinite(x)) && budget.rules.hasExactPowers) return x ** y;
   if (y === 0.5) return Math.sqrt(x);
   if (y === 0 || x === 1) return 1;
   if (Math.abs(y) > wholeMax || !Number.isFinite(y)) return farPower(x, y);
@@ -54,7 +54,7 @@ function wholePower(x: number, exponent: number): number {
   }
   const exact = result + (Number.isFinite(resultRest) ? resultRest : 0);
   if (exponent >= 0) return exact;
-  if (Number.isFinite(exact) || budget.rules.isLegacy) return 1 / exact;
+  if (Number.isFinite(exact) || !budget.rules.hasExactPowers) return 1 / exact;
   // The positive power overflows, but its reciprocal may be a subnormal number, such as 2^-1074.
   const half = Math.floor(-exponent / 2);
   return 1 / wholePower(x, half) / wholePower(x, -exponent - half);

@@ -179,7 +179,7 @@ export function runFrames(top: Frame, input: Values, stack: number): Values | Su
       frame = callee;
     }
   } catch (error) {
-    const steps = budget.rules.isLegacy ? undefined : stepsToDropFrame;
+    const steps = budget.rules.hasCalibratedCosts ? stepsToDropFrame : undefined;
     for (let { caller } = frame; caller !== undefined; caller = caller.caller)
       if (caller.code !== undefined) passed(error, caller.line, caller.code.source, steps);
     throw error;

@@ -29,7 +29,7 @@ export function next(value: Value, key?: Value): Values {
 export function nextOfList(table: Value, key: Value): Values {
   const position = (typeof key === "number" ? key : looseNumber(key)) + 1;
   let value: Value;
-  if (budget.rules.isLegacy) value = index(table, position);
+  if (!budget.rules.iteratesRaw) value = index(table, position);
   else if (table instanceof Table) value = table.get(position);
   else badArgument(1, "ipairs", `table expected, got ${typeOf(table)}`);
   return value === undefined ? undefined : [position, value];
@@ -68,7 +68,8 @@ export class Walk implements Container {
     this.#state = state;
     this.key = key;
     this.#slot = step === next && key === undefined && state instanceof Table ? 0 : -1;
-    this.#isList = step === nextOfList && key === 0 && state instanceof Table && !budget.rules.isLegacy;
+    this.#isList =
+      step === nextOfList && key === 0 && state instanceof Table && budget.rules.hasCalibratedCosts;
   }
 
   measure(visit: (value: unknown) => void): number {

@@ -36,12 +36,12 @@ const levelsMax = 200;
 export abstract class ExpressionParser {
   protected readonly lexer: Lexer;
   protected readonly scope: LexicalScope;
-  readonly #isLegacy: boolean;
+  readonly #allowsDeepNesting: boolean;
   protected mostLevels = 0;
   #levels = 0;
 
-  constructor(lexer: Lexer, { isLegacy }: Rules) {
-    this.#isLegacy = isLegacy;
+  constructor(lexer: Lexer, { allowsDeepNesting }: Rules) {
+    this.#allowsDeepNesting = allowsDeepNesting;
     this.lexer = lexer;
     this.scope = new LexicalScope(lexer);
   }
@@ -63,7 +63,7 @@ export abstract class ExpressionParser {
    * operand and chain element as a level, and so rejected some valid Lua.
    */
   #deeperIfLegacy(): void {
-    if (this.#isLegacy) this.#deeper();
+    if (!this.#allowsDeepNesting) this.#deeper();
   }
 
   #deeper(): void {

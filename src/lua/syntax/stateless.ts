@@ -12,19 +12,19 @@ export function isStateless(text: string, source: string, rules: Rules): boolean
 
 /**
  * Whether a top-level statement creates no mutable state. Release 0.1.0 treated every call and return as
- * stateless, although a call may create stateful closures. `isLegacy` keeps that behavior for replaying its
+ * stateless, although a call may create stateful closures. That behavior remains for replaying its
  * log entries.
  */
-function isHarmless(statement: Statement, { isLegacy }: Rules): boolean {
+function isHarmless(statement: Statement, { detectsStatefulCalls }: Rules): boolean {
   switch (statement.kind) {
     case "local function":
       return isConstant(statement.variable);
     case "local":
       return statement.variables.every(isConstant) && statement.values.every(isUnchanging);
     case "call":
-      return isLegacy || isPlainLibraryCall(statement.call);
+      return !detectsStatefulCalls || isPlainLibraryCall(statement.call);
     case "return":
-      return isLegacy || statement.values.every(isUnchanging);
+      return !detectsStatefulCalls || statement.values.every(isUnchanging);
     default:
       return false;
   }

@@ -7,7 +7,7 @@ import type { Slice } from "../../engine/executor/execution.ts";
 import { takeJoinedCommand } from "../../engine/executor/joined-write.ts";
 import { loggedName, skipCommand } from "../../engine/executor/skipped-command.ts";
 import type { Admission } from "../../engine/state/sessions/session.ts";
-import { decodeEngineVersion, introducedIn } from "../../engine/version.ts";
+import { decodeEngineVersion } from "../../engine/version.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Clock } from "../../platform/clock.ts";
@@ -207,7 +207,7 @@ export class Applier {
     this.#reader.begin(payload);
     this.#position = 0;
     const { presence } = this.#engine.waiters;
-    presence.begin(this.#engine.version >= introducedIn.confirmedDelivery ? term : 0);
+    presence.begin(this.#engine.rules.confirmedDelivery ? term : 0);
     try {
       this.#engine.advance(this.#reader.timeMs, isTime ? limits.expiredPerTick : limits.expiredPerEntry);
     } catch (error) {
@@ -328,12 +328,12 @@ export class Applier {
     const before = out.length;
     try {
       const command = takeJoinedCommand(this.#engine.longArguments, logged, args);
-      if (command.route !== "transaction") {
+      if (command.route === "transaction") {
+        applyTransaction(this.#engine.executor, args, out, (c, a) => origin.perform(c, a));
+      } else {
         this.#continuation = this.#engine.executor.execute(command, args, db, out);
         this.#continuationOut = out;
         this.#isContinuationRead = false;
-      } else {
-        applyTransaction(this.#engine.executor, args, out, (c, a) => origin.perform(c, a));
       }
     } catch (error) {
       // The client gets an error instead of a partial reply.

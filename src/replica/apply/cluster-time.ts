@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { introducedIn } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { NodeId, Term } from "../../raft/types.ts";
 import { sleepMsMax } from "../tick.ts";
@@ -90,7 +90,7 @@ export class ClusterTime {
     if (isFarOff) reached("wall-clock-far-off");
     // Slewing while the offset is about to change would correct the same difference twice.
     const awaitsOffset = isFarOff || !this.#isDowntimeLogged || this.#pendingAheadMs !== undefined;
-    const hasOffset = this.#engine.version >= introducedIn.calendarDeadlines;
+    const hasOffset = rulesAt(this.#engine.version).calendarDeadlines;
     const maxSlewMs = awaitsOffset && hasOffset ? 0 : passedMs * limits.clusterTimeSlew;
     // The wall clock has a resolution of 1 ms, so cluster time agrees with it while both show the same
     // millisecond.
@@ -110,7 +110,7 @@ export class ClusterTime {
   downtimeMs(otherVoters: readonly NodeId[]): number | undefined {
     const { version, wallAheadMs } = this.#engine;
     if (!this.#leads) return undefined;
-    if (version < introducedIn.calendarDeadlines) return 0;
+    if (!rulesAt(version).calendarDeadlines) return 0;
     this.estimate();
     const stableMs = this.#monotonicMs - (this.#clock.movedMs ?? Number.NEGATIVE_INFINITY);
     if (stableMs < limits.wallClockSteadyMs) return 0;
@@ -145,7 +145,7 @@ export class ClusterTime {
    */
   correctedWallAheadMs(otherVoters: readonly NodeId[]): number | undefined {
     const { version, wallAheadMs } = this.#engine;
-    if (!this.#leads || version < introducedIn.calendarDeadlines) return undefined;
+    if (!this.#leads || !rulesAt(version).calendarDeadlines) return undefined;
     this.estimate();
     if (this.#pendingAheadMs !== undefined) return undefined;
     const ownAheadMs = this.#clock.wallMs() - this.#timeMs;

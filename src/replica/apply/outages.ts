@@ -2,7 +2,6 @@ import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { encodeEntry } from "../../engine/executor/batch.ts";
-import { introducedIn } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import type { Refusal } from "../../raft/types.ts";
@@ -66,8 +65,9 @@ export class Outages {
     // A term counts only once the entry after its no-op, which is the extension, is applied. If the leader
     // fails before it has replicated that entry, its successor must compensate for the earlier outage too.
     if (consensus.leaderId === undefined || log.termOf(progress.applied.index - 1) !== consensus.term) return;
-    if (!consensus.leads) this.#servedUntilMs = time.knownMs;
-    else this.#servedUntilMs = hasLeases(engine) ? timeMs - consensus.roster.quorumSilentMs : timeMs;
+    if (consensus.leads)
+      this.#servedUntilMs = hasLeases(engine) ? timeMs - consensus.roster.quorumSilentMs : timeMs;
+    else this.#servedUntilMs = time.knownMs;
   }
 
   /**
@@ -107,7 +107,7 @@ export class Outages {
         ? "notLeader"
         : undefined;
     if (this.isTakingOver) return "notLeader";
-    if (hasLeases(engine) && engine.version >= introducedIn.leasesSurviveOutages) {
+    if (hasLeases(engine) && engine.rules.leasesSurviveOutages) {
       const outageMs = Math.max(0, timeMs - Math.max(engine.now, this.#servedUntilMs ?? 0));
       // Clients back off for longer the longer an outage lasts. After a restart, its real length is unknown.
       const backoffMs = this.#servedUntilMs === undefined ? limits.outageGraceMsMax : outageMs;

@@ -3,7 +3,7 @@ import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { batchHeaderBytes, encodeEntry, writeBatchTime } from "../../engine/executor/batch.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { encodeEngineVersion, engineVersionMax, introducedIn } from "../../engine/version.ts";
+import { encodeEngineVersion, engineVersionMax } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { EntryKind, NodeId, Refusal } from "../../raft/types.ts";
 import type { Condition } from "../condition.ts";
@@ -102,8 +102,7 @@ export class OwnEntries {
     // Unapplied entries may contain blocking commands too. One of them does not count: the no-op that began
     // this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
-    if (engine.version < introducedIn.applications || !mayWait || this.#logPresent(timeMs))
-      this.#loggedTerm = consensus.term;
+    if (!engine.rules.applications || !mayWait || this.#logPresent(timeMs)) this.#loggedTerm = consensus.term;
     return undefined;
   }
 
@@ -116,7 +115,7 @@ export class OwnEntries {
     const pauseMs = consensus.pauses.uncompensatedMs();
     if (pauseMs === 0) return;
     consensus.pauses.compensated(pauseMs);
-    if (!consensus.leads || engine.version < introducedIn.productionSizes) return;
+    if (!consensus.leads || !engine.rules.pauseCompensation) return;
     // Entries that are not applied yet may grant leases too, which matters once a pause is as long as a short TTL.
     const mayGrant =
       consensus.status().lastIndex > progress.applied.index && consensus.pauses.recentMs >= shortTtlMs;

@@ -1,4 +1,4 @@
-import { introducedIn } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { Applied } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { LogIndex, NodeId } from "../../raft/types.ts";
@@ -50,6 +50,6 @@ export class AppliedReports {
   }
 
   #isSupportedBy(id: NodeId): boolean {
-    return (this.#parts.consensus.roster.engineVersionOf(id) ?? 0) >= introducedIn.appliedReports;
+    return rulesAt(this.#parts.consensus.roster.engineVersionOf(id)).appliedReports;
   }
 }

@@ -1,5 +1,5 @@
 import type { Engine } from "../../engine/engine.ts";
-import { introducedIn } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
 import type { Peers } from "../../peers/contract.ts";
 import type { BacklogReport } from "../../peers/message.ts";
@@ -44,7 +44,7 @@ export class CatchUp {
       if (cost.totalMs - this.#startMs < Math.max(cost.limitMs * reportShare, cost.loadMs)) return;
       const { leaderId: to } = consensus;
       if (to === undefined || consensus.leads) return;
-      if ((peers.engineVersionOf?.(to) ?? 1) < introducedIn.backlogReports) return;
+      if (!rulesAt(peers.engineVersionOf?.(to)).backlogReports) return;
       const spentMs = Math.round(cost.msAfter(index));
       consensus.send({ type: "backlogReport", from: directory.identity.nodeId, to, index, spentMs });
       this.#hasReported = true;

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
-import { introducedIn } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { HeldSnapshot } from "../../log/snapshots/held-snapshot.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
@@ -109,7 +109,7 @@ export class SnapshotSender {
    */
   #windowBytesFor(to: NodeId): number {
     const version = this.#parts.peers.engineVersionOf?.(to) ?? 1;
-    return version < introducedIn.containment ? 0 : limits.snapshotWindowBytes / this.#transfers.size;
+    return rulesAt(version).snapshotWindows ? limits.snapshotWindowBytes / this.#transfers.size : 0;
   }
 
   #reserve(bytes: number): number {

@@ -163,7 +163,7 @@ function metaOf({ keyspaces, revision, now, version }: Engine, index: number): S
 
 test("a member of an older release gets one piece at a time, and the snapshot is verified and adopted", async () => {
   const pair = await Pair.open();
-  pair.memberVersion = introducedIn.containment - 1;
+  pair.memberVersion = introducedIn.snapshotWindows - 1;
   const install = pair.install(7);
   pair.sender.send(install);
   for (let pieces = 0; pair.ends.length === 0; ) {

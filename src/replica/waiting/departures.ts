@@ -1,5 +1,4 @@
 import type { Engine } from "../../engine/engine.ts";
-import { introducedIn } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { NodeId } from "../../raft/types.ts";
@@ -50,7 +49,7 @@ export class Departures {
 
   /** Records that a command without a client may be in flight. It has no waiter ID until it is applied. */
   doubt(): void {
-    if (this.#parts.engine.version >= introducedIn.confirmedDelivery) this.#doubts.raised++;
+    if (this.#parts.engine.rules.confirmedDelivery) this.#doubts.raised++;
   }
 
   get #isPending(): boolean {

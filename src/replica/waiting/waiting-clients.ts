@@ -2,7 +2,6 @@ import { u48Max } from "../../base/numbers.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Callers } from "../../engine/state/waiters/callers.ts";
 import type { Waiter } from "../../engine/state/waiters/waiter.ts";
-import { introducedIn } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -92,7 +91,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   /** Returns the form in which a blocking command is logged. The result is valid until the next call. */
   entryOf(args: Arguments, origin: Origin): Arguments {
     const { engine, consensus } = this.#parts;
-    if (engine.version < introducedIn.confirmedDelivery || !isSeen(origin)) return this.#prefix.plain(args);
+    if (!engine.rules.confirmedDelivery || !isSeen(origin)) return this.#prefix.plain(args);
     // A leader needs no revision, which keeps its prefix constant.
     return consensus?.leads
       ? this.#prefix.seen(args, 0, consensus.term)

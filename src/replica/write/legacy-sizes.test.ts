@@ -9,7 +9,7 @@ import { versionForSize } from "./legacy-sizes.ts";
 test("a RESTORE payload that is longer than a value waits until all members are upgraded", () => {
   const words = ["RESTORE", "k", "0"].map((word) => Buffer.from(word));
   const args = encodeArguments([...words, Buffer.alloc(limits.valueBytesMax + 1)]);
-  assert.equal(versionForSize(commandOf(args), args), introducedIn.productionSizes);
+  assert.equal(versionForSize(commandOf(args), args), introducedIn.longCommands);
   args.end[3]!--;
   assert.equal(versionForSize(commandOf(args), args), introducedIn.longArguments);
 });

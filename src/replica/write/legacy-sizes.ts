@@ -26,7 +26,7 @@ export function versionForSize(command: Command, args: Arguments): number {
   });
   const longest = isTransaction ? 0 : args.lengthOf(args.longest);
   if (!fits || commands > transactionCommandsMax || bytes - longest > itemBytesMax)
-    return introducedIn.productionSizes;
+    return introducedIn.longCommands;
   return longest > legacy.elementBytesMax || bytes > itemBytesMax ? introducedIn.longArguments : 1;
 }
 

@@ -1,7 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { introducedIn } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -222,7 +221,7 @@ class LongWrite implements Origin {
   #offerAbort(): void {
     const { engine, queue, condition } = this.#parts;
     const { id, quorum } = this.#upload;
-    if (this.#sent > 0 && engine.version >= introducedIn.productionSizes && !condition.hasFailed) {
+    if (this.#sent > 0 && engine.rules.longCommands && !condition.hasFailed) {
       if (queue.addWrite(encodeCall(["KVORUM", "ABORT", id]), 0, this, quorum, 0) === FULL) return;
       this.#pending++;
     }

@@ -1,7 +1,7 @@
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { BatchReader, withoutCommands, writeBatchTime } from "../../engine/executor/batch.ts";
-import { introducedIn } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Forward, ForwardReply } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
@@ -140,9 +140,7 @@ export class Proposer {
     const isRepeated = this.#lastForwarded.get(from) === sequence;
     this.#lastForwarded.set(from, sequence);
     const version = this.#consensus.roster.engineVersionOf(from) ?? 0;
-    return (
-      !isRepeated && payload.length < forwardAtOnceBytes && version >= introducedIn.implicitForwardReplies
-    );
+    return !isRepeated && payload.length < forwardAtOnceBytes && rulesAt(version).implicitForwardReplies;
   }
 
   /** Handles the reply to a forwarded batch. That of a former leader says nothing about the current leader's log. */

@@ -1,6 +1,6 @@
 import type { Engine } from "../../engine/engine.ts";
 import { forEachWithin } from "../../engine/executor/within.ts";
-import { introducedIn } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import { noOrigin } from "../apply/applier.ts";
 import { encodeCall } from "../caller.ts";
 import { LATER, type Request } from "../contract.ts";
@@ -23,7 +23,7 @@ export function limitScripts(
   const limitsGrowth =
     scriptMemory !== undefined &&
     (scriptMemory.isLimited || open.growthLimits !== undefined) &&
-    version >= introducedIn.scriptGrowthLimits;
+    rulesAt(version).scriptGrowthLimits;
   if (!limitsPages && !limitsGrowth) return;
   let hasScript = executor.table.commandsById[command.id]?.allocates === "script";
   if (!hasScript)

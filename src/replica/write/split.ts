@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { reservedBytes } from "../../engine/state/long-arguments/joined-command.ts";
-import { introducedIn } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -24,10 +24,10 @@ export interface Split {
  */
 export function splitOf(command: Command, args: Arguments, version: number): Split | undefined {
   const { bytes, from, to } = args;
-  if (to - from <= limits.wholeArgumentBytesMax || version < introducedIn.longArguments) return undefined;
+  if (to - from <= limits.wholeArgumentBytesMax || !rulesAt(version).longArguments) return undefined;
   const index = longArgumentOf(command, args);
   const otherBytes = to - from - (index === 0 ? 0 : args.lengthOf(index));
-  if (otherBytes > limits.itemBytesMax && version >= introducedIn.productionSizes)
+  if (otherBytes > limits.itemBytesMax && rulesAt(version).longCommands)
     return { index: 0, bytes: bytes.subarray(from, to), headroom: 0 };
   if (index === 0) return undefined;
   const headroom = reservedBytes(args, index, keyOf(command, args));

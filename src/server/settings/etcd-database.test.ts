@@ -61,7 +61,7 @@ test("during a rolling upgrade, etcd requests are served, and the proposal is re
   const decisions = send("ETCD", "RANGE", "");
   endProposal("ERR 'etcd|database' needs a newer release than n2 runs");
   assert.deepEqual([decisions, proposals.length, etcdDatabase.conflict], [[HOLD, ADMIT], 0, undefined]);
-  engine.raiseVersion(introducedIn.containment);
+  engine.raiseVersion(introducedIn.storedSettings);
   etcdDatabase.tick();
   endProposal();
   assert.equal(engine.etcdDatabase, 15);

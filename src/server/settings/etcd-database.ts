@@ -1,5 +1,5 @@
 import { etcdDatabaseRow } from "../../engine/state/stored-settings.ts";
-import { introducedIn } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { ReplyError } from "../../protocol/reply.ts";
@@ -104,7 +104,7 @@ export class EtcdDatabase {
   #onFailure(error: string): void {
     const { store, unavailability } = this.#parts.replica;
     // Members of release 0.1.0 serve etcd clients from database 0, so this one must too.
-    const isUpgrading = store.version >= introducedIn.history && !store.settings.isSupported;
+    const isUpgrading = rulesAt(store.version).history && !store.settings.isSupported;
     this.#notify(isUpgrading && unavailability === undefined, error);
   }
 

@@ -4,7 +4,6 @@ import { bitsPerStep } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, wordsOf } from "../../storage/memory/record.ts";
-import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { readString } from "../shared/lookup.ts";
@@ -129,7 +128,7 @@ function scanBits(
     last,
     bit,
   );
-  const endsEarly = over === findBit && result >= 0 && x.state.version >= introducedIn.accurateScriptCosts;
+  const endsEarly = over === findBit && result >= 0 && x.state.rules.accurateScriptCosts;
   const steps = Math.ceil(((endsEarly ? result : last) - first) / bitsPerStep);
   x.work += steps;
   if (over === countBits) x.extraWork += steps;

@@ -6,7 +6,6 @@ import { refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
-import { introducedIn } from "../../version.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
 import { findKey, readString } from "../shared/lookup.ts";
 import { putBytes, removeRecord } from "../shared/values.ts";
@@ -117,7 +116,7 @@ function join(x: Execution, handle: number, { differing, common }: Operation, jo
 
 function readOperation(x: Execution): Operation | NewOperator | undefined {
   const { args } = x;
-  const name = x.state.version < introducedIn.productionSizes ? undefined : newOperatorOf(args);
+  const name = x.state.rules.redis8Arguments ? newOperatorOf(args) : undefined;
   if (name !== undefined) {
     if (name === "one" || args.count > firstSource + 1) return name;
     return reject(x, `ERR BITOP ${name.toUpperCase()} must be called with at least two source keys.`);

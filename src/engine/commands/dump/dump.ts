@@ -11,7 +11,6 @@ import {
   stepsPerHashedByte,
   stepsPerThrow,
 } from "../../costs.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -19,7 +18,6 @@ import { isLarge, runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
-import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -145,7 +143,7 @@ function restore(x: Execution): void {
     if (isTooRecent(x, 3)) throw wrongFooter();
     // The payload may be corrupt at its very end, so all of it is validated before the first change.
     check.begins(x);
-    if (x.state.version >= introducedIn.applications && isStreamDump(args.bytes, from, to)) {
+    if (x.state.rules.applications && isStreamDump(args.bytes, from, to)) {
       const value = streamAt(x, 3);
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);
@@ -188,7 +186,7 @@ function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
  * release 0.1.0. See `Text.roundsLargeIntegers`.
  */
 function roundsIntegers({ state }: Execution): boolean {
-  return state.version < introducedIn.containment;
+  return !state.rules.exactRestoredIntegers;
 }
 
 /** Replaces the record `old` (0 if the key is absent) with the value that was just validated. */
@@ -197,7 +195,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
   if (deadline === 0 || !hasPassed(x, deadline)) {
     const { elements, bytes, hasDeadlines } = check;
     // Building a tree is faster than inserting each element, so transactions do that too.
-    const isBuilt = hasProductionSizes(x) ? isLarge(elements, bytes) : runsInSlices(x, elements, bytes);
+    const isBuilt = x.state.rules.bulkWrites ? isLarge(elements, bytes) : runsInSlices(x, elements, bytes);
     if (isBuilt && !hasDeadlines) {
       x.work += elements * stepsPerDumpedElement + bytes * stepsPerHashedByte;
       const given = { ...options };

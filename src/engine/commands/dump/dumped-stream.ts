@@ -11,7 +11,6 @@ import {
   stepsPerElement,
   stepsPerOrderedDelivery,
 } from "../../costs.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
@@ -50,7 +49,7 @@ const value = new Span();
  */
 export function writeStream(x: Execution, out: Output): RdbVersion {
   const size = new StreamSize(x);
-  const isLegacy = !hasProductionSizes(x);
+  const isLegacy = !x.state.rules.generalLimits;
   stream.open(x, 1);
   const hasReleased =
     stream.metadata.hasDeliveryOrder &&
@@ -202,12 +201,10 @@ export function putStream(x: Execution, from: StreamValue, deadline: number): vo
 export function continueStream(x: Execution, from: StreamValue): void {
   if (!stream.open(x, 1)) wrongType(x);
   else if (!stream.exists) x.out.error(noSuchKey);
-  else if (!startsAfter(from, stream.metadata.lastId))
-    x.out.error("ERR the payload does not continue the stream: its ids are not behind the last one");
-  else {
+  else if (startsAfter(from, stream.metadata.lastId)) {
     addTo(x, from);
     x.out.ok();
-  }
+  } else x.out.error("ERR the payload does not continue the stream: its ids are not behind the last one");
 }
 
 function startsAfter({ entries, lastId }: StreamValue, id: StreamId): boolean {

@@ -2,7 +2,6 @@ import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
@@ -101,7 +100,7 @@ export function hasFieldDeadlines(x: Execution, handle: number): boolean {
 export function dumpBytesMaxOf(x: Execution, kind?: ValueKind): number {
   // The memory budget assumes a collection, which is copied more often, or a script that holds other values.
   const factor = kind === "string" && !x.state.isInTransaction ? 2 : 1;
-  return hasProductionSizes(x)
+  return x.state.rules.generalLimits
     ? Math.min(limits.dumpBytesMax, factor * x.state.limits.dumpBytesMax)
     : Math.max(earlierDumpBytesMax, x.state.valueBytesMax);
 }
@@ -126,7 +125,7 @@ export class DumpSize {
 
   /** Throws KvorumError if `count` elements are too many, so that none of them has to be encoded first. */
   expects(count: number): void {
-    if (count > this.#elementsMax && hasProductionSizes(this.#x)) this.#refuse();
+    if (count > this.#elementsMax && this.#x.state.rules.generalLimits) this.#refuse();
   }
 
   /** Counts one element of `bytes` bytes. Throws KvorumError if that exceeds a limit. */
@@ -170,6 +169,6 @@ export function checkElementBytes(bytes: number, limit: number = limits.elementB
  * without yielding to the event loop.
  */
 export function checkFieldsWithDeadlines(x: Execution, count: number): void {
-  if (count > limits.dumpUnslicedElementsMax && hasProductionSizes(x))
+  if (count > limits.dumpUnslicedElementsMax && x.state.rules.generalLimits)
     throw tooLarge(x, `hashes with field TTLs of up to ${limits.dumpUnslicedElementsMax} fields`);
 }

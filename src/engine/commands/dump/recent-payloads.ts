@@ -9,12 +9,12 @@ import { introducedIn } from "../../version.ts";
  * Valkey 9 or later needs engine version 8 (the version of the rules for applying log entries).
  */
 export function recentPayloadAt(index: number): NonNullable<EngineCommand["newArguments"]> {
-  return { since: introducedIn.productionSizes, areIn: (args) => isRecentAt(args, index) };
+  return { since: introducedIn.redis8Arguments, areIn: (args) => isRecentAt(args, index) };
 }
 
 /** Whether the engine version is too old for the RDB version of the payload in argument `index`. */
 export function isTooRecent({ args, state }: Execution, index: number): boolean {
-  return state.version < introducedIn.productionSizes && isRecentAt(args, index);
+  return !state.rules.redis8Arguments && isRecentAt(args, index);
 }
 
 function isRecentAt({ bytes, start, end, count }: Arguments, index: number): boolean {

@@ -20,7 +20,7 @@ function restored(version: number): string[] {
 }
 
 test("RESTORE keeps the last digit of integers near 2^53", () => {
-  assert.deepEqual(restored(introducedIn.containment), integers);
+  assert.deepEqual(restored(introducedIn.exactRestoredIntegers), integers);
 });
 
 test("RESTORE in old log entries still rounds integers near 2^53", () => {

@@ -1,6 +1,5 @@
 import { limits } from "../../../base/limits.ts";
 import type { StreamLimits, StreamPart } from "../../../rdb/read-stream.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { checkElementBytes, DumpSize, tooLarge } from "./dumped-value.ts";
 
@@ -25,7 +24,7 @@ export class StreamSize implements StreamLimits {
   constructor(x: Execution) {
     this.#x = x;
     this.#size.begins(x);
-    this.#countsAll = hasProductionSizes(x);
+    this.#countsAll = x.state.rules.generalLimits;
     this.fieldsMax = Math.min(x.state.limits.dumpElementsMax, x.state.limits.dumpGroupRowsMax / 2);
   }
 

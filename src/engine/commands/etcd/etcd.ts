@@ -20,7 +20,6 @@ import { buildOrder } from "../../state/history/key-range.ts";
 import type { LeaseId } from "../../state/leases.ts";
 import type { State } from "../../state/state.ts";
 import { valueLength } from "../../storage/memory/record.ts";
-import { introducedIn } from "../../version.ts";
 import { replying, replyingInSlices } from "./replying.ts";
 
 /**
@@ -218,7 +217,7 @@ function* revokeLease(x: Execution, request: ProtobufReader): Steps {
   const { leases, keyspaces } = state;
   if (id === undefined || leases.read(id) === undefined) throw noLease();
   const { length } = leases.keysOf(id, leasedKeysPerSlice);
-  if (length === leasedKeysPerSlice && state.version >= introducedIn.largeEtcdRequests)
+  if (length === leasedKeysPerSlice && state.rules.largeEtcdRequests)
     yield* partlyWriting(state, allDatabases, removeLeasedKeys(state, id));
   if (length > 0) x.changed = true;
   leases.revoke(id, keyspaces);

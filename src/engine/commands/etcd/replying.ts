@@ -4,7 +4,6 @@ import { ResponseWriter } from "../../etcd/response.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Steps, withoutPauses } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
-import { introducedIn } from "../../version.ts";
 
 /** Decodes a request, executes it, and writes the fields of its response. */
 type Service<Result> = (x: Execution, request: ProtobufReader, response: ResponseWriter) => Result;
@@ -46,7 +45,7 @@ export function replyingInSlices(serve: Service<Steps>): Handler {
  * log entries), writes execute in one step, as they do on members that run release 0.1.0.
  */
 function maySlice({ command, state }: Execution): boolean {
-  return !command.isWrite || state.version >= introducedIn.largeEtcdRequests;
+  return !command.isWrite || state.rules.largeEtcdRequests;
 }
 
 function startJob(first: Execution, serve: Service<Steps>): void {

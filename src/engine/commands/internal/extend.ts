@@ -17,7 +17,7 @@ import { syntaxError } from "../shared/errors.ts";
  * The leader appends this command to the log before any entry with a timestamp after the pause.
  */
 export const extendCommands: EngineCommands = {
-  "kvorum|extend": { run: extend, since: introducedIn.productionSizes, allocates: "none", event: "none" },
+  "kvorum|extend": { run: extend, since: introducedIn.pauseCompensation, allocates: "none", event: "none" },
 };
 
 function extend(x: Execution): void {

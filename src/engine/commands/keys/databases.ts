@@ -12,7 +12,6 @@ import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { TreeCopy } from "../../structures/collections/tree-copy.ts";
-import { introducedIn } from "../../version.ts";
 import { countOwnKeys } from "../shard/slot-keys.ts";
 import { readArgument, readDatabase, sameArguments } from "../shared/arguments.ts";
 import { databaseOutOfRange, reject, sameObjects, syntaxError } from "../shared/errors.ts";
@@ -184,7 +183,7 @@ function flushall(x: Execution): void {
 function flushdb(x: Execution): void {
   if (!hasFlushMode(x)) return;
   clear(x, x.db);
-  x.work += x.changed || x.state.version < introducedIn.accurateScriptCosts ? stepsPerFlush : stepsPerChange;
+  x.work += x.changed || !x.state.rules.accurateScriptCosts ? stepsPerFlush : stepsPerChange;
   if (!x.changed) x.state.changes.onEmptyFlush?.();
   x.out.ok();
 }

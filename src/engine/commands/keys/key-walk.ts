@@ -2,7 +2,6 @@ import { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerPatternStep, stepsPerWalkedKey } from "../../costs.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
@@ -138,13 +137,13 @@ export function runWalk(x: Execution, walk: KeyWalk, steps: Steps): void {
   let counted = 0;
   const isDone = (own: Execution): boolean => {
     const { done } = steps.next();
-    const work = walk.work + (hasProductionSizes(own) ? walk.bytes : 0);
+    const work = walk.work + (own.state.rules.generalLimits ? walk.bytes : 0);
     own.work += work - counted;
     counted = work;
     return done === true;
   };
   if (isDone(x)) return;
-  if (!x.maySlice && !hasProductionSizes(x)) {
+  if (!x.maySlice && !x.state.rules.generalLimits) {
     x.out.error(
       `ERR KEYS over more than ${limits.keysPerSlice} keys is not allowed in a transaction, use SCAN`,
     );

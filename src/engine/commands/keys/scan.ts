@@ -1,6 +1,5 @@
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
@@ -17,7 +16,7 @@ function scan(x: Execution): void {
   const wanted = readScanOptions(x, 2, "type");
   if (wanted === undefined) return;
   // A scan of several batches needs its own writer, because other commands reuse `x.scratch` in between.
-  const isOneBatch = wanted.count <= fewKeys || !hasProductionSizes(x);
+  const isOneBatch = wanted.count <= fewKeys || !x.state.rules.generalLimits;
   const walk = new KeyWalk(x, cursor, wanted.glob, isOneBatch ? x.scratch : new ReplyWriter());
   walk.kind = wanted.kind;
   if (isOneBatch) {

@@ -39,7 +39,7 @@ test("from engine version 8, BY nosort disables sorting even if another BY follo
   c.run("RPUSH", "l", 3, 1, 2);
   c.run("MSET", "w_1", 9, "w_2", 8, "w_3", 10);
   assert.equal(c.run("SORT", "l", "BY", "nosort", "BY", "w_*"), '["2", "1", "3"]');
-  c.engine.raiseVersion(introducedIn.containment);
+  c.engine.raiseVersion(introducedIn.constantSortPattern);
   assert.equal(c.run("SORT", "l", "BY", "nosort", "BY", "w_*"), '["3", "1", "2"]');
   assert.equal(c.run("SORT", "l", "BY", "w_*", "BY", "nosort"), '["3", "1", "2"]');
 });

@@ -9,7 +9,6 @@ import { runJob } from "../../executor/long/runner.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { isContained } from "../../structures/added-work.ts";
 import { Elements } from "../../structures/collections/elements.ts";
 import { GatheredMembers } from "../set/gathered-members.ts";
 import { sumOf } from "../set/merged-sets.ts";
@@ -129,7 +128,7 @@ class SortTask implements RetryJob {
         x.out.error("ERR One or more scores can't be converted into double");
         return;
       }
-      if (this.#patternBytes > x.state.limits.multipliedBytesMax && isContained(x)) {
+      if (this.#patternBytes > x.state.limits.multipliedBytesMax && x.state.rules.boundedAmplification) {
         x.out.error(tooManyBytes(x));
         return;
       }
@@ -152,7 +151,9 @@ class SortTask implements RetryJob {
       const readStored: Read = (i, into) => read(i, into) || into.set(none, 0, 0);
       // Building the list cannot be aborted halfway, so first collect what the patterns return.
       const stored =
-        gets.count > 0 && isContained(x) ? yield* collect(x, resultCount, readStored, budget) : readStored;
+        gets.count > 0 && x.state.rules.boundedAmplification
+          ? yield* collect(x, resultCount, readStored, budget)
+          : readStored;
       if (stored === undefined) {
         x.out.error(tooManyBytes(x));
         return;
@@ -288,7 +289,7 @@ function readOptions(x: Execution): SortOptions | undefined {
     else if (args.is(i, "by") && left >= 1) {
       i++;
       // As in Redis, a constant pattern such as "nosort" disables sorting even if another BY follows.
-      if (options.isUnsorted && isContained(x)) continue;
+      if (options.isUnsorted && x.state.rules.constantSortPattern) continue;
       options.by = new SortPatterns(args, [i]);
       options.isUnsorted = !options.by.readsKeys;
     } else if (args.is(i, "get") && left >= 1) gets.push(++i);

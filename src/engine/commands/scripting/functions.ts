@@ -24,7 +24,7 @@ import { rulesOf, scriptMemoryOf } from "../../scripts/rules.ts";
 import { messageOf, refusesArguments, runScript } from "../../scripts/run-script.ts";
 import { oversizedSource } from "../../scripts/source-size.ts";
 import { type FunctionInfo, type Library, metadataBytesOf } from "../../state/scripts/functions.ts";
-import { addWork, isContained } from "../../structures/added-work.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { isTooRecent, recentPayloadAt } from "../dump/recent-payloads.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { readKeyCount } from "../shared/key-count.ts";
@@ -154,7 +154,7 @@ function prepare(x: Execution, code: string): Loaded | string {
   let program: LibraryProgram;
   try {
     program = new LibraryProgram(code, rules, (length) => {
-      if (!rules.isLegacy) x.work += stepsPerGeneratedByte * length;
+      if (rules.hasCalibratedCosts) x.work += stepsPerGeneratedByte * length;
     });
   } catch (error) {
     if (error instanceof LuaError) return `ERR Error compiling function: ${String(error.value)}`;
@@ -168,7 +168,8 @@ function prepare(x: Execution, code: string): Loaded | string {
       return { name, ...(description !== undefined && { description }), flags };
     });
     if (
-      metadataBytesOf(functions) > (rules.isLegacy ? legacyMetadataBytesMax : limits.functionMetadataBytesMax)
+      metadataBytesOf(functions) >
+      (rules.limitsSizes ? limits.functionMetadataBytesMax : legacyMetadataBytesMax)
     )
       return `TOO_LARGE the names and descriptions of a library's functions may have ${limits.functionMetadataBytesMax} bytes`;
     return functions.length === 0
@@ -181,7 +182,7 @@ function prepare(x: Execution, code: string): Loaded | string {
     if (error instanceof LuaError) return `ERR Error registering functions: ${messageOf(error)}`;
     throw error;
   } finally {
-    if (!rules.isLegacy) x.work += steps - Math.max(budget.steps || 0, 0);
+    if (rules.hasCalibratedCosts) x.work += steps - Math.max(budget.steps || 0, 0);
     finish();
   }
 }
@@ -194,7 +195,7 @@ const legacyMetadataBytesMax = 69_206_016; // 66 MiB
 
 /** Whether `bytes` bytes of function names, descriptions and flags exceed the limit for all libraries. */
 function isTooMuchMetadata(x: Execution, bytes: number): boolean {
-  return isContained(x) && bytes > x.state.limits.scriptsBytesMax;
+  return x.state.rules.boundedLibraries && bytes > x.state.limits.scriptsBytesMax;
 }
 
 function tooMuchMetadata(x: Execution): string {
@@ -314,7 +315,7 @@ function restore(x: Execution): void {
   let codes: Buffer[];
   try {
     if (isTooRecent(x, 2)) throw wrongFooter();
-    const bytesMax = isContained(x) ? x.state.limits.scriptsBytesMax : undefined;
+    const bytesMax = x.state.rules.boundedLibraries ? x.state.limits.scriptsBytesMax : undefined;
     codes = decodeFunctions(args.bytes, args.start[2]!, args.end[2]!, bytesMax);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
@@ -362,7 +363,10 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
   const bytes = added.reduce((sum, { code }) => sum + code.length, 0);
   // Before engine version 8 (the version of the rules for applying log entries), the libraries that are
   // replaced also count towards the limit.
-  const keptBytes = (isContained(x) ? remaining : kept).reduce((sum, library) => sum + library.bytes, 0);
+  const keptBytes = (x.state.rules.boundedLibraries ? remaining : kept).reduce(
+    (sum, library) => sum + library.bytes,
+    0,
+  );
   if (bytes + keptBytes > x.state.limits.scriptsBytesMax)
     return `TOO_LARGE all libraries of functions may have ${x.state.limits.scriptsBytesMax} bytes`;
   for (const library of remaining) metadataBytes += metadataBytesOf(library.functions);

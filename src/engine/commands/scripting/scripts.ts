@@ -6,7 +6,6 @@ import { nameAt, nameOfScript, type Program, scriptPrograms } from "../../script
 import { rulesOf } from "../../scripts/rules.ts";
 import { refusesArguments, runScript } from "../../scripts/run-script.ts";
 import { oversizedSource } from "../../scripts/source-size.ts";
-import { introducedIn } from "../../version.ts";
 import { reject } from "../shared/errors.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
@@ -94,7 +93,7 @@ export function chargeCompilation(
   { bytes, codeLength }: Pick<Program, "bytes" | "codeLength">,
 ): void {
   const { state } = x;
-  if (state.isInTransaction && !rulesOf(state).isLegacy)
+  if (state.isInTransaction && rulesOf(state).hasCalibratedCosts)
     x.work += state.budget.stepsToCompile(name, bytes, codeLength);
 }
 
@@ -117,7 +116,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
     // An invalid script is not cached, so count the CPU cost of each attempt.
-    if (!rules.isLegacy)
+    if (rules.hasCalibratedCosts)
       x.work += (stepsPerCompiledByte / 2) * text.length + stepsPerGeneratedByte * codeLength;
     const isShebang = !String(error.value).startsWith("user_script:");
     return reject(x, `ERR ${isShebang ? "" : "Error compiling script (new function): "}${error.value}`);
@@ -130,7 +129,7 @@ function load(x: Execution): void {
   const { scripts } = x.state;
   if (compile(x, name, text) === undefined) return;
   const isPermanent = scripts.canLoad(text.length);
-  if (!isPermanent && x.state.version < introducedIn.isolatedLimits) {
+  if (!isPermanent && !x.state.rules.isolatedLimits) {
     x.out.error(
       `TOO_LARGE the loaded scripts have ${x.state.limits.scriptsBytesMax} bytes: use SCRIPT FLUSH, and pass what changes as arguments`,
     );

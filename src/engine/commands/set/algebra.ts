@@ -1,5 +1,4 @@
 import { stepsPerElement, stepsPerSearchedElement } from "../../costs.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
@@ -213,7 +212,7 @@ class SetTask implements RetryJob {
     const { x, result } = this;
     if (result.bytes + result.count * bulkBytes <= x.state.limits.listingBytesMax) return false;
     // A stored result is no larger than its inputs, which are in memory already.
-    if (x.command.isWrite && hasProductionSizes(x)) return false;
+    if (x.command.isWrite && x.state.rules.generalLimits) return false;
     x.out.error(tooLong(x, "use smaller sets"));
     return true;
   }

@@ -1,6 +1,5 @@
 import { int64Max } from "../../../base/int64.ts";
 import { stepsPerLookup, stepsPerSetDraw } from "../../costs.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -148,7 +147,7 @@ function* replyAll(budget: Budget, opened: MemberSet, reply: ElementReply): Step
 /** Counts the work of picking `drawn` members. Replies with an error and returns true if they are too many. */
 function isTooMany(x: Execution, drawn: number): boolean {
   const isRefused = refusesDraws(x, drawn, "members");
-  if (drawn > 1 && !(isRefused && hasProductionSizes(x)))
+  if (drawn > 1 && !(isRefused && x.state.rules.generalLimits))
     x.work += Math.min(drawn, x.state.limits.drawsMax) * stepsPerSetDraw;
   // SPOP finds each member again to remove it.
   if (!isRefused && x.command.isWrite) x.extraWork += drawn * set.elements.searchSteps;

@@ -1,6 +1,6 @@
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerElement, stepsPerPatternStep, stepsPerScannedItem } from "../../costs.ts";
-import { hasProductionSizes, isBatchFull } from "../../executor/command-work.ts";
+import { isBatchFull } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
@@ -71,7 +71,8 @@ export function scanElements(
   }
 
   function isFull(): boolean {
-    if (!hasProductionSizes(x)) return scratch.length >= scanBytesMax || (glob?.steps ?? 0) >= scanStepsMax;
+    if (!x.state.rules.generalLimits)
+      return scratch.length >= scanBytesMax || (glob?.steps ?? 0) >= scanStepsMax;
     countWork();
     return glob?.gaveUp === true || isBatchFull(x, scratch.length);
   }

@@ -4,7 +4,6 @@
  * element, and has the same result.
  */
 import { limits } from "../../../base/limits.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Budget, withoutPauses } from "../../executor/long/budget.ts";
 import { kindNames } from "../../storage/trees/head.ts";
@@ -37,7 +36,7 @@ export function shouldRebuild(x: Execution, { isTree, count, bytes }: Elements, 
     isTree &&
     count <= changes * copiedElementsPerChange &&
     bytes <= changes * copiedBytesPerChange &&
-    hasProductionSizes(x)
+    x.state.rules.bulkWrites
   );
 }
 

@@ -1,6 +1,5 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { refusesCombinedKeys } from "../shared/combined-keys.ts";
 import { reject, rejectSyntax, wrongType } from "../shared/errors.ts";
@@ -73,7 +72,7 @@ export function readOptions(
         source.weight = weight;
       }
     } else if (isWeighed && left > 1 && args.is(i, "aggregate")) {
-      const counts = args.is(++i, "count") && x.state.version >= introducedIn.productionSizes;
+      const counts = args.is(++i, "count") && x.state.rules.generalLimits;
       aggregate = aggregates.get(counts ? "sum" : args.text(i).toLowerCase());
       ignoresScores = counts;
     } else if (!x.command.isWrite && args.is(i, "withscores")) hasScores = true;

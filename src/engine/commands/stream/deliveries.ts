@@ -13,7 +13,7 @@ import { encodeArguments } from "../../executor/transaction.ts";
 import { isOutOfWork } from "../../executor/work.ts";
 import { groupAt, groupClaimers, groupReaders, type Shares } from "../../state/waiters/waiter.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { addWork, isContained } from "../../structures/added-work.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { isBackfilled } from "../../structures/streams/backfill.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
@@ -162,7 +162,7 @@ function nextClaim(x: Execution, { minIdle }: Readonly<ReadOptions>): number {
  */
 function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>): boolean {
   const bytes = (keys - 1) * (x.args.lengthOf(at) + x.args.lengthOf(at + 1));
-  if (bytes <= x.state.limits.multipliedBytesMax || !isContained(x)) {
+  if (bytes <= x.state.limits.multipliedBytesMax || !x.state.rules.boundedAmplification) {
     addWork(x, bytes);
     return true;
   }

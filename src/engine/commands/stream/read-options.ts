@@ -1,5 +1,4 @@
 import type { Execution } from "../../executor/execution.ts";
-import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { reject, rejectSyntax } from "../shared/errors.ts";
 
@@ -57,7 +56,7 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
     } else if (args.is(i, "noack")) {
       if (!isOfGroup) return reject(x, onlyOfGroups("NOACK"));
       options.isAcknowledged = true;
-    } else if (left > 0 && args.is(i, "claim") && x.state.version >= introducedIn.productionSizes) {
+    } else if (left > 0 && args.is(i, "claim") && x.state.rules.redis8Arguments) {
       if (!isOfGroup) return reject(x, onlyOfGroups("CLAIM"));
       const minIdle = args.integer(++i);
       if (minIdle === undefined) return reject(x, "ERR min-idle-time is not an integer or out of range");

@@ -1,7 +1,7 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
-import { hasProductionSizes, workMaxOf } from "../../executor/command-work.ts";
+import { workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { addEntry, deleteEntry } from "../../structures/streams/entries.ts";
@@ -94,7 +94,7 @@ function lookupsMaxOf(x: Execution): number {
  */
 function isCheckedFirst(x: Execution): boolean {
   if (trim.references === "keepref" || trim.isApproximate) return false;
-  return hasProductionSizes(x) && (x.maySlice || !Number.isFinite(x.workLeft));
+  return x.state.rules.bulkWrites && (x.maySlice || !Number.isFinite(x.workLeft));
 }
 
 /** Replies with an error and returns true if an exact trim, after `added` new entries, would take too long. */

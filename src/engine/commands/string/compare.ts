@@ -11,7 +11,6 @@ import {
   valueStart,
   viewOfPage,
 } from "../../storage/memory/record.ts";
-import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { notAnInteger, reject, wrongArity } from "../shared/errors.ts";
 import { findKey, findString, readString } from "../shared/lookup.ts";
@@ -70,8 +69,7 @@ function delex(x: Execution): void {
     x.out.error("ERR Key should be of string type if conditions are specified");
   } else if (args.is(2, "ifeq")) removeIf(x, handle, valueIs, 3);
   else if (args.is(2, "ifne")) removeIf(x, handle, valueIsNot, 3);
-  else if (x.state.version < introducedIn.productionSizes)
-    x.out.error("ERR Invalid condition. Use IFEQ, IFNE or IFREV");
+  else if (!x.state.rules.redis8Arguments) x.out.error("ERR Invalid condition. Use IFEQ, IFNE or IFREV");
   else if (handle === 0) x.out.integer(0);
   else if (!comparesDigest(args)) x.out.error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
   else if (checkDigest(x, 3)) removeIf(x, handle, args.is(2, "ifdeq") ? digestIs : digestIsNot, 3);

@@ -19,7 +19,6 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { addWork } from "../../structures/added-work.ts";
-import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { notAFloat, notAnInteger, reject } from "../shared/errors.ts";
 import { findString } from "../shared/lookup.ts";
@@ -121,7 +120,7 @@ export function sumOfFloats(x: Execution, old: LongDouble, step: LongDouble): st
 
 /** Returns the steps to add a finite number and to format the sum. */
 export function stepsToAdd({ state }: Execution, { mantissa, exponent }: LongDouble): number {
-  if (state.version < introducedIn.accurateScriptCosts)
+  if (!state.rules.accurateScriptCosts)
     return legacyStepsPerFloatSum + Math.abs(exponent) * stepsPerAddedFloatBit;
   // Zero has the lowest exponent, but needs no shift.
   const bits = mantissa === 0n ? 0 : Math.max(Math.abs(exponent) - ordinaryExponent, 0);
@@ -139,11 +138,7 @@ export function readLongDouble(
   to: number,
 ): LongDouble | undefined {
   const value = parseLongDouble(bytes, from, to);
-  if (
-    value === undefined &&
-    x.state.version >= introducedIn.accurateScriptCosts &&
-    !isNumeral(bytes, from, to)
-  ) {
+  if (value === undefined && x.state.rules.accurateScriptCosts && !isNumeral(bytes, from, to)) {
     if (to - from < longDoubleBytesMax) addWork(x, (to - from) * stepsPerParsedFloatBit);
     return undefined;
   }

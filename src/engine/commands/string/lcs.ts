@@ -1,7 +1,6 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { noteAllocation } from "../../../base/memory/allocations.ts";
 import { stepsPerCell } from "../../costs.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, isCollection, valueLength, valueStart } from "../../storage/memory/record.ts";
@@ -33,7 +32,7 @@ function lcs(x: Execution): void {
   const { lcsCellsMax } = x.state.limits;
   if ((a.length + 1) * (b.length + 1) > lcsCellsMax) {
     x.out.error(
-      hasProductionSizes(x)
+      x.state.rules.generalLimits
         ? "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"
         : `TOO_LARGE LCS compares values whose lengths multiply to ${lcsCellsMax} at most`,
     );

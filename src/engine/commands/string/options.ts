@@ -2,7 +2,6 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
-import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { readRevision } from "./compare.ts";
@@ -23,7 +22,7 @@ export const IFDEQ = 4096;
 export const IFDNE = 8192;
 /**
  * The conditions of Redis 8.4, which are rejected until the cluster has upgraded to
- * `introducedIn.productionSizes`.
+ * `introducedIn.redis8Arguments`.
  */
 const newConditions: number = IFNE | IFDEQ | IFDNE;
 /** The conditions that read the old value, which must therefore be a string. */
@@ -61,7 +60,7 @@ export function parseOptions(x: Execution, first: number, allowed: number): bool
     const takesNext = (option & (times | comparisons)) !== 0;
     if (
       (option & allowed) === 0 ||
-      ((option & newConditions) !== 0 && x.state.version < introducedIn.productionSizes) ||
+      ((option & newConditions) !== 0 && !x.state.rules.redis8Arguments) ||
       (options.flags & conflictsOf(option)) !== 0 ||
       (takesNext && i + 1 === args.count)
     ) {
@@ -71,8 +70,8 @@ export function parseOptions(x: Execution, first: number, allowed: number): bool
     options.flags |= option;
     if (!takesNext) continue;
     i++;
-    if ((option & comparisons) !== 0) options.comparison = i;
-    else options.time = i;
+    if ((option & comparisons) === 0) options.time = i;
+    else options.comparison = i;
   }
   return (options.flags & IFREV) === 0 || parseRevisionOption(x);
 }
@@ -103,7 +102,7 @@ function parseRevisionOption(x: Execution): boolean {
  */
 export function deadlineFromOptions(x: Execution): number {
   const { flags, time } = options;
-  const unitMs = (flags & (EX | EXAT)) !== 0 ? 1000 : 1;
+  const unitMs = (flags & (EX | EXAT)) === 0 ? 1 : 1000;
   return readDeadline(x, time, unitMs, (flags & absolute) !== 0);
 }
 

@@ -3,7 +3,6 @@ import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
-import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { readKey, readString } from "../shared/lookup.ts";
 import { replyValue, replyValueOrNull } from "../shared/reply.ts";
@@ -38,8 +37,7 @@ function mget(x: Execution): void {
     bytes += length;
     if (length <= limits.wholeArgumentBytesMax) copied += length;
   }
-  const limit =
-    x.state.version < introducedIn.longArguments ? x.state.valueBytesMax : x.state.limits.mgetBytesMax;
+  const limit = x.state.rules.longArguments ? x.state.limits.mgetBytesMax : x.state.valueBytesMax;
   if (bytes > limit) {
     x.out.error(`TOO_LARGE MGET would answer ${bytes} bytes, it may answer ${limit}`);
     return;

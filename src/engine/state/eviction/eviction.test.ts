@@ -34,7 +34,7 @@ function reloaded({ engine }: EngineClient): EngineClient {
 
 for (const policy of policyNames.filter((name) => name !== noEviction))
   test(`${policy} evicts no key of an etcd client, also after Redis commands and a snapshot`, () => {
-    const c = etcdEngine(introducedIn.containment);
+    const c = etcdEngine(introducedIn.markedEtcdKeys);
     c.run("SET", "taken", "v");
     for (const key of ["append", "expire", "put", "set", "taken"]) etcdPut(c, key);
     etcdTxn(c, { success: [{ request_put: { key: Buffer.from("txn") } }] });
@@ -49,7 +49,7 @@ for (const policy of policyNames.filter((name) => name !== noEviction))
   });
 
 test("a key of an etcd client is a string for Redis, and its protection ends with the key", () => {
-  const c = etcdEngine(introducedIn.containment);
+  const c = etcdEngine(introducedIn.markedEtcdKeys);
   for (const key of ["deleted", "kept"]) etcdPut(c, key, "\x01\x02");
   assert.equal(c.run("TYPE", "kept"), "string");
   assert.match(c.run("HGET", "kept", "f"), /WRONGTYPE/);
@@ -62,7 +62,7 @@ test("a key of an etcd client is a string for Redis, and its protection ends wit
 });
 
 test("a few evictable keys are found among many protected ones, and new ones without another scan", () => {
-  const c = etcdEngine(introducedIn.containment);
+  const c = etcdEngine(introducedIn.markedEtcdKeys);
   const protectedKeys = 6_000;
   for (let i = 0; i < protectedKeys; i++) etcdPut(c, `object:${i}`);
   for (let i = 0; i < 300; i++) c.run("SET", `cache:${i}`, "v");
@@ -88,7 +88,7 @@ test("keys that an older release may have stored for etcd clients stay, if a mem
   evictAll(c, "allkeys-lru");
   assert.deepEqual(keysOf(c), ["old", "overwritten", "unknown"]);
 
-  c.engine.raiseVersion(introducedIn.containment);
+  c.engine.raiseVersion(introducedIn.markedEtcdKeys);
   for (const key of ["overwritten", "new"]) c.run("SET", key, "v");
   const restarted = reloaded(c);
   restarted.engine.eviction.servesEtcd = () => true;

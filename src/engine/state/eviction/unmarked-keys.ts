@@ -1,7 +1,6 @@
 import type { Arena } from "../../storage/memory/arena.ts";
 import { deadlineOf, flagsOf, modifiedOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { introducedIn } from "../../version.ts";
 import type { State } from "../state.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, tables } from "../tables/tables.ts";
@@ -20,7 +19,7 @@ export function recordEtcdFlagStart(state: State): void {
 /** Returns the last revision at which an etcd put may have written a key of database 0 without the etcd flag; 0 if none. */
 export function lastUnmarkedRevision(state: State): number {
   if (state.etcdDatabase !== 0) return 0;
-  if (state.version < introducedIn.containment) return state.history.isKept(0) ? Number.POSITIVE_INFINITY : 0;
+  if (!state.rules.markedEtcdKeys) return state.history.isKept(0) ? Number.POSITIVE_INFINITY : 0;
   const rows = new Rows(state.tables);
   return rows.seek(tables.etcdMarks, noKey) ? readNumber(rows.readValue(new Span()), 0) : 0;
 }

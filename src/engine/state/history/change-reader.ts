@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { KeyState } from "../../../protocol/key-state.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { introducedIn } from "../../version.ts";
+import { rulesAt } from "../../version.ts";
 import type { State } from "../state.ts";
 import { isValueCompacted, KeyVersion, stateOf } from "./key-version.ts";
 
@@ -83,8 +83,7 @@ export class ChangeReader {
   revisionOfLargeValues(db: number, bytes: number): number {
     const { history, version: engineVersion } = this.#state;
     const { journal } = history.of(db);
-    const mayCompact =
-      engineVersion >= introducedIn.historyJournal && 2 * journal.largeBytes > history.bytesOf(db);
+    const mayCompact = rulesAt(engineVersion).historyJournal && 2 * journal.largeBytes > history.bytesOf(db);
     return mayCompact ? journal.revisionOfLargeBytes(bytes) : 0;
   }
 

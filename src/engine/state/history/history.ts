@@ -7,7 +7,7 @@ import type { PagePool } from "../../storage/memory/pages.ts";
 import { isCollection, isEtcdKey, keyLength, modifiedOf, valueLength } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { introducedIn } from "../../version.ts";
+import type { EngineRules } from "../../version.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { DatabaseHistory } from "./database-history.ts";
@@ -18,7 +18,7 @@ interface Parts {
   readonly tables: Tables;
   readonly pages: PagePool;
   readonly context: ApplyContext;
-  readonly version: number;
+  readonly rules: EngineRules;
   readonly limits: ReplicatedLimits;
 }
 
@@ -203,17 +203,18 @@ export class History {
   removes(keyspace: Keyspace, handle: number): void {
     const { arena, db } = keyspace;
     const { revision } = this.#context;
-    if (modifiedOf(arena, handle) !== revision) this.#save(keyspace, handle, true);
-    else this.of(db).removeChanged(keyspace, revision, readKeyOf(arena, handle, key));
+    if (modifiedOf(arena, handle) === revision)
+      this.of(db).removeChanged(keyspace, revision, readKeyOf(arena, handle, key));
+    else this.#save(keyspace, handle, true);
   }
 
   /**
    * Records that all keys of a database are about to be removed. If they are too many or too large, the
    * history is discarded instead.
    */
-  clears(keyspace: Keyspace, version: number): void {
+  clears(keyspace: Keyspace): void {
     const isTooLarge =
-      keyspace.records > limits.keysPerSlice || clearedBytes(keyspace, version) > clearedBytesMax;
+      keyspace.records > limits.keysPerSlice || clearedBytes(keyspace, this.#parts.rules) > clearedBytesMax;
     if (isTooLarge) this.restart(keyspace.db);
     else keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => this.removes(keyspace, handle));
   }
@@ -229,7 +230,7 @@ export class History {
     before.readRecord(keyspace, handle);
     if (before.value.length > limits.historyValueBytesMax) {
       before.value.to = before.value.from;
-      if (this.#parts.version >= introducedIn.historyJournal) before.isValueOmitted = true;
+      if (this.#parts.rules.historyJournal) before.isValueOmitted = true;
       else this.forget(db, revision);
     } else if (
       this.#entryBytes > this.#parts.limits.historyEntryBytesMax &&
@@ -250,7 +251,7 @@ export class History {
    */
   #mayOmit({ arena }: Keyspace, handle: number): boolean {
     const isLarge = before.value.length > smallValueBytesMax;
-    return isLarge && this.#parts.version >= introducedIn.historyJournal && !isEtcdKey(arena, handle);
+    return isLarge && this.#parts.rules.historyJournal && !isEtcdKey(arena, handle);
   }
 
   #savedValue(bytes: number): void {
@@ -336,9 +337,9 @@ export class History {
  * Returns the total bytes of a database's keys and string values. Under engine versions (rules for applying
  * log entries) before 8, returns their memory usage instead, which can differ between members.
  */
-function clearedBytes(keyspace: Keyspace, version: number): number {
+function clearedBytes(keyspace: Keyspace, rules: EngineRules): number {
   const { arena } = keyspace;
-  if (version < introducedIn.containment) return arena.usedBytes;
+  if (!rules.exactFlushedBytes) return arena.usedBytes;
   let bytes = 0;
   keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
     bytes += keyLength(arena, handle) + (isCollection(arena, handle) ? 0 : valueLength(arena, handle));

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerMs } from "../../costs.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { introducedIn } from "../../version.ts";
+import type { EngineRules } from "../../version.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import {
@@ -40,7 +40,7 @@ type Row = { readonly limitMs?: number; readonly burst: Burst } | [limitMs: numb
 export class ScriptTime {
   readonly #tables: Tables;
   readonly #rows: Rows;
-  readonly #state: { readonly version: number };
+  readonly #state: { readonly rules: EngineRules };
   /** The limit that an operator has set; undefined for the default. */
   #configuredMs: number | undefined;
   #burst = noBurst;
@@ -52,7 +52,7 @@ export class ScriptTime {
   #readBurst = noBurst;
   #readPenalties = new Penalties();
 
-  constructor(store: Tables, state: { readonly version: number }) {
+  constructor(store: Tables, state: { readonly rules: EngineRules }) {
     this.#tables = store;
     this.#rows = new Rows(store);
     this.#state = state;
@@ -60,7 +60,7 @@ export class ScriptTime {
 
   /** Whether the limits of engine version 7 apply. */
   get isLegacy(): boolean {
-    return this.#state.version < introducedIn.productionSizes;
+    return !this.#state.rules.sharedTimeLimit;
   }
 
   get limitMs(): number {

@@ -2,7 +2,7 @@ import { assert } from "../../../base/assert.ts";
 import { limits } from "../../../base/limits.ts";
 import { reached } from "../../../base/reached.ts";
 import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
-import { introducedIn } from "../../version.ts";
+import type { EngineRules } from "../../version.ts";
 import { SessionQueue } from "./session-queue.ts";
 
 /**
@@ -67,14 +67,14 @@ export class Sessions {
   saver: SessionSaver | undefined = undefined;
 
   readonly #context: ApplyContext;
-  readonly #state: { readonly version: number };
+  readonly #state: { readonly rules: EngineRules };
   readonly #onEnded: (id: number) => void;
   readonly #byId = new Map<number, Session>();
   readonly #queue = new SessionQueue();
   #replyBytes = 0;
 
   /** `onEnded` is called when a session is closed or has expired. */
-  constructor(context: ApplyContext, state: { readonly version: number }, onEnded: (id: number) => void) {
+  constructor(context: ApplyContext, state: { readonly rules: EngineRules }, onEnded: (id: number) => void) {
     this.#context = context;
     this.#state = state;
     this.#onEnded = onEnded;
@@ -153,7 +153,7 @@ export class Sessions {
       limits.sessionBytesMax - session.replyBytes,
       limits.sessionsBytesMax - this.#replyBytes,
     );
-    const fits = replyBytes(reply) <= freeBytes || this.#state.version < introducedIn.isolatedLimits;
+    const fits = replyBytes(reply) <= freeBytes || !this.#state.rules.isolatedLimits;
     const stored = fits ? reply : undefined;
     const bytes = replyBytes(stored);
     session.replies.set(sequence, stored);

@@ -5,7 +5,7 @@ import { introducedIn } from "../../version.ts";
 import { UserRules } from "./user-rules.ts";
 
 test("a script of a write-only user may SET from engine version 8 on, and old entries keep their result", () => {
-  const results = [introducedIn.applications, introducedIn.containment].map((version) => {
+  const results = [introducedIn.applications, introducedIn.keyUseByOptions].map((version) => {
     const client = new EngineClient();
     client.engine.version = version;
     client.run("KVORUM", "USER", "producer", "on", "+@all", "%W~*");
@@ -21,7 +21,7 @@ test("a script of a write-only user may SET from engine version 8 on, and old en
 });
 
 test("XREADGROUP CLAIM on a forbidden key is a syntax error in old entries, and denied in new ones", () => {
-  const [old, current] = [introducedIn.applications, introducedIn.productionSizes].map((version) => {
+  const [old, current] = [introducedIn.applications, introducedIn.redis8Arguments].map((version) => {
     const client = new EngineClient();
     client.engine.version = version;
     client.run("KVORUM", "USER", "worker", "on", "+@all", "~own");
@@ -53,7 +53,7 @@ test("a selector with a parenthesis grants nothing to the root selector from eng
   client.run("KVORUM", "USER", "joe", "on", "~root", "(~f(x) +get +set)");
   const script = "return {redis.acl_check_cmd('get', 'root'), redis.acl_check_cmd('get', 'f(x)')}";
   assert.equal(client.run("KVORUM", "AS", "joe", "EVAL", script, 0), "[1, nil]");
-  client.engine.raiseVersion(introducedIn.productionSizes);
+  client.engine.raiseVersion(introducedIn.asciiAclWhitespace);
   assert.equal(client.run("KVORUM", "AS", "joe", "EVAL", script, 0), "[nil, 1]");
   client.run("KVORUM", "USER", "joe", "on");
   assert.equal(client.run("KVORUM", "AS", "joe", "EVAL", script, 0), "[nil, 1]");
@@ -61,7 +61,7 @@ test("a selector with a parenthesis grants nothing to the root selector from eng
 
 test("a single-key command needs the command, the whole prefix, and the access that its options require", () => {
   const client = new EngineClient();
-  client.engine.raiseVersion(introducedIn.containment);
+  client.engine.raiseVersion(introducedIn.keyUseByOptions);
   client.run(
     "KVORUM",
     "USER",

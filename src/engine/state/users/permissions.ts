@@ -4,7 +4,7 @@ import { categories, categoriesOf } from "../../../protocol/commands/categories.
 import type { Command, KeyUse } from "../../../protocol/commands/definition.ts";
 import { hasClaimOption, keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { commandNamed, commands } from "../../../protocol/commands/table.ts";
-import { introducedIn } from "../../version.ts";
+import { rulesAt } from "../../version.ts";
 import { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { reachedKeyChecks } from "./reached-keys.ts";
@@ -107,9 +107,9 @@ export class Permissions {
     if (this.#rules.allowsKeys) return undefined;
     // Old log entries must keep their results: release 0.1.0 finds no keys in XREADGROUP with CLAIM, so the
     // command passes this check and then fails with a syntax error.
-    if (version < introducedIn.productionSizes && command.keysAfter !== undefined && hasClaimOption(args))
+    if (!rulesAt(version).redis8Arguments && command.keysAfter !== undefined && hasClaimOption(args))
       return undefined;
-    const useByOptions = version >= introducedIn.containment ? command.keyUseByOptions?.(args, 0) : undefined;
+    const useByOptions = rulesAt(version).keyUseByOptions ? command.keyUseByOptions?.(args, 0) : undefined;
     for (const spec of keySpecsOf(command)) {
       const access = accessFor(useByOptions ?? spec.use);
       if (spec.use === "not_key") continue;

@@ -1,4 +1,4 @@
-import { engineVersionMax, introducedIn } from "../../version.ts";
+import { engineVersionMax, rulesAt } from "../../version.ts";
 
 /** Access bits: what a user may do with the keys that match a pattern. */
 export const READ = 1;
@@ -131,7 +131,7 @@ const sigils: readonly string[] = ["", "%R~", "%W~", "~"];
  * which is part of many UTF-8 characters.
  */
 export function hasSpace(text: string, version: number = engineVersionMax): boolean {
-  return (version >= introducedIn.productionSizes ? /[ \t\n\v\f\r\0]/ : /[\s\0]/).test(text);
+  return (rulesAt(version).asciiAclWhitespace ? /[ \t\n\v\f\r\0]/ : /[\s\0]/).test(text);
 }
 
 export const wrongSyntax = "Syntax error";

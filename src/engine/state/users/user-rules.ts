@@ -1,4 +1,4 @@
-import { engineVersionMax, introducedIn } from "../../version.ts";
+import { engineVersionMax, rulesAt } from "../../version.ts";
 import { SelectorRules, wrongSyntax } from "./selector-rules.ts";
 
 /**
@@ -34,7 +34,7 @@ export class UserRules {
    */
   static from(text: string, version: number = engineVersionMax): UserRules {
     const user = new UserRules(version);
-    const rules = version >= introducedIn.productionSizes ? splitRules(text) : splitLegacyRules(text);
+    const rules = rulesAt(version).asciiAclWhitespace ? splitRules(text) : splitLegacyRules(text);
     for (const rule of rules) user.apply(rule);
     return user;
   }

@@ -1,4 +1,4 @@
-import { introducedIn } from "../../version.ts";
+import { rulesAt } from "../../version.ts";
 
 /**
  * A deadline is an expiry time in ms, whose sign selects the clock: cluster time (the timestamp of log
@@ -20,7 +20,7 @@ import { introducedIn } from "../../version.ts";
  * applying log entries; version 1 has no negative deadlines.
  */
 export function absoluteDeadline(wallMs: number, version: number): number {
-  return version < introducedIn.calendarDeadlines ? wallMs : -wallMs;
+  return rulesAt(version).calendarDeadlines ? -wallMs : wallMs;
 }
 
 /** The cluster time at which a nonzero deadline passes. */
