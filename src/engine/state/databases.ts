@@ -45,7 +45,7 @@ export class Databases {
    * Removes all keys of a database in nearly constant time. Returns false if there were none. If a snapshot,
    * a long-running read or an uncommitted transaction needs the old keys, the database gets a new keyspace.
    */
-  clear(db: number, version: number): boolean {
+  clear(db: number): boolean {
     const { history, leases, changes, waiters } = this.#parts;
     const keyspace = this.keyspaces[db]!;
     if (keyspace.records === 0) return false;

@@ -190,7 +190,7 @@ function flushdb(x: Execution): void {
 
 function clear(x: Execution, db: number): void {
   const steps = stepsToEmpty(x, db);
-  if (!x.state.databases.clear(db, x.state.version)) return;
+  if (!x.state.databases.clear(db)) return;
   x.changed = true;
   addWork(x, steps);
 }

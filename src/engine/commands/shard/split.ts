@@ -109,7 +109,7 @@ function fork({ state }: Execution, ticket: number): boolean {
   for (const { id } of longArguments.all()) longArguments.discard(id);
   for (let db = 1; db < limits.databases; db++) {
     if (history.isKept(db)) history.stop(db);
-    databases.clear(db, state.version);
+    databases.clear(db);
   }
   return true;
 }
