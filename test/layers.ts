@@ -9,12 +9,12 @@ const moduleLayers: Layers = [
   ["protocol", "raft", "rdb", "lua"],
   ["engine"],
   ["platform"],
-  ["log", "peers", "settings"],
+  ["log", "peers", "settings", "certificates"],
   ["replica"],
   ["watches", "pubsub", "client"],
-  ["server", "adapters"],
+  ["server", "adapters", "remote"],
   ["etcd", "http", "sentinel", "shards"],
-  ["node"],
+  ["node", "migrate", "backups"],
   ["cli"],
 ];
 

@@ -83,3 +83,8 @@ export class KvorumError extends Error {
     return errorCodes[this.code].applied;
   }
 }
+
+/** An invalid command line. The program exits with code 2. */
+export class UsageError extends Error {
+  override readonly name = "UsageError";
+}

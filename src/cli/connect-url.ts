@@ -1,8 +1,8 @@
 import type { Command } from "commander";
+import { UsageError } from "../base/errors.ts";
 import { KvClientError } from "../client/errors.ts";
 import { ownNames } from "../client/options/options.ts";
 import { inOwnNames, type Renamed } from "../client/options/own-names.ts";
-import { UsageError } from "./failure.ts";
 
 /**
  * Replaces the URLs in a command's --connect option with their addresses, and sets the options for their user,

@@ -1,14 +1,9 @@
-import { KvorumError } from "../base/errors.ts";
+import { KvorumError, UsageError } from "../base/errors.ts";
 import { ConnectionError, KvClientError } from "../client/errors.ts";
 import { DiskError } from "../platform/disk/disk.ts";
 import { ConfigError } from "../settings/config-error.ts";
 
 export const exitCodes = { done: 0, failed: 1, usageError: 2 } as const;
-
-/** An invalid command line. The program exits with code 2. */
-export class UsageError extends Error {
-  override readonly name = "UsageError";
-}
 
 /**
  * The data directory no longer belongs to a member of its cluster. A special `exitCode` tells a service manager

@@ -1,8 +1,8 @@
 import pino from "pino";
 import type { Logger, LogLevel } from "../platform/logger.ts";
 import { LossyOutput } from "../platform/lossy-output.ts";
+import { visible } from "../remote/escape.ts";
 import { colorsFor } from "./print/output.ts";
-import { visible } from "./print/print-pretty.ts";
 
 /** Creates a logger that writes to standard error: text on a terminal, JSON lines otherwise. */
 export function createLogger(level: LogLevel, nodeId: string): Logger {

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { UsageError } from "./failure.ts";
+import { UsageError } from "../base/errors.ts";
 
 /** Commands whose last argument is a command line of another program. */
 const runners: readonly string[] = ["lock", "lease"];

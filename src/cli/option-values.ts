@@ -1,4 +1,4 @@
-import { UsageError } from "./failure.ts";
+import { UsageError } from "../base/errors.ts";
 
 /** Parses the value of `flag` as a whole number from `min` to `max`. Throws UsageError if it is not one. */
 export function wholeNumberOf(flag: string, text: unknown, min: number, max: number): number {

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import pc from "picocolors";
 import { type Reply, ReplyError, Verbatim } from "../protocol/reply.ts";
+import { quoted } from "../remote/escape.ts";
 import { json } from "./print/print-json.ts";
-import { pretty, quoted } from "./print/print-pretty.ts";
+import { pretty } from "./print/print-pretty.ts";
 import { raw } from "./print/print-raw.ts";
 import { splitLine } from "./shell/words.ts";
 

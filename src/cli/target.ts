@@ -1,21 +1,12 @@
 import { type Command, Option } from "commander";
 import { type Address, parseAddress, parseAddressOrPath } from "../base/address.ts";
+import { UsageError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { expandPath, systemFiles } from "../platform/disk/files.ts";
 import type { TlsOptions } from "../platform/net/net-connect.ts";
+import type { Target } from "../remote/target.ts";
 import { readVariable } from "../settings/variables.ts";
 import { expandUrls, withoutCredentials } from "./connect-url.ts";
-import { UsageError } from "./failure.ts";
-
-/** The servers to connect to, with user, password and database. */
-export interface Target {
-  readonly addresses: readonly Address[];
-  readonly username: string | undefined;
-  readonly password: string | undefined;
-  readonly db: number;
-  /** The TLS options, or undefined for an unencrypted connection. */
-  readonly tls?: TlsOptions | undefined;
-}
 
 const defaultHost = "127.0.0.1";
 const defaultPort = "6379";

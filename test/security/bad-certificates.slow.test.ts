@@ -5,7 +5,7 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "node:tls";
-import { makeAuthority, makeCertificate } from "../../src/cli/certificates/certificate.ts";
+import { makeAuthority, makeCertificate } from "../../src/certificates/certificate.ts";
 import { Certificates } from "../../src/platform/net/certificates.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";

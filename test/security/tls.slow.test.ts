@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { connect, type TLSSocket } from "node:tls";
 import { promisify } from "node:util";
-import { makeAuthority, makeCertificate } from "../../src/cli/certificates/certificate.ts";
+import { makeAuthority, makeCertificate } from "../../src/certificates/certificate.ts";
 import { KvClient } from "../../src/client/index.ts";
 import { checkTlsSettings } from "../../src/node/tls.ts";
 import { systemFiles } from "../../src/platform/disk/files.ts";

@@ -5,8 +5,8 @@ import type { KvClient } from "../../client/api/client.ts";
 import { nameOf } from "../../client/options/options.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
-import { dial, type ServerConnection } from "../shell/server-connection.ts";
-import type { Target } from "../target.ts";
+import { dial, type ServerConnection } from "../../remote/server-connection.ts";
+import type { Target } from "../../remote/target.ts";
 
 /** A member's replication lag relative to the leader's log. */
 export interface MemberLag {

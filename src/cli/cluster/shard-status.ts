@@ -2,7 +2,7 @@ import type { Colors } from "picocolors/types.js";
 import { parseAddress } from "../../base/address.ts";
 import { type Health, healthFrom, type Problem } from "../../base/health.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
-import type { Target } from "../target.ts";
+import type { Target } from "../../remote/target.ts";
 import { type ClusterStatus, clusterStatus } from "./cluster-status.ts";
 import { healthOf, problemLines, tableText } from "./status-text.ts";
 

@@ -1,9 +1,10 @@
 import type { Command } from "commander";
+import { BackupRun } from "../../backups/backup-run.ts";
+import { contentsOf, keysText } from "../../backups/verify.ts";
+import { UsageError } from "../../base/errors.ts";
 import { isS3 } from "../../platform/s3/location.ts";
-import { BackupRun } from "../backups/backup-run.ts";
-import { contentsOf, keysText } from "../backups/verify.ts";
-import { UsageError } from "../failure.ts";
 import { write } from "../print/output.ts";
+import { PhaseBars } from "../print/progress.ts";
 import { Interruption } from "../shell/interruption.ts";
 import { addServerOptions, targetOf } from "../target.ts";
 
@@ -26,6 +27,7 @@ async function backup(file: string, options: Readonly<Record<string, unknown>>):
       "kvorum backup writes local files: for S3, upload them, or start the nodes with --backup-dir",
     );
   const run = new BackupRun({
+    progress: new PhaseBars(),
     file,
     target: targetOf(options),
     isForced: options.force === true,

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { type Command, Option } from "commander";
 import { limits } from "../../base/limits.ts";
-import { openClient } from "../cluster/cluster-client.ts";
+import { openClient } from "../../remote/cluster-client.ts";
 import { ReportedError } from "../failure.ts";
 import { Load, type LoadOptions, type LoadResult, loadKinds } from "../load.ts";
 import { wholeNumberOf } from "../option-values.ts";

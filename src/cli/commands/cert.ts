@@ -1,17 +1,16 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { systemDisk } from "../../platform/disk/disk-system.ts";
-import { systemFiles } from "../../platform/disk/files.ts";
 import {
   type CertificateWithKey,
   makeAuthority,
   makeCertificate,
   readAuthority,
-} from "../certificates/certificate.ts";
-import { UsageError } from "../failure.ts";
+} from "../../certificates/certificate.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { systemFiles } from "../../platform/disk/files.ts";
 import { wholeNumberOf } from "../option-values.ts";
 import { write } from "../print/output.ts";
 

@@ -1,6 +1,10 @@
 import { basename } from "node:path";
 import type { Command } from "commander";
-import { KvorumError } from "../../base/errors.ts";
+import { refuseOtherFormat } from "../../backups/format.ts";
+import { type BackupLocation, locateBackups } from "../../backups/locate.ts";
+import { chooseBackups, containsBackup } from "../../backups/newest.ts";
+import { contentsOf, verifyWithProgress } from "../../backups/verify.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
 import {
   checkDirectory,
   type DirectoryReport,
@@ -13,14 +17,10 @@ import { isCode } from "../../log/file-helpers.ts";
 import { zeroTornTail } from "../../log/wal/recover.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { isS3 } from "../../platform/s3/location.ts";
-import { refuseOtherFormat } from "../backups/format.ts";
-import { type BackupLocation, locateBackups } from "../backups/locate.ts";
-import { chooseBackups, containsBackup } from "../backups/newest.ts";
-import { contentsOf, verifyWithProgress } from "../backups/verify.ts";
 import { withDirectory } from "../data-directory.ts";
-import { ReportedError, UsageError } from "../failure.ts";
-import { colorsFor, write } from "../print/output.ts";
-import { progressBar } from "../print/progress.ts";
+import { ReportedError } from "../failure.ts";
+import { colorsFor, printNotes, write } from "../print/output.ts";
+import { PhaseBars, progressBar } from "../print/progress.ts";
 
 export function addCheckCommand(program: Command): void {
   program
@@ -59,12 +59,13 @@ async function isBackupLocation({ path, source, files }: BackupLocation): Promis
 /** Verifies a backup, or the newest set in a directory, as `kvorum restore` does before it writes anything. */
 async function checkBackup(location: BackupLocation, { repair, json }: CheckCommandOptions): Promise<void> {
   if (repair) throw new UsageError("--repair applies only to a data directory: a backup cannot be repaired");
-  for (const file of await chooseBackups(location)) await checkFile(location, file, json === true);
+  for (const file of await chooseBackups(location, printNotes))
+    await checkFile(location, file, json === true);
 }
 
 async function checkFile({ source }: BackupLocation, file: string, json: boolean): Promise<void> {
   await refuseOtherFormat(source, file);
-  const meta = await verifyWithProgress(source, file).catch(async (error: unknown) => {
+  const meta = await verifyWithProgress(source, file, new PhaseBars()).catch(async (error: unknown) => {
     if (!json || !(error instanceof KvorumError)) throw error;
     const state = isNewer(error.message)
       ? "newer"

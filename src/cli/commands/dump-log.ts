@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
 import { entryKinds } from "../../log/entry.ts";
 import { startupError } from "../../log/fault.ts";
 import { describeTail } from "../../log/wal/recover.ts";
@@ -7,7 +7,6 @@ import { type ScannedLog, scanLog, walDirectory } from "../../log/wal/scan.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { Entry } from "../../raft/types.ts";
 import { withDirectory } from "../data-directory.ts";
-import { UsageError } from "../failure.ts";
 import { jsonLines, type LogLines, textLines } from "../print/log-lines.ts";
 import { write } from "../print/output.ts";
 

@@ -13,7 +13,7 @@ export function addExportCommand(program: Command): void {
     .option("--json", "print a summary as JSON")
     .addHelpText("after", "\nExample:\n  kvorum export dump.rdb -c 127.0.0.1:6379")
     .action(async (file: string, options: Readonly<Record<string, unknown>>) => {
-      const { runExport } = await import("../migrate/run-export.ts");
+      const { runExport } = await import("./export-run.ts");
       await runExport(file, {
         target: wholeTargetOf(options),
         server: options.for as "redis" | "valkey",

@@ -1,8 +1,8 @@
 import { type Command, Option } from "commander";
+import { UsageError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
 import { readVariable } from "../../settings/variables.ts";
-import { UsageError } from "../failure.ts";
 import { addServerOptions, wholeTargetOf } from "../target.ts";
 
 export function addImportCommand(program: Command): void {
@@ -54,7 +54,7 @@ interface ImportCommandOptions extends Readonly<Record<string, unknown>> {
 
 async function importKeys(source: string, options: ImportCommandOptions): Promise<void> {
   if (options.verify && options.delete) throw new UsageError("--verify changes nothing: omit --delete");
-  const { runImport } = await import("../migrate/run.ts");
+  const { runImport } = await import("./import-run.ts");
   const { sourceUser: username, sourcePassword, cacert, cert, key } = options;
   const password = sourcePassword ?? readVariable(process.env, "KVORUM_SOURCE_PASSWORD")?.value;
   const files = Object.entries({ ca: cacert, cert, key }).filter(([, path]) => path !== undefined);

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { KvClientError } from "../../client/errors.ts";
-import { openClient } from "../cluster/cluster-client.ts";
-import type { Target } from "../target.ts";
+import { openClient } from "../../remote/cluster-client.ts";
+import type { Target } from "../../remote/target.ts";
 
 /**
  * The default timeout. It allows for an election, another membership change, or a member catching up before

@@ -1,8 +1,8 @@
 import { type Command, Option } from "commander";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
 import type { KvClient } from "../../client/api/client.ts";
-import { openClient } from "../cluster/cluster-client.ts";
-import { CommandEnded, UsageError } from "../failure.ts";
+import { openClient } from "../../remote/cluster-client.ts";
+import { CommandEnded } from "../failure.ts";
 import { type JobOptions, runJob } from "../job/run-job.ts";
 import { addTargetOptions, targetOf } from "../target.ts";
 

@@ -1,14 +1,14 @@
 import { setTimeout } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import { parseAddress } from "../../base/address.ts";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
+import type { Target } from "../../remote/target.ts";
 import { clusterStatus, type MemberStatus } from "../cluster/cluster-status.ts";
 import { columns, lagText } from "../cluster/status-text.ts";
-import { UsageError } from "../failure.ts";
 import { colorsFor, write } from "../print/output.ts";
 import { type Progress, progressBar } from "../print/progress.ts";
-import { addServerOptions, type Target, targetOf } from "../target.ts";
+import { addServerOptions, targetOf } from "../target.ts";
 import { callLeader } from "./leader.ts";
 
 type Options = Readonly<Record<string, unknown>>;

@@ -1,15 +1,17 @@
 import { type Command, Option } from "commander";
+import { UsageError } from "../../base/errors.ts";
 import { blocks, isAboutKeys } from "../../client/api/call.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { callCluster, openClient } from "../cluster/cluster-client.ts";
-import { ReportedError, UsageError } from "../failure.ts";
+import { callCluster, openClient } from "../../remote/cluster-client.ts";
+import { visible } from "../../remote/escape.ts";
+import { dial } from "../../remote/server-connection.ts";
+import type { Target } from "../../remote/target.ts";
+import { ReportedError } from "../failure.ts";
 import { type Printer, printAll, printer, write } from "../print/output.ts";
-import { visible } from "../print/print-pretty.ts";
-import { dial } from "../shell/server-connection.ts";
 import { isStreamCommand, refuseUnsupported } from "../shell/stream-commands.ts";
 import { Streams } from "../shell/streams.ts";
-import { addTargetOptions, type Target, targetOf } from "../target.ts";
+import { addTargetOptions, targetOf } from "../target.ts";
 
 interface OneShot {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { createInterface } from "node:readline/promises";
 import { type Command, Option } from "commander";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
@@ -8,7 +8,6 @@ import { expandPath } from "../../platform/disk/files.ts";
 import { systemRandom } from "../../platform/random.ts";
 import { Survivor, type SurvivorInfo } from "../../replica/snapshots/survivor.ts";
 import { assertDirectoryExists } from "../data-directory.ts";
-import { UsageError } from "../failure.ts";
 import { ownCommand } from "../print/banner.ts";
 import { write } from "../print/output.ts";
 import { progressBar } from "../print/progress.ts";

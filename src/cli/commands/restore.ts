@@ -1,4 +1,9 @@
 import { type Command, Option } from "commander";
+import { refuseOtherFormat } from "../../backups/format.ts";
+import { locateBackups } from "../../backups/locate.ts";
+import { chooseBackups } from "../../backups/newest.ts";
+import { keysText } from "../../backups/verify.ts";
+import { UsageError } from "../../base/errors.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
 import { restoreBackup } from "../../log/check/restore.ts";
 import { type RestoredShard, restoreShards } from "../../log/check/restore-shards.ts";
@@ -6,13 +11,8 @@ import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { expandPath } from "../../platform/disk/files.ts";
 import { systemRandom } from "../../platform/random.ts";
-import { refuseOtherFormat } from "../backups/format.ts";
-import { locateBackups } from "../backups/locate.ts";
-import { chooseBackups } from "../backups/newest.ts";
-import { keysText } from "../backups/verify.ts";
-import { UsageError } from "../failure.ts";
 import { ownCommand } from "../print/banner.ts";
-import { write } from "../print/output.ts";
+import { printNotes, write } from "../print/output.ts";
 import { progressBar } from "../print/progress.ts";
 import { shellQuote } from "../print/shell-quote.ts";
 
@@ -50,7 +50,7 @@ async function restore(path: string, { data, id, json }: RestoreCommandOptions):
   if (!nodeIdPattern.test(id))
     throw new UsageError(`--id: expected ${nodeIdExpected}, got ${JSON.stringify(id)}`);
   const location = await locateBackups(path);
-  const files = await chooseBackups(location);
+  const files = await chooseBackups(location, printNotes);
   const file = files[0]!;
   await refuseOtherFormat(location.source, file);
   const bar = await progressBar("restoring");

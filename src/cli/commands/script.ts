@@ -1,14 +1,14 @@
 import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { dial, type ServerConnection } from "../../remote/server-connection.ts";
+import type { Target } from "../../remote/target.ts";
 import { ReportedError } from "../failure.ts";
 import { type Printer, printAll, write } from "../print/output.ts";
 import { ConnectionState } from "../shell/connection-state.ts";
 import { linesOf } from "../shell/lines.ts";
-import { dial, type ServerConnection } from "../shell/server-connection.ts";
 import { isStreamCommand, refuseUnsupported } from "../shell/stream-commands.ts";
 import { Streams } from "../shell/streams.ts";
 import { splitLine, upper } from "../shell/words.ts";
-import type { Target } from "../target.ts";
 
 /**
  * Sends the commands on standard input, one per line, and prints their replies in order. Commands are

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Command, Option } from "commander";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
 import { BatchReader } from "../../engine/executor/batch.ts";
 import { loggedName } from "../../engine/executor/skipped-command.ts";
 import { readIdentity } from "../../log/directory/identity.ts";
@@ -13,7 +13,6 @@ import { scanLog } from "../../log/wal/scan.ts";
 import { systemDisk as disk } from "../../platform/disk/disk-system.ts";
 import { expandPath } from "../../platform/disk/files.ts";
 import { withDirectory } from "../data-directory.ts";
-import { UsageError } from "../failure.ts";
 import { write } from "../print/output.ts";
 
 export function addSkipCommand(program: Command): void {

@@ -1,5 +1,5 @@
 import { type Command, Option, type OptionValues } from "commander";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
 import type { Removal } from "../../node/membership.ts";
 import type { RunningNode } from "../../node/node.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
@@ -9,7 +9,7 @@ import { homeShard } from "../../protocol/shard-map.ts";
 import { ConfigError } from "../../settings/config-error.ts";
 import type { Rejoin } from "../cluster/rejoin.ts";
 import { onStopSignals } from "../cluster/stop-signals.ts";
-import { exitCodeOf, exitCodes, RemovedError, UsageError } from "../failure.ts";
+import { exitCodeOf, exitCodes, RemovedError } from "../failure.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 import { type MemberRole, memberConfig, removedExitCodes } from "../shards/member-config.ts";

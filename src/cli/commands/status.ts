@@ -1,9 +1,10 @@
 import type { Command } from "commander";
+import type { Target } from "../../remote/target.ts";
 import { clusterStatus } from "../cluster/cluster-status.ts";
 import { shardsJson, shardsText, statusOfShards } from "../cluster/shard-status.ts";
 import { healthOf, statusText } from "../cluster/status-text.ts";
 import { colorsFor, write } from "../print/output.ts";
-import { addServerOptions, type Target, targetOf } from "../target.ts";
+import { addServerOptions, targetOf } from "../target.ts";
 
 export function addStatusCommand(program: Command): void {
   addServerOptions(program.command("status"))

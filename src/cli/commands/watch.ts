@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 import type { KeyChange } from "../../client/coordination/watch.ts";
-import { openClient } from "../cluster/cluster-client.ts";
+import { openClient } from "../../remote/cluster-client.ts";
+import { quoted, visible } from "../../remote/escape.ts";
 import { write } from "../print/output.ts";
-import { quoted, visible } from "../print/print-pretty.ts";
 import { addTargetOptions, targetOf } from "../target.ts";
 
 export function addWatchCommand(program: Command): void {

@@ -1,8 +1,8 @@
 import { type LoggedCommand, loggedCommands } from "../../engine/executor/logged-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Entry } from "../../raft/types.ts";
+import { quoted } from "../../remote/escape.ts";
 import { json } from "./print-json.ts";
-import { quoted } from "./print-pretty.ts";
 
 /** Formats log entries for `kvorum dump-log`. */
 export interface LogLines {

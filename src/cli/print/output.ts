@@ -1,6 +1,7 @@
 import pc from "picocolors";
 import type { Colors } from "picocolors/types.js";
 import type { Reply } from "../../protocol/reply.ts";
+import { visible } from "../../remote/escape.ts";
 import { json } from "./print-json.ts";
 import { pretty } from "./print-pretty.ts";
 import { raw } from "./print-raw.ts";
@@ -50,4 +51,9 @@ const newline = Buffer.from("\n");
 /** Returns colour functions, which are enabled only if the stream is a terminal and NO_COLOR is not set. */
 export function colorsFor(stream: NodeJS.WriteStream): Colors {
   return pc.createColors(stream.isTTY === true && pc.isColorSupported);
+}
+
+/** Prints remarks on standard error. */
+export function printNotes(lines: readonly string[]): Promise<void> {
+  return write(process.stderr, visible(lines.map((line) => `kvorum: ${line}\n`).join("")));
 }

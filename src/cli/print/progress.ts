@@ -1,3 +1,5 @@
+import type { PhaseProgress } from "../../remote/progress.ts";
+
 /** A progress bar. */
 export interface Progress {
   readonly update: (done: number, total: number) => void;
@@ -40,26 +42,30 @@ export async function progressBar(what: string): Promise<Progress> {
 const momentMs = 300;
 
 /** Shows one progress bar per phase of a multi-phase task. */
-export class PhaseBars {
+export class PhaseBars implements PhaseProgress {
+  #note: Pick<Progress, "stop"> | undefined;
   #bar: Progress | undefined;
 
-  async begin(what: string): Promise<void> {
+  async begin(what: string, note?: string): Promise<void> {
     this.stop();
+    if (note !== undefined) this.#note = progressNote(note);
     this.#bar = await progressBar(what);
   }
 
   update(done: number, total: number): void {
+    this.#note?.stop();
     this.#bar?.update(done, total);
   }
 
   stop(): void {
+    this.#note?.stop();
     this.#bar?.stop();
     this.#bar = undefined;
   }
 }
 
 /** Shows a status line on standard error for a task of unknown length. It appears only on a terminal. */
-export function progressNote(what: string): Pick<Progress, "stop"> {
+function progressNote(what: string): Pick<Progress, "stop"> {
   if (process.stderr.isTTY !== true) return { stop() {} };
   let isShown = true;
   process.stderr.write(`${what} …`);

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatAddress } from "../../base/address.ts";
 import { readConfig } from "../../node/config.ts";
+import type { Target } from "../../remote/target.ts";
 import { loadConfigFile } from "../../settings/load-file.ts";
 import { configFileVariable } from "../../settings/read-settings.ts";
 import { type ClusterPlan, listOf, type PlannedNode } from "../cluster/cluster-plan.ts";
-import type { Target } from "../target.ts";
 import { ShardClient } from "./shard-client.ts";
 import type { ListedShard } from "./shard-list.ts";
 import { MachineSupervisor } from "./supervisor.ts";

@@ -1,8 +1,8 @@
 import { KvorumError } from "../../base/errors.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
-import { dial, type ServerConnection } from "../shell/server-connection.ts";
-import type { Target } from "../target.ts";
+import { dial, type ServerConnection } from "../../remote/server-connection.ts";
+import type { Target } from "../../remote/target.ts";
 import type { ListedShard } from "./shard-list.ts";
 
 /** The timeout for one command. It exceeds that of a request between members. */

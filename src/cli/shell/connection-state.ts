@@ -1,5 +1,5 @@
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import type { Target } from "../target.ts";
+import type { Target } from "../../remote/target.ts";
 import { upper } from "./words.ts";
 
 /** The state that commands have given a connection. A new connection continues with the same user and database. */

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { BadServer } from "../../../test/support/clients/bad-server.ts";
 import type { MockReply } from "../../../test/support/clients/replies.ts";
 import { parseAddress } from "../../base/address.ts";
-import type { Target } from "../target.ts";
+import type { Target } from "../../remote/target.ts";
 import { ShellConnection } from "./connection.ts";
 
 /** A connection to a server that never answers HANG. */

@@ -6,8 +6,8 @@ import { systemDialer } from "../../platform/net/net-connect.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { BROKEN, PARTIAL, ReplyDecoder } from "../../protocol/reply-decoder.ts";
 import { encodeRequest, type RequestArgument } from "../../protocol/request-encoder.ts";
-import { explainConnectionError } from "../connection-errors.ts";
-import type { Target } from "../target.ts";
+import { explainConnectionError } from "../../remote/connection-errors.ts";
+import type { Target } from "../../remote/target.ts";
 import { upper } from "./words.ts";
 
 /** Prints messages. No more are read from the server until it resolves. */

@@ -1,6 +1,6 @@
 import type { ConnectionError } from "../../client/errors.ts";
 import type { ReplyError } from "../../protocol/reply.ts";
-import type { Target } from "../target.ts";
+import type { Target } from "../../remote/target.ts";
 import { type MessagePrinter, StreamConnection } from "./stream-connection.ts";
 
 /**

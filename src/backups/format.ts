@@ -1,0 +1,24 @@
+import { KvorumError } from "../base/errors.ts";
+import { withFile } from "../log/file-helpers.ts";
+import { frameHeadBytes } from "../log/snapshots/snapshot-frame.ts";
+import type { FileSource } from "../platform/disk/disk.ts";
+
+/** Identifies a file by its first bytes. A backup's first frame has a JSON object as its payload. */
+export function formatOf(source: FileSource, path: string): Promise<"backup" | "rdb" | "gzip" | undefined> {
+  return withFile(source, path, { mode: "read" } as const, async (file) => {
+    const head = Buffer.alloc(frameHeadBytes + 2);
+    await file.read(head, 0, head.length, 0);
+    const text = head.toString("latin1");
+    if (text.endsWith('\x01\0\0\0{"')) return "backup";
+    if (/^(?:REDIS|VALKEY)\d/.test(text)) return "rdb";
+    return text.startsWith("\x1f\x8b\x08") ? "gzip" : undefined;
+  });
+}
+
+/** Rejects with `KvorumError` for a file that users mistake for a backup, which is not to be reported as damaged. */
+export async function refuseOtherFormat(source: FileSource, path: string): Promise<void> {
+  const format = await formatOf(source, path);
+  if (format === "rdb")
+    throw new KvorumError("ERR", `${path} is an RDB file, not a kvorum backup: load it with kvorum import`);
+  if (format === "gzip") throw new KvorumError("ERR", `${path} is compressed with gzip: decompress it first`);
+}

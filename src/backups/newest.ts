@@ -1,0 +1,109 @@
+import { basename } from "node:path";
+import { KvorumError } from "../base/errors.ts";
+import {
+  type Backup,
+  firstGap,
+  newestSet,
+  ownershipOf,
+  setProblem,
+  shardText,
+} from "../log/check/shard-set.ts";
+import { isCode } from "../log/file-helpers.ts";
+import { backupExtension, parseBackupName } from "../log/snapshots/backup-name.ts";
+import { readSnapshotMeta } from "../log/snapshots/snapshot-file.ts";
+import type { FileSource } from "../platform/disk/disk.ts";
+import { formatOf } from "./format.ts";
+import type { BackupLocation } from "./locate.ts";
+
+interface UnreadableBackup {
+  readonly file: string;
+  readonly error: Error;
+}
+
+/**
+ * Returns the files that a location names. For a directory, that is its newest backup, or the newest complete set
+ * of a sharded cluster, which is described to `report`. Rejects with `KvorumError` if there is none, or if
+ * an unreadable backup may be newer: falling back to an older one would lose writes unnoticed.
+ */
+export async function chooseBackups(
+  { path, source, files }: BackupLocation,
+  report: (lines: string[]) => Promise<void>,
+): Promise<string[]> {
+  if (files === undefined) return [path];
+  const found: (Backup | UnreadableBackup | undefined)[] = [];
+  for (const file of files) found.push(await inspect(source, file));
+  const backups = found.filter((one) => one !== undefined && "meta" in one);
+  const candidates = ofLatestCluster(backups);
+  const set = newestSet(candidates);
+  for (const one of found) if (one !== undefined && "error" in one) refuseIfNewer(one, set);
+  if (backups.length === 0)
+    throw new KvorumError("ERR", `there is no backup in ${path}; subdirectories are not searched`);
+  if (set === undefined) throw incomplete(path, candidates);
+  const clusters = new Set(backups.map(({ meta }) => meta.clusterId)).size;
+  const among = `${backups.length} in ${path}${clusters > 1 ? `, which are from ${clusters} different clusters` : ""}`;
+  const lines = set.map(({ file, meta }) => {
+    const role = set.length === 1 ? `the newest backup of ${among}` : shardText(meta);
+    return `using ${basename(file)}, taken ${new Date(meta.createdWallMs).toISOString()}: ${role}`;
+  });
+  const skipped = candidates.find((one) => isNewerThanSet(one, set));
+  if (skipped !== undefined)
+    lines.push(
+      `warning: ${basename(skipped.file)} is newer, but is not part of a complete set: backups of other shards are missing`,
+    );
+  await report(lines);
+  return set.map(({ file }) => file);
+}
+
+function incomplete(path: string, backups: readonly Backup[]): KvorumError {
+  const gap = firstGap(backups);
+  const problem = gap ? `no file contains the slots ${gap.first}-${gap.last}` : setProblem(backups);
+  return new KvorumError(
+    "ERR",
+    `${path} has no complete backup of the sharded cluster: ${problem}. Copy the backups of all shards into one directory`,
+  );
+}
+
+/** Whether a backup has later changes to its slots than the set. A new shard continues its parent's revisions. */
+function isNewerThanSet({ meta }: Backup, set: readonly Backup[]): boolean {
+  const { first } = ownershipOf(meta);
+  return meta.revision > set.findLast((one) => ownershipOf(one.meta).first <= first)!.meta.revision;
+}
+
+/** Whether any of the files is a backup, readable or not. */
+export async function containsBackup(source: FileSource, files: readonly string[]): Promise<boolean> {
+  for (const file of files) if ((await inspect(source, file)) !== undefined) return true;
+  return false;
+}
+
+/** Reads the header of a backup. Resolves with undefined for a file that is no backup or is still being written. */
+async function inspect(source: FileSource, file: string): Promise<Backup | UnreadableBackup | undefined> {
+  if (basename(file).startsWith(".") || file.endsWith(".partial")) return undefined;
+  const hasExtension = file.toLowerCase().endsWith(backupExtension);
+  try {
+    const isBackup = hasExtension || (await formatOf(source, file)) === "backup";
+    return isBackup ? { file, meta: await readSnapshotMeta(source, file) } : undefined;
+  } catch (error) {
+    // A node may have deleted an old backup since the listing, and other users' files may be unreadable.
+    const isIrrelevant =
+      isCode(error, "EISDIR", "ENOENT") || (!hasExtension && isCode(error, "EACCES", "ENXIO"));
+    return isIrrelevant ? undefined : { file, error: error as Error };
+  }
+}
+
+/** Returns the backups of the cluster that was backed up last. */
+function ofLatestCluster(backups: readonly Backup[]): Backup[] {
+  const latest = backups.toSorted((a, b) => a.meta.createdWallMs - b.meta.createdWallMs).at(-1);
+  return backups.filter(({ meta }) => meta.clusterId === latest?.meta.clusterId);
+}
+
+function refuseIfNewer({ file, error }: UnreadableBackup, set: readonly Backup[] | undefined): void {
+  if (set === undefined) throw error;
+  const takenMs = parseBackupName(basename(file))?.ms ?? Number.POSITIVE_INFINITY;
+  if (set.every(({ meta }) => takenMs < meta.createdWallMs)) return;
+  const advice = set.length === 1 ? `specify ${set[0]!.file}` : "move it elsewhere";
+  throw new KvorumError(
+    "ERR",
+    `${file} may be the newest backup, but cannot be read (${error.message}); to use the newest of the others, ${advice}`,
+    { cause: error },
+  );
+}

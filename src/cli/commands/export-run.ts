@@ -1,0 +1,55 @@
+import { refuseExisting, writeNewFile } from "../../log/new-file.ts";
+import { ClusterKeys } from "../../migrate/cluster-keys.ts";
+import { FileCheck } from "../../migrate/files/file-sinks.ts";
+import { readRdb } from "../../migrate/files/read-rdb.ts";
+import { type Exported, type ServerKind, writeRdb } from "../../migrate/files/write-rdb.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { visible } from "../../remote/escape.ts";
+import type { Target } from "../../remote/target.ts";
+import { write } from "../print/output.ts";
+import { progressBar } from "../print/progress.ts";
+import { Interruption } from "../shell/interruption.ts";
+
+export interface ExportOptions {
+  readonly target: Target;
+  readonly server: ServerKind;
+  readonly isForced: boolean;
+  readonly asJson: boolean;
+}
+
+/**
+ * Exports the keys of a cluster to an RDB file, verifies the file by reading it back, and prints a summary.
+ */
+export async function runExport(
+  file: string,
+  { target, server, isForced, asJson }: ExportOptions,
+): Promise<void> {
+  if (!isForced) await refuseExisting(systemDisk, file);
+  const cluster = new ClusterKeys(target);
+  const interruption = new Interruption(() => cluster.destroy("interrupted: no file was created"));
+  const bar = await progressBar("exporting");
+  let exported: Exported | undefined;
+  try {
+    await writeNewFile({
+      disk: systemDisk,
+      file,
+      isForced,
+      fill: async (out) => {
+        exported = await writeRdb(cluster, out, server, bar.update);
+      },
+      check: async (partial) => {
+        await readRdb(partial, new FileCheck(), async () => interruption.check());
+      },
+    });
+  } finally {
+    bar.stop();
+    interruption.stop();
+    await cluster.close();
+  }
+  const { keys, since, omitted } = exported!;
+  for (const what of omitted) await write(process.stderr, `not exported: ${visible(what)}\n`);
+  const text = asJson
+    ? JSON.stringify({ file, keys, [`${server}Since`]: since, ...(omitted.length > 0 && { omitted }) })
+    : `${file}: ${keys} keys, for ${server === "redis" ? "Redis" : "Valkey"} ${since} and later`;
+  await write(process.stdout, `${text}\n`);
+}

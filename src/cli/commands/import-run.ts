@@ -1,0 +1,104 @@
+import { KvorumError } from "../../base/errors.ts";
+import { ClusterKeys } from "../../migrate/cluster-keys.ts";
+import { watchingEvictions } from "../../migrate/evictions.ts";
+import type { SourceOptions } from "../../migrate/redis/redis-source.ts";
+import { ImportReport } from "../../migrate/report.ts";
+import { openSource } from "../../migrate/source.ts";
+import { visible } from "../../remote/escape.ts";
+import type { Target } from "../../remote/target.ts";
+import { ReportedError } from "../failure.ts";
+import { write } from "../print/output.ts";
+import { PhaseBars } from "../print/progress.ts";
+import { Interruption } from "../shell/interruption.ts";
+
+export interface ImportOptions extends SourceOptions {
+  readonly target: Target;
+  readonly isVerifying: boolean;
+  /** Whether to delete the keys that exist only in the cluster (--delete). */
+  readonly isMirror: boolean;
+  readonly skipsUsers: boolean;
+  readonly skipsFunctions: boolean;
+  readonly asJson: boolean;
+}
+
+/**
+ * Imports a source into the cluster, or compares the two, and prints a report. Rejects with `ReportedError`
+ * if anything is missing or different.
+ */
+export async function runImport(name: string, options: ImportOptions): Promise<void> {
+  const { target, isVerifying, isMirror, skipsUsers, skipsFunctions } = options;
+  const cluster = new ClusterKeys(target);
+  const report = new ImportReport();
+  const bars = new PhaseBars();
+  const source = openSource({ name, options, isMirror, skipsUsers, skipsFunctions, cluster, report, bars });
+  let reason: string | undefined;
+  const interruption = new Interruption(() => {
+    reason = isVerifying
+      ? "interrupted"
+      : "interrupted: the copied keys are kept; run the same command again to continue";
+    source.close(reason);
+    cluster.destroy(reason);
+  });
+  const startMs = performance.now();
+  try {
+    await (isVerifying ? source.compare() : watchingEvictions(cluster, report, () => source.copy()));
+  } catch (error) {
+    throw reason === undefined ? error : new KvorumError("ERR", reason, { cause: error });
+  } finally {
+    bars.stop();
+    interruption.stop();
+    source.close("the import is over");
+    await cluster.close();
+  }
+  await printReport(report, options, (performance.now() - startMs) / 1_000);
+}
+
+async function printReport(report: ImportReport, options: ImportOptions, seconds: number): Promise<void> {
+  const {
+    copied,
+    again,
+    same,
+    removed,
+    expired,
+    libraries,
+    users,
+    roles,
+    notes,
+    skipped,
+    troubles,
+    problemCount,
+  } = report;
+  const { isVerifying, asJson } = options;
+  if (asJson) {
+    const counts = isVerifying
+      ? { same }
+      : { copied, again, removed, same, expired, libraries, users, roles };
+    const result = { ...counts, notes, skipped, troubles, seconds: Math.round(seconds * 10) / 10 };
+    await write(process.stdout, `${JSON.stringify(result)}\n`);
+  } else {
+    for (const line of report.lines) await write(process.stderr, `${line}\n`);
+    for (const what of skipped) await write(process.stderr, `not copied: ${visible(what)}\n`);
+    const lines = [isVerifying ? compared(report) : summary(report, seconds)];
+    if (libraries > 0) lines.push(`function libraries loaded: ${libraries}`);
+    if (roles.length > 0) lines.push(`roles created: ${roles.join(", ")}`);
+    if (users.length > 0) lines.push(`users created: ${users.join(", ")}`);
+    await write(process.stdout, `${visible([...lines, ...notes].join("\n"))}\n`);
+  }
+  if (problemCount + skipped.length > 0) throw new ReportedError("the import is incomplete");
+}
+
+function compared({ same, problemCount, skipped }: ImportReport): string {
+  const different = problemCount + skipped.length;
+  return different === 0 ? `${same} keys are the same` : `${same} keys are the same, ${different} differ`;
+}
+
+function summary(report: ImportReport, seconds: number): string {
+  const { copied, again, same, removed, expired, problemCount, skipped } = report;
+  const parts = [`copied ${copied} keys in ${seconds.toFixed(1)} s`];
+  if (same > 0) parts.push(`${same} were there already`);
+  if (again > 0) parts.push(`${again} copied again after they changed`);
+  if (removed > 0) parts.push(`${removed} removed because they are not in the source`);
+  if (expired > 0) parts.push(`${expired} have expired`);
+  if (problemCount + skipped.length > 0) parts.push(`${problemCount + skipped.length} not copied`);
+  return parts.join("; ");
+}

@@ -1,0 +1,155 @@
+import { X509Certificate } from "node:crypto";
+import { KvorumError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
+import type { KvClient } from "../client/api/client.ts";
+import { type Reply, ReplyError } from "../protocol/reply.ts";
+import type { RequestArgument } from "../protocol/request-encoder.ts";
+import type { ShardInfo } from "../protocol/shard-map.ts";
+import { callCluster, openClient } from "../remote/cluster-client.ts";
+import type { Target } from "../remote/target.ts";
+import { callShard, shardsOf } from "./cluster-shards.ts";
+import { pagesOf } from "./key-pages.ts";
+import { replyFieldsOf } from "./pages.ts";
+
+/** Sends one command. Resolves with the reply, which may be an error. */
+export type SendCommand = (words: readonly RequestArgument[]) => Promise<Reply>;
+
+/** Sends one command to database `db`. Resolves with the reply, which may be an error. */
+export type Call = (db: number, words: readonly RequestArgument[]) => Promise<Reply>;
+
+/** Whether an error says that the server, or a member of its cluster, does not have the command. */
+export function isUnsupported({ message }: ReplyError): boolean {
+  return /^ERR (?:unknown (?:sub)?command|'[^']+' needs a newer release)/i.test(message);
+}
+
+/** Key counts by database number. */
+export type Databases = ReadonlyMap<number, number>;
+
+/**
+ * Access to all databases of a cluster, with one client per database. Commands are retried across leader
+ * changes, and writes are applied exactly once. The clients send each key to its shard, and SCAN, DBSIZE and
+ * FUNCTION LOAD to all shards.
+ */
+export class ClusterKeys {
+  readonly #target: Target;
+  readonly #clients = new Map<number, Promise<KvClient>>();
+  /** The name of the cluster in error messages. */
+  readonly #name: string;
+  #shardCheck: Promise<void> | undefined;
+
+  constructor(target: Target, name: string = "the cluster") {
+    this.#target = target;
+    this.#name = name;
+  }
+
+  /**
+   * Sends a command to database `db`. Resolves with the reply, which may be an error specific to this key.
+   * Rejects on errors that would affect every key, such as OOM.
+   */
+  async ask(db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    const reply = await this.call(db, words);
+    if (reply instanceof ReplyError && fatalErrors.test(reply.message))
+      throw new KvorumError("ERR", `${this.#name} refuses ${words[0]}: ${reply.message}`);
+    return reply;
+  }
+
+  /** Sends a command to database `db`. Resolves with the reply, which may be any error. */
+  async call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    return callCluster(await this.#clientOf(db), words);
+  }
+
+  /** Returns the current shards, or none if the cluster was never split. */
+  shards(): Promise<readonly ShardInfo[]> {
+    return shardsOf((db, words) => this.call(db, words), this.#name);
+  }
+
+  /** Sends a command without a key to every shard. Only the reply of a cluster without shards may be an error. */
+  async callShards(words: readonly RequestArgument[]): Promise<Reply[]> {
+    const shards = await this.shards();
+    if (shards.length === 0) return [await this.call(0, words)];
+    return Promise.all(shards.map((shard) => callShard(this.#target, shard, words, callMs)));
+  }
+
+  /**
+   * Lists the keys of a database, page by page. Rejects at the end if a shard was split meanwhile, because keys
+   * may then have been missed or listed twice.
+   */
+  async *keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
+    await this.#checkShards();
+    const before = await this.shards();
+    yield* pagesOf((words) => this.ask(db, words));
+    if (db === 0 && (await this.shards()).length !== before.length)
+      throw new KvorumError(
+        "ERR",
+        `${this.#name} was split while its keys were listed: run the command again`,
+      );
+  }
+
+  /** The common name (CN) of this client's TLS certificate, or undefined if it has none. */
+  get certifiedName(): string | undefined {
+    const cert = this.#target.tls?.cert;
+    return cert === undefined ? undefined : /^CN=(.*)$/m.exec(new X509Certificate(String(cert)).subject)?.[1];
+  }
+
+  async size(db: number): Promise<number> {
+    await this.#checkShards();
+    return Number(await this.ask(db, ["DBSIZE"]));
+  }
+
+  /**
+   * Returns the number of the database that the cluster's etcd API serves (the `etcd-database` setting), or 0
+   * if the server's release lacks that setting.
+   */
+  async etcdDatabase(): Promise<number> {
+    const info = await this.call(0, ["INFO", "server"]);
+    return Number(/^etcd_database:(\d+)/m.exec(String(info))?.[1] ?? 0);
+  }
+
+  /** Returns the key count of each non-empty database. */
+  async databases(): Promise<Databases> {
+    const all = Array.from({ length: limits.databases }, (_, db) => this.size(db));
+    return new Map([...(await Promise.all(all)).entries()].filter(([, keys]) => keys > 0));
+  }
+
+  async close(): Promise<void> {
+    for (const client of this.#clients.values()) await client.then((open) => open.close()).catch(() => {});
+  }
+
+  /** Closes all clients and rejects their pending commands with `reason`. */
+  destroy(reason: string): void {
+    for (const client of this.#clients.values()) client.then((open) => open.destroy(reason)).catch(() => {});
+  }
+
+  /**
+   * Rejects unless SCAN and DBSIZE cover all shards. With `redirect forward` the server sends them to all, and
+   * otherwise the client does, so the shards must agree on that setting.
+   */
+  #checkShards(): Promise<void> {
+    this.#shardCheck ??= this.callShards(["KVORUM", "STATUS"]).then((replies) => {
+      if (replies.length === 1) return;
+      if (new Set(replies.map((reply) => String(replyFieldsOf(reply).redirect))).size === 1) return;
+      throw new KvorumError(
+        "ERR",
+        `the shards of ${this.#name} differ in the setting redirect: set it on all members`,
+      );
+    });
+    return this.#shardCheck;
+  }
+
+  #clientOf(db: number): Promise<KvClient> {
+    const known = this.#clients.get(db);
+    if (known !== undefined) return known;
+    const client = openClient({ ...this.#target, db }, { timeoutMs: callMs, silenceMs, readFrom: "leader" });
+    this.#clients.set(db, client);
+    return client;
+  }
+}
+
+/** Matches errors that affect all keys, not just the one in the command. */
+const fatalErrors =
+  /^(?:OOM|MISCONF|NO(?!GROUP)[A-Z]+|LOADING|BUSY|READONLY|CLUSTERDOWN|ERR unknown command|ERR '[^']+' needs a newer release)/;
+/**
+ * The command timeout. It allows for an election, or for a cluster that is still busy with earlier writes.
+ */
+const callMs = 60_000;
+const silenceMs = 15_000;

@@ -1,0 +1,32 @@
+import { KvorumError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
+import type { ClusterKeys } from "./cluster-keys.ts";
+
+/**
+ * Returns the error for --delete with an empty source. That would empty the cluster, and more likely means
+ * that the source has lost its data.
+ */
+export function refusalToEmpty(): KvorumError {
+  return new KvorumError(
+    "ERR",
+    "the source has no keys: with --delete, all keys of the cluster would be deleted",
+  );
+}
+
+/**
+ * Returns the databases in which --delete removes, and --verify reports, the keys that a Redis source lacks.
+ * As with FLUSHALL, these are all databases except one that is reserved for etcd clients.
+ */
+export async function mirroredDatabases(cluster: ClusterKeys): Promise<number[]> {
+  const reserved = await cluster.etcdDatabase();
+  return [...Array(limits.databases).keys()].filter((db) => db === 0 || db !== reserved);
+}
+
+/** Throws `KvorumError` if `db` is beyond the databases that kvorum supports. */
+export function checkDatabase(db: number): void {
+  if (db < limits.databases) return;
+  throw new KvorumError(
+    "ERR",
+    `there are keys in database ${db}, and kvorum has databases 0 to ${limits.databases - 1}`,
+  );
+}

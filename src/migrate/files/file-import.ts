@@ -1,0 +1,105 @@
+import { KvorumError, UsageError } from "../../base/errors.ts";
+import { isCode } from "../../log/file-helpers.ts";
+import type { FileSink } from "../../rdb/file.ts";
+import { locateAof } from "../aof/locate.ts";
+import { onlyThere } from "../compare.ts";
+import { mirroredDatabases, refusalToEmpty } from "../databases.ts";
+import { InFlightWrites } from "../in-flight-writes.ts";
+import { LibraryTransfer } from "../libraries.ts";
+import type { Source, SourceParts } from "../source.ts";
+import { FileCheck, FileComparison, FileCopy, FileNames } from "./file-sinks.ts";
+import { readRdb } from "./read-rdb.ts";
+
+/** The maximum number of key names tracked in memory at once (about 200 MiB). */
+const namesMax = 4_000_000;
+
+/** Imports an RDB file or an AOF into the cluster, or compares it with the cluster. */
+export class FileImport implements Source {
+  readonly #parts: SourceParts;
+  #reason: string | undefined;
+
+  constructor(parts: SourceParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Copies the file. An RDB file is read in full before the first key is written, because its checksum is at
+   * the end.
+   */
+  async copy(): Promise<void> {
+    if (await this.#importAof("copy")) return;
+    const { cluster, report, isMirror, skipsFunctions } = this.#parts;
+    const check = new FileCheck();
+    await this.#read("checking", check, new InFlightWrites());
+    if (isMirror && check.keys === 0) throw refusalToEmpty();
+    const inFlight = new InFlightWrites();
+    const copy = new FileCopy((db, words) => cluster.ask(db, words), report, inFlight);
+    await this.#read("copying", copy, inFlight);
+    if (!skipsFunctions) await new LibraryTransfer(this.#parts).copy(copy.libraries);
+    if (!isMirror) return;
+    await this.#forEachForeign(check.keys, async (db, key) => {
+      if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
+    });
+  }
+
+  async compare(): Promise<void> {
+    if (await this.#importAof("compare")) return;
+    const inFlight = new InFlightWrites();
+    const comparison = new FileComparison(this.#parts, inFlight);
+    await this.#read("comparing", comparison, inFlight);
+    const { cluster, report } = this.#parts;
+    const sizes = await Promise.all(comparison.there.map((_, db) => cluster.size(db)));
+    if (sizes.some((size, db) => size > comparison.there[db]!))
+      await this.#forEachForeign(comparison.keys, async (db, key) => report.add(onlyThere, db, key));
+    if (!this.#parts.skipsFunctions) await new LibraryTransfer(this.#parts).compare(comparison.libraries);
+  }
+
+  /** Imports or compares the source if it is an AOF. Resolves with false if it is not. */
+  async #importAof(mode: "copy" | "compare"): Promise<boolean> {
+    const { name } = this.#parts;
+    const aof = await locateAof(name).catch((error: unknown) => {
+      if (isCode(error, "ENOENT") && /^[^/]+:\d+$/.test(name))
+        throw new UsageError(`there is no file ${name}; a server is named redis://${name}`);
+      throw error;
+    });
+    if (aof === undefined) return false;
+    const { importAof } = await import("../aof/aof-import.ts");
+    await importAof(aof, this.#parts, mode, () => this.#checkOpen());
+    return true;
+  }
+
+  #checkOpen(): void {
+    if (this.#reason !== undefined) throw new KvorumError("ERR", this.#reason);
+  }
+
+  close(reason: string): void {
+    this.#reason = reason;
+  }
+
+  /**
+   * Visits the keys that exist only in the cluster. Reads the file once per `namesMax` keys, to limit memory
+   * use.
+   */
+  async #forEachForeign(keys: number, visit: (db: number, key: Buffer) => Promise<void>): Promise<void> {
+    const { cluster } = this.#parts;
+    const passes = Math.ceil(keys / namesMax) || 1;
+    for (let pass = 0; pass < passes; pass++) {
+      const names = new FileNames(pass, passes);
+      await this.#read("comparing names", names, new InFlightWrites());
+      for (const db of await mirroredDatabases(cluster))
+        for await (const page of cluster.keys(db))
+          await Promise.all(page.filter((key) => names.lacks(db, key)).map((key) => visit(db, key)));
+    }
+  }
+
+  async #read(what: string, sink: FileSink, inFlight: InFlightWrites): Promise<void> {
+    const { name, bars } = this.#parts;
+    await bars.begin(what);
+    await readRdb(name, sink, async (done, total) => {
+      this.#checkOpen();
+      await inFlight.waitForCapacity();
+      bars.update(done, total);
+    });
+    await inFlight.end();
+  }
+}

@@ -1,0 +1,44 @@
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { withFile } from "../../log/file-helpers.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
+import type { FileSink } from "../../rdb/file.ts";
+import { RdbReader } from "../../rdb/read-file.ts";
+
+/** The number of bytes per file read. */
+const readBytes = 65_536; // 64 KiB
+
+/**
+ * Streams an RDB file into `sink`. Awaits `onPiece` after each chunk, which lets the caller apply
+ * backpressure. Resolves with the length of the RDB data; other data may follow only if `isPreamble` is set.
+ * Rejects with `KvorumError` if the file is corrupt.
+ */
+export function readRdb(
+  path: string,
+  sink: FileSink,
+  onPiece: (done: number, total: number) => Promise<void>,
+  isPreamble: boolean = false,
+): Promise<number> {
+  const inFile = (read: () => void): void => {
+    try {
+      read();
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      throw new KvorumError("ERR", `${path}: ${error.message}`, { cause: error });
+    }
+  };
+  return withFile(systemDisk, path, { mode: "read" }, async (input) => {
+    const size = await input.size();
+    const reader = new RdbReader(sink, limits.valueBytesMax, isPreamble);
+    const piece = Buffer.alloc(readBytes);
+    for (let at = 0; at < size && !(isPreamble && reader.isDone); ) {
+      const count = await input.read(piece, 0, readBytes, at);
+      if (count === 0) break;
+      inFile(() => reader.add(piece.subarray(0, count)));
+      at += count;
+      await onPiece(at, size);
+    }
+    inFile(() => reader.end());
+    return reader.position;
+  });
+}

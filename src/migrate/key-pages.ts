@@ -1,0 +1,64 @@
+import { KvorumError } from "../base/errors.ts";
+import { ReplyError } from "../protocol/reply.ts";
+import { visible } from "../remote/escape.ts";
+import type { SendCommand } from "./cluster-keys.ts";
+
+/** The COUNT argument of each SCAN. */
+const scanCount = 1_000;
+/** The limits on the number of keys in a group and on the approximate total size of their values. */
+const groupKeysMax = 128;
+const groupBytesMax = 2_097_152; // 2 MiB
+/**
+ * Larger values are read in pages, because DUMP would block the server's other clients and the whole value
+ * would have to fit in memory here.
+ */
+export const valueBytesMax = 1_048_576; // 1 MiB
+/** The assumed size of a value if the server does not support MEMORY USAGE. */
+const unknownBytes = 16_384; // 16 KiB
+
+/** Yields the keys of a database, one SCAN page at a time. */
+export async function* pagesOf(ask: SendCommand): AsyncGenerator<readonly Buffer[], void, undefined> {
+  let cursor = "0";
+  do {
+    const reply = await ask(["SCAN", cursor, "COUNT", scanCount]);
+    if (reply instanceof ReplyError)
+      throw new KvorumError("ERR", `SCAN was refused: ${visible(reply.message)}`);
+    const [next, keys] = reply as unknown as [Buffer, Buffer[]];
+    if (keys.length > 0) yield keys;
+    cursor = String(next);
+  } while (cursor !== "0");
+}
+
+/** A batch of keys whose values are small enough to be read together. */
+export interface Group {
+  readonly keys: readonly Buffer[];
+  /** Whether the group is a single key whose value must be read in pages. */
+  readonly isLarge: boolean;
+}
+
+/**
+ * Splits a page of keys into groups, limited by key count and by MEMORY USAGE. A large value gets its own
+ * group.
+ */
+export async function groupsOf(ask: SendCommand, page: readonly Buffer[]): Promise<readonly Group[]> {
+  const sizes = await Promise.all(page.map((key) => ask(["MEMORY", "USAGE", key])));
+  const groups: Group[] = [];
+  let keys: Buffer[] = [];
+  let bytes = 0;
+  for (const [i, key] of page.entries()) {
+    const size = typeof sizes[i] === "number" ? sizes[i] : unknownBytes;
+    if (size > valueBytesMax) {
+      groups.push({ keys: [key], isLarge: true });
+      continue;
+    }
+    if (keys.length === groupKeysMax || (keys.length > 0 && bytes + size > groupBytesMax)) {
+      groups.push({ keys, isLarge: false });
+      keys = [];
+      bytes = 0;
+    }
+    keys.push(key);
+    bytes += size;
+  }
+  if (keys.length > 0) groups.push({ keys, isLarge: false });
+  return groups;
+}

@@ -1,0 +1,227 @@
+import { ReplyError } from "../protocol/reply.ts";
+import { encodeDump } from "../rdb/dump.ts";
+import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
+import { quoted } from "../remote/escape.ts";
+import type { SendCommand } from "./cluster-keys.ts";
+import { cannotHold } from "./compare.ts";
+import type { InFlightWrites } from "./in-flight-writes.ts";
+import type { ImportReport } from "./report.ts";
+import { StreamParts } from "./stream-parts.ts";
+
+/** The key to which a value is written. */
+export interface Destination {
+  readonly ask: SendCommand;
+  readonly key: Buffer;
+  /** The expiry time in Unix milliseconds, or 0 for no TTL. */
+  readonly deadline: number;
+  /** Called once: with "" after the value has been written, or with the error message if that failed. */
+  readonly done: (problem: string) => void;
+}
+
+/** A collection that exceeds either of these limits is written in several parts. */
+const partElementsMax = 5_000;
+const partBytesMax = 262_144; // 256 KiB
+/** The estimated memory overhead of one buffered element: its Buffer and its slot in a command. */
+const bytesPerText = 200;
+
+/**
+ * Writes values that arrive element by element. A small value replaces the key's old value atomically. A
+ * large collection is written in sequential parts, so that it never has to fit in memory.
+ */
+export class KeyWriter implements ValueSink {
+  readonly #inFlight: InFlightWrites;
+  readonly #report: ImportReport;
+  #to!: Destination;
+  #kind: ValueKind = "string";
+  /** The elements that have not been sent yet. For a hash, fields and values alternate. */
+  #texts: Buffer[] = [];
+  /** The scores of a sorted set, or the field expiry times of a hash. */
+  #numbers: number[] = [];
+  #bytes = 0;
+  /** The chain of writes for a large collection. Resolves with the first error message, or with "". */
+  #parts: Promise<string> | undefined;
+
+  /**
+   * Writes are tracked in `inFlight`. The caller must wait for capacity there before passing in much more
+   * data.
+   */
+  constructor(inFlight: InFlightWrites, report: ImportReport) {
+    this.#inFlight = inFlight;
+    this.#report = report;
+  }
+
+  /** Sets the key that the next value is written to. */
+  setDestination(to: Destination): void {
+    this.#to = to;
+    this.#parts = undefined;
+    this.#clear();
+  }
+
+  begin(kind: ValueKind): void {
+    this.#kind = kind;
+  }
+
+  item(bytes: Buffer, from: number, to: number): void {
+    this.#add(bytes, from, to);
+    this.#sendFull();
+  }
+
+  field(bytes: Buffer, from: number, to: number): void {
+    this.#add(bytes, from, to);
+  }
+
+  value(bytes: Buffer, from: number, to: number, deadline: number): void {
+    this.#add(bytes, from, to);
+    this.#numbers.push(deadline);
+    this.#sendFull();
+  }
+
+  member(bytes: Buffer, from: number, to: number, score: number): void {
+    this.#add(bytes, from, to);
+    this.#numbers.push(score);
+    this.#sendFull();
+  }
+
+  end(): void {
+    const { done } = this.#to;
+    if (this.#parts === undefined) {
+      const words = this.#kind === "string" ? this.#set() : this.#restore();
+      // A collection that is read in pages may have been emptied before the first page was read.
+      const isEmpty = this.#texts.length === 0;
+      this.#inFlight.add(this.#memory, this.#send(isEmpty ? [] : [words]).then(done));
+      return;
+    }
+    this.#sendPart();
+    const { key, deadline } = this.#to;
+    if (deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
+    this.#inFlight.add(0, this.#parts.then(done));
+  }
+
+  stream(): StreamSink {
+    const { key, deadline, done } = this.#to;
+    return new StreamParts((payload, isLast, state) => {
+      const isFirst = this.#parts === undefined;
+      // Set the TTL only with the last part. A key that expired between two parts would be reported as a
+      // failure.
+      const ttlArguments = isLast && deadline !== 0 ? [deadline, payload, "ABSTTL"] : [0, payload];
+      this.#bytes = payload.length;
+      this.#then([isFirst ? ["RESTORE", key, ...ttlArguments, "REPLACE"] : ["XRESTORE", key, payload]]);
+      this.#clear();
+      if (!isLast) return;
+      if (state.hasIdempotentIds)
+        this.#report.skip(`the idempotent IDs (XADD IDMP) of the stream ${quoted(key)}`);
+      if (!isFirst && deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
+      this.#inFlight.add(0, this.#parts!.then(done));
+    });
+  }
+
+  unknown(what: string): void {
+    this.#to.done(cannotHold(what));
+  }
+
+  /** The estimated memory used by the buffered elements, in bytes. */
+  get #memory(): number {
+    return this.#bytes + this.#texts.length * bytesPerText;
+  }
+
+  #add(bytes: Buffer, from: number, to: number): void {
+    this.#texts.push(Buffer.from(bytes.subarray(from, to)));
+    this.#bytes += to - from;
+  }
+
+  #clear(): void {
+    this.#texts = [];
+    this.#numbers = [];
+    this.#bytes = 0;
+  }
+
+  #sendFull(): void {
+    if (this.#kind === "string") return;
+    if (this.#texts.length >= partElementsMax || this.#bytes >= partBytesMax) this.#sendPart();
+  }
+
+  #sendPart(): void {
+    if (this.#parts === undefined) this.#then([["DEL", this.#to.key]]);
+    if (this.#texts.length > 0) this.#then(this.#additions());
+    this.#clear();
+  }
+
+  /** Queues commands to be sent after all previous parts have been written. */
+  #then(commands: readonly Words[]): void {
+    const send = this.#send;
+    const to = this.#to;
+    const before = this.#parts ?? Promise.resolve("");
+    this.#parts = before.then((problem) => (problem === "" ? send(commands, to) : problem));
+    this.#inFlight.add(
+      this.#memory,
+      this.#parts.then(() => {}),
+    );
+  }
+
+  /** Sends commands sequentially. Resolves with the first error message, or with "". */
+  #send = async (commands: readonly Words[], { ask }: Destination = this.#to): Promise<string> => {
+    for (const words of commands) {
+      const reply = await ask(words);
+      if (reply instanceof ReplyError) return reply.message;
+    }
+    return "";
+  };
+
+  #set(): Words {
+    const { key, deadline } = this.#to;
+    return ["SET", key, this.#texts[0]!, ...(deadline === 0 ? [] : ["PXAT", deadline])];
+  }
+
+  /** Returns the commands that add the buffered elements to the collection. */
+  #additions(): Words[] {
+    const { key } = this.#to;
+    const [texts, numbers] = [this.#texts, this.#numbers];
+    if (this.#kind === "list") return [["RPUSH", key, ...texts]];
+    if (this.#kind === "set") return [["SADD", key, ...texts]];
+    if (this.#kind === "zset")
+      return [["ZADD", key, ...texts.flatMap((member, i) => [scoreText(numbers[i]!), member])]];
+    const expiring = numbers.flatMap((deadline, i) => (deadline === 0 ? [] : [i]));
+    return [
+      ["HSET", key, ...texts],
+      ...expiring.map((i) => ["HPEXPIREAT", key, numbers[i]!, "FIELDS", 1, texts[i * 2]!]),
+    ];
+  }
+
+  #restore(): Words {
+    const { key, deadline } = this.#to;
+    const hasDeadlines = this.#kind === "hash" && this.#numbers.some((number) => number !== 0);
+    const payload = encodeDump(hasDeadlines ? 12 : 9, (value) => {
+      value.begin(this.#kind, -1, hasDeadlines);
+      this.#give(value);
+      value.end();
+    });
+    return ["RESTORE", key, deadline, payload, "REPLACE", ...(deadline === 0 ? [] : ["ABSTTL"])];
+  }
+
+  #give(value: ValueSink): void {
+    const [texts, numbers] = [this.#texts, this.#numbers];
+    if (this.#kind === "hash") {
+      for (const [i, deadline] of numbers.entries()) {
+        value.field(texts[i * 2]!, 0, texts[i * 2]!.length);
+        value.value(texts[i * 2 + 1]!, 0, texts[i * 2 + 1]!.length, deadline);
+      }
+    } else if (this.#kind === "zset") {
+      // Sort in ascending order. RDB files list members in descending or arbitrary order.
+      const order = [...numbers.keys()].sort(
+        (a, b) => compare(numbers[a]!, numbers[b]!) || Buffer.compare(texts[a]!, texts[b]!),
+      );
+      for (const i of order) value.member(texts[i]!, 0, texts[i]!.length, numbers[i]!);
+    } else for (const text of texts) value.item(text, 0, text.length);
+  }
+}
+
+type Words = readonly (string | number | Buffer)[];
+
+function compare(a: number, b: number): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+function scoreText(score: number): string {
+  if (Number.isFinite(score)) return Object.is(score, -0) ? "-0" : String(score);
+  return score > 0 ? "inf" : "-inf";
+}

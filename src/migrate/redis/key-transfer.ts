@@ -1,0 +1,291 @@
+import { ReplyError } from "../../protocol/reply.ts";
+import { isRecentDump, isStreamDump } from "../../rdb/dump.ts";
+import type { Databases, SendCommand } from "../cluster-keys.ts";
+import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
+import { checkDatabase, mirroredDatabases, refusalToEmpty } from "../databases.ts";
+import { InFlightWrites } from "../in-flight-writes.ts";
+import { type Group, groupsOf } from "../key-pages.ts";
+import { KeyWriter } from "../key-writer.ts";
+import { isTooLarge } from "../pages.ts";
+import { readValue } from "../read-value.ts";
+import type { SourceParts } from "../source.ts";
+import { Spool } from "../spool.ts";
+import type { SourceLeases } from "./leased-keys.ts";
+
+/**
+ * The number of concurrent readers. Each has its own connections to the source and several keys in flight.
+ */
+const readers = 4;
+/** The number of keys checked for existence at a time. */
+const namesAtOnce = 1_000;
+/** Processes one group of keys from database `db`. */
+type Work = (db: number, group: Group, source: SendCommand) => Promise<void>;
+
+/** A store whose keys are read with Redis commands. */
+export interface KeySource {
+  /** Whether all databases are copied rather than a single one. */
+  readonly isWhole: boolean;
+  /** Returns the current key count of each non-empty database. */
+  databases(): Promise<Databases>;
+  /** Returns a function that sends key commands to database `db`. */
+  open(db: number): SendCommand;
+  /** Lists the keys of a database, page by page. */
+  keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined>;
+  /** Returns a token that changes with every write, or undefined if the store cannot provide one. */
+  writes(): Promise<string | undefined>;
+}
+
+/** Copies the keys of a store to the cluster, or compares them. */
+export class KeyTransfer {
+  readonly #parts: SourceParts;
+  readonly #source: KeySource;
+  readonly #leased: SourceLeases | undefined;
+  readonly #inFlight = new InFlightWrites();
+
+  constructor(parts: SourceParts, source: KeySource, leased?: SourceLeases) {
+    this.#parts = parts;
+    this.#source = source;
+    this.#leased = leased;
+  }
+
+  /**
+   * Copies all keys. If the source was written to in the meantime, makes a second pass that copies changed
+   * keys and removes deleted ones.
+   */
+  async copy(): Promise<void> {
+    const { cluster, report, isMirror } = this.#parts;
+    const databases = await this.#databases();
+    if (isMirror && totalOf(databases) === 0) throw refusalToEmpty();
+    await this.#copyAll(databases);
+    if (!isMirror) return;
+    await this.#forEachClusterOnlyKey(async (db, key) => {
+      if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
+    });
+  }
+
+  async #copyAll(databases: Databases): Promise<void> {
+    const { cluster, report } = this.#parts;
+    const source = this.#source;
+    const names = await Spool.create();
+    try {
+      const writes = await source.writes();
+      const filled = new Set<number>();
+      for (const db of databases.keys()) if ((await cluster.size(db)) > 0) filled.add(db);
+      const copy: Work = (db, group, ask) => this.#copy(db, group, ask, filled.has(db));
+      await this.#forEachKey("copying", databases, copy, names);
+      if (writes !== undefined && writes === (await source.writes())) return;
+      const { copied, same } = report;
+      report.clearProblems();
+      // List the databases again, since empty ones may have received keys in the meantime.
+      const current = await this.#databases();
+      await this.#forEachKey("looking for changes", current, (db, group, ask) =>
+        this.#copy(db, group, ask, true),
+      );
+      report.again = report.copied - copied;
+      report.copied = copied;
+      report.same = same;
+      await this.#removeGone(names);
+    } finally {
+      await names.remove();
+    }
+  }
+
+  async compare(): Promise<void> {
+    const databases = await this.#databases();
+    const { report } = this.#parts;
+    await this.#forEachKey("comparing", databases, async (db, group, source) => {
+      let different = await this.#differences(db, group, source);
+      // Check differences again, because a key may have changed between the two reads.
+      if (different.size > 0)
+        different = await this.#differences(db, { ...group, keys: [...different.keys()] }, source);
+      report.same += group.keys.length - different.size;
+      for (const [key, problem] of different) report.add(problem, db, key);
+    });
+    await this.#forEachClusterOnlyKey(async (db, key) => report.add(onlyThere, db, key));
+  }
+
+  async #databases(): Promise<Databases> {
+    const databases = await this.#source.databases();
+    for (const db of databases.keys()) checkDatabase(db);
+    return databases;
+  }
+
+  /**
+   * Runs `work` on all keys of the source with several concurrent readers, and records the key names in
+   * `names`.
+   */
+  async #forEachKey(what: string, databases: Databases, work: Work, names?: Spool): Promise<void> {
+    const { bars } = this.#parts;
+    await bars.begin(what);
+    const total = totalOf(databases);
+    let done = 0;
+    for (const db of databases.keys()) {
+      const pages = noted(this.#source.keys(db), db, names);
+      const read = async (): Promise<void> => {
+        const open = this.#source.open(db);
+        const ask = this.#leased?.withDeadlines(db, open) ?? open;
+        for await (const page of shared(pages))
+          for (const group of await groupsOf(ask, page)) {
+            await work(db, group, ask);
+            done += group.keys.length;
+            bars.update(Math.min(done, total), total);
+          }
+      };
+      await Promise.all(Array.from({ length: readers }, read));
+      await this.#inFlight.end();
+    }
+  }
+
+  async #copy(db: number, group: Group, source: SendCommand, isComparing: boolean): Promise<void> {
+    const { report } = this.#parts;
+    const [found, there] = isComparing
+      ? await this.#findBoth(db, group, source)
+      : [await findKeys(source, group), undefined];
+    for (const [i, key] of group.keys.entries()) {
+      const from = found[i]!;
+      // The key has been deleted or has expired since SCAN returned it.
+      if (isAbsent(from)) continue;
+      if (there !== undefined && (await this.#difference(db, key, from, there[i]!, source)) === "") {
+        report.same++;
+        continue;
+      }
+      const write = this.#write(db, key, from, source).then((problem) => {
+        if (problem === "") report.copied++;
+        else report.add(problem, db, key);
+      });
+      this.#inFlight.add(bytesOf(from), write);
+      // A large value is written in parts with a separate in-flight limit, so wait until it is done.
+      if (group.isLarge) await write;
+    }
+    await this.#inFlight.waitForCapacity();
+  }
+
+  /** Writes a key to the cluster. Resolves with an error message, or with "" on success. */
+  async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
+    const ask = this.#askCluster(db);
+    if (dump instanceof ReplyError && !isTooLarge(dump)) return dump.message;
+    if (Buffer.isBuffer(dump) && !mayHaveIdempotentIds(dump)) {
+      const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
+      const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);
+      if (!(reply instanceof ReplyError)) return "";
+      // The cluster may not read this RDB version. The value is then converted, or read in pages.
+      if (!isTooLarge(reply) && !isRecentDump(dump, 0, dump.length)) return reply.message;
+    }
+    let problem = "";
+    const inFlight = new InFlightWrites();
+    const writer = new KeyWriter(inFlight, this.#parts.report);
+    writer.setDestination({
+      ask,
+      key,
+      deadline: Math.max(0, deadline),
+      done: (reason) => (problem = reason),
+    });
+    try {
+      await readValue(dump, source, key, writer, () => inFlight.waitForCapacity());
+    } catch (error) {
+      problem = problemOf(error);
+    }
+    await inFlight.end();
+    return problem;
+  }
+
+  /** Describes how a key differs between source and cluster, or returns "" if it is equal. */
+  async #difference(
+    db: number,
+    key: Buffer,
+    here: DumpedKey,
+    there: DumpedKey,
+    askSource: SendCommand,
+  ): Promise<string> {
+    if (isAbsent(here)) return "";
+    try {
+      return await differenceOf({ key, here, there, askSource, askCluster: this.#askCluster(db) });
+    } catch (error) {
+      return problemOf(error);
+    }
+  }
+
+  /** Returns the keys of a group that differ, each with a description of the difference. */
+  async #differences(db: number, group: Group, source: SendCommand): Promise<ReadonlyMap<Buffer, string>> {
+    const [here, there] = await this.#findBoth(db, group, source);
+    const different = new Map<Buffer, string>();
+    for (const [i, key] of group.keys.entries()) {
+      const problem = await this.#difference(db, key, here[i]!, there[i]!, source);
+      if (problem !== "") different.set(key, problem);
+    }
+    return different;
+  }
+
+  /** Deletes the keys that were copied but have since been deleted from the source. */
+  async #removeGone(names: Spool): Promise<void> {
+    const { cluster, report } = this.#parts;
+    const asks = new Map<number, SendCommand>();
+    for await (const page of names.pages()) {
+      for (let at = 0; at < page.length; at += namesAtOnce) {
+        await Promise.all(
+          page.slice(at, at + namesAtOnce).map(async ([db, key]) => {
+            const ask = asks.get(db) ?? this.#source.open(db);
+            asks.set(db, ask);
+            if ((await ask(["EXISTS", key])) !== 0) return;
+            if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
+          }),
+        );
+      }
+    }
+  }
+
+  /** Visits the keys that exist only in the cluster. */
+  async #forEachClusterOnlyKey(visit: (db: number, key: Buffer) => Promise<void>): Promise<void> {
+    const { cluster } = this.#parts;
+    // List the databases again, so that one that has just received its first keys is not treated as empty.
+    const databases = await this.#databases();
+    for (const db of await mirroredDatabases(cluster)) {
+      if (!(this.#source.isWhole || databases.has(db)) || (await cluster.size(db)) === 0) continue;
+      const ask: SendCommand = databases.has(db) ? this.#source.open(db) : async () => 0;
+      for await (const keys of cluster.keys(db)) {
+        const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));
+        await Promise.all(keys.filter((_, i) => found[i] === 0).map((key) => visit(db, key)));
+      }
+    }
+  }
+
+  #findBoth(db: number, group: Group, source: SendCommand): Promise<[DumpedKey[], DumpedKey[]]> {
+    return Promise.all([findKeys(source, group), findKeys(this.#askCluster(db), group)]);
+  }
+
+  #askCluster(db: number): SendCommand {
+    return (words) => this.#parts.cluster.ask(db, words);
+  }
+}
+
+async function* noted(
+  pages: AsyncIterable<readonly Buffer[]>,
+  db: number,
+  names: Spool | undefined,
+): AsyncGenerator<readonly Buffer[], void, undefined> {
+  for await (const page of pages) {
+    await names?.add(page.map((key) => [db, key]));
+    yield page;
+  }
+}
+
+/** Lets several readers consume one generator without closing it when one of them stops. */
+function shared<T>(items: AsyncGenerator<T, void, undefined>): AsyncIterable<T> {
+  return { [Symbol.asyncIterator]: () => ({ next: () => items.next() }) };
+}
+
+function totalOf(databases: Databases): number {
+  return [...databases.values()].reduce((sum, keys) => sum + keys, 0);
+}
+
+/**
+ * Whether a payload may hold a stream's idempotent IDs (XADD IDMP). The cluster's RESTORE would drop them
+ * silently, so such a payload is decoded here in order to report the loss.
+ */
+function mayHaveIdempotentIds(dump: Buffer): boolean {
+  return isRecentDump(dump, 0, dump.length) && isStreamDump(dump, 0, dump.length);
+}
+
+function bytesOf({ dump }: DumpedKey): number {
+  return Buffer.isBuffer(dump) ? dump.length : 0;
+}
