@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { after, afterEach, before, beforeEach, describe, test } from "node:test";
-import suite, { keyvIteratorTests } from "@keyv/test-suite";
-import Keyv, { type KeyvOptions } from "keyv";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import Keyv from "keyv";
 import { KvorumKeyv } from "../../src/adapters/keyv.ts";
 import { KvClient } from "../../src/client/api/client.ts";
+import { Running } from "../support/command-line.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { expect } from "./expect.ts";
 import { gather } from "./gather.ts";
 
 let node: SpawnedNode;
@@ -22,45 +22,23 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-/** The suite is written for vitest. These are the parts of vitest that it uses. */
-function asVitest(): Parameters<typeof suite>[0] {
-  const it = (name: string, body: (t: object) => unknown): void => {
-    test(name, async () => {
-      let checks = 0;
-      let planned: number | undefined;
-      const counted = (actual: unknown): ReturnType<typeof expect> => {
-        checks++;
-        return expect(actual);
-      };
-      counted.assertions = (count: number): void => {
-        planned = count;
-      };
-      await body({ expect: counted });
-      if (planned !== undefined) assert.equal(checks, planned);
-    });
-  };
-  return { it, beforeEach, afterEach } as unknown as Parameters<typeof suite>[0];
-}
-
-/** The suite requires a new store for each use. The options outlive the store. */
-const opts = new KvorumKeyv(undefined as never).opts;
 function store(): KvorumKeyv {
-  const made = new KvorumKeyv(client.prefix("cache:"));
-  return Object.assign(made, { opts });
+  return new KvorumKeyv(client.prefix("cache:"));
 }
 
-/** The configuration of programs that migrated from `@keyv/redis`. */
-class BareKeyv extends Keyv {
-  constructor(options: KeyvOptions) {
-    super({ ...options, useKeyPrefix: false });
-  }
-}
-
-describe("@keyv/test-suite", () => suite(asVitest(), Keyv, store));
-describe("@keyv/test-suite: iterators", () => keyvIteratorTests(asVitest(), Keyv, store));
-describe("@keyv/test-suite, useKeyPrefix: false", () => suite(asVitest(), BareKeyv as typeof Keyv, store));
-describe("@keyv/test-suite, useKeyPrefix: false: iterators", () =>
-  keyvIteratorTests(asVitest(), BareKeyv as typeof Keyv, store));
+test("@keyv/test-suite passes under Vitest", async () => {
+  const vitest = join(import.meta.dirname, "../../../node_modules/vitest/vitest.mjs");
+  const { code, stdout, stderr } = await new Running(
+    process.execPath,
+    [vitest, "run", "--no-cache", "keyv.spec.js"],
+    {
+      directory: import.meta.dirname,
+      environment: { KVORUM_CONNECT: `127.0.0.1:${node.port}` },
+    },
+  ).ended;
+  assert.equal(code, 0, stdout + stderr);
+  assert.match(stdout, /Tests +(\d+) passed \(\1\)/);
+});
 
 for (const useKeyPrefix of [true, false]) {
   const options = { useKeyPrefix, throwOnErrors: true };
@@ -131,7 +109,7 @@ for (const useKeyPrefix of [true, false]) {
 
 test("clearing a namespace does not clear another whose name begins with it", async () => {
   const [app, users] = ["app", "app:users"].map(
-    (namespace) => new BareKeyv({ store: store(), namespace }),
+    (namespace) => new Keyv({ useKeyPrefix: false, store: store(), namespace }),
   ) as [Keyv, Keyv];
   await app.set("1", "settings");
   await users.set("1", "Alice");
