@@ -356,7 +356,7 @@ export class EtcdServer implements CallHost {
  */
 const permissionsChanged = new EtcdError(
   codes.unavailable,
-  "etcdserver: the rights of the user have changed: call again",
+  "etcdserver: the permissions of the user have changed: try again",
 );
 
 /** Returns gRPC's standard error for an unknown method. */

@@ -105,7 +105,9 @@ export class WriteTraces implements WriteTracer {
     this.#spans = [];
     const problem = await this.#post(spans);
     if (problem !== "" && !this.#hasFailed)
-      this.#parts.logger.error(`${this.#url} takes no traces: ${problem}; they are dropped until it does`);
+      this.#parts.logger.error(
+        `${this.#url} does not accept traces: ${problem}; they are dropped until it does`,
+      );
     this.#hasFailed = problem !== "";
     this.#isSending = false;
   }

@@ -24,7 +24,7 @@ export const corrupt: Unavailability = {
 export function diskFailed(code: string): Unavailability {
   return {
     everything: undefined,
-    everyWrite: `MISCONF the disk failed (${code}): this node takes no more writes, reads go on; mend the disk and restart the node`,
+    everyWrite: `MISCONF the disk failed (${code}): this node serves only reads; repair or replace the disk and restart the node`,
     growth: undefined,
   };
 }
@@ -32,7 +32,7 @@ export function diskFailed(code: string): Unavailability {
 /** Rejects every command after a disk failure during snapshot installation left the state incomplete. */
 export const failedInstalling: Unavailability = {
   everything:
-    "MISCONF the disk failed while the leader's state was being loaded: this node answers nothing; mend the disk and restart the node",
+    "MISCONF the disk failed while the leader's state was being loaded: this node serves no data; repair or replace the disk and restart the node",
   everyWrite: undefined,
   growth: undefined,
 };
@@ -53,7 +53,7 @@ export const unknownSinceApplyFailed =
  * entries) to one that this release does not support.
  */
 export function releaseOutdated(reason: string): Unavailability {
-  const everyWrite = `MISCONF ${reason}; this node takes no more writes, and knows nothing that is newer`;
+  const everyWrite = `MISCONF ${reason}; this node takes no more writes, and its data is stale`;
   return { everything: undefined, everyWrite, growth: undefined };
 }
 
@@ -64,24 +64,24 @@ export function releaseOutdated(reason: string): Unavailability {
 export const diskAlmostFull: Unavailability = {
   everything: undefined,
   everyWrite: undefined,
-  growth: "MISCONF the disk is almost full: writes that may need room are refused until there is some",
+  growth: "MISCONF the disk is almost full: writes that add data are refused until you free disk space",
 };
 
 /** Rejects all writes, because the log has no space left even for deletions. No write has failed. */
 export const diskFull: Unavailability = {
   everything: undefined,
-  everyWrite: "MISCONF the disk is full: writes are refused until there is room on it",
+  everyWrite: "MISCONF the disk is full: writes are refused until you free disk space",
   growth: undefined,
 };
 
 /** The error for writes that were in flight when the disk failed. */
 export function unknownOutcome(code: string): string {
-  return `UNKNOWN_OUTCOME the disk failed (${code}) while this was being written: it may be there after a restart, or not`;
+  return `UNKNOWN_OUTCOME the disk failed (${code}) while this was being written: the write may or may not be applied after a restart`;
 }
 
 /** The error for writes that were in flight when an entry arrived that this release cannot apply. */
 export const unknownSinceOutdated =
-  "UNKNOWN_OUTCOME this node is too old to apply what is committed: this may be applied by others, or not";
+  "UNKNOWN_OUTCOME this node is too old to apply the log: other members may or may not apply the write";
 
 /** The error for writes that had not been proposed when the leader's snapshot replaced the state. */
 export const notApplied = "CLUSTERDOWN the leader has changed: this was not applied, try again";
@@ -97,13 +97,13 @@ export const tooFewAnswers =
  * The error for a read that timed out before this node had applied all the entries that the read must see.
  */
 export const notCaughtUp =
-  "CLUSTERDOWN this node has not applied yet what this read has to see: nothing was read, try again";
+  "CLUSTERDOWN this node has not caught up with the leader: nothing was read, try again";
 /** The error for a read whose batch (the commands of one log entry) failed with an unknown outcome. */
 export const readAbandoned =
   "CLUSTERDOWN the log entry that this read waited for was not applied here: nothing was read, try again";
 /** The error for proposed writes whose commit was not confirmed within the write timeout. */
 export const unknownInTime =
-  "UNKNOWN_OUTCOME not known to be committed within the write timeout: it may be applied, or not";
+  "UNKNOWN_OUTCOME not known to be committed within the write timeout: the write may or may not be applied";
 /**
  * The error for linearizable and quorum reads after a disk failure, since this node no longer learns of newer
  * writes.
@@ -114,10 +114,10 @@ export const staleOnly = "CLUSTERDOWN the disk of this node failed: it answers s
  * majority.
  */
 export const underReplicated =
-  "UNDER_REPLICATED this was applied, but fewer voters than wanted are known to hold it in time";
+  "UNDER_REPLICATED this was applied, but fewer voters than required acknowledged it in time";
 
 export function tooFewReplicas(wanted: number, reached: number): string {
-  return `NOREPLICAS ${wanted} voters are wanted for this write and ${reached} can be reached`;
+  return `NOREPLICAS ${wanted} voters are required for this write and ${reached} can be reached`;
 }
 
 /**
@@ -125,7 +125,7 @@ export function tooFewReplicas(wanted: number, reached: number): string {
  * voters, which only the leader knows.
  */
 export function tooFewAtLeader(wanted: number): string {
-  return `NOREPLICAS ${wanted} voters are wanted for this write and the leader cannot reach so many`;
+  return `NOREPLICAS ${wanted} voters are required for this write and the leader cannot reach that many`;
 }
 
 /** The error for a command that `member` cannot apply because it runs an older release. */
@@ -138,7 +138,7 @@ export function olderMember(command: string, member: string): string {
  * since this node started.
  */
 export function releaseUnknown(command: string, member: string): string {
-  return `CLUSTERDOWN '${command}' waits until ${member} tells which release it runs: this was not applied, start ${member} and try again`;
+  return `CLUSTERDOWN '${command}' waits until ${member} reports which release it runs: this was not applied, start ${member} and try again`;
 }
 
 /**
@@ -158,10 +158,11 @@ export const partLost =
  * while it waited.
  */
 export const unknownWait =
-  "UNKNOWN_OUTCOME this node was cut off while the command waited: it may have taken something, or not";
+  "UNKNOWN_OUTCOME this node was cut off while the command waited: it may or may not have removed an element";
 
 /** The error for in-flight writes when the session that deduplicates this node's batches has expired. */
-export const sessionLost = "UNKNOWN_OUTCOME this node's session has expired: it may be applied, or not";
+export const sessionLost =
+  "UNKNOWN_OUTCOME this node's session has expired: the write may or may not be applied";
 
 /** The error for writes through a member that gets no session, which is possible only before engine version 9. */
 export const noMemberSession =

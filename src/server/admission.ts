@@ -245,7 +245,7 @@ export class Admission {
     const refusal =
       command === undefined || mayBeNumbered(command)
         ? malformedRequest(top, command, wrappedArgs) || this.#refusalOf(command!, wrappedArgs, client)
-        : `ERR '${command.fullName}' is no write of keys: only those can be numbered`;
+        : `ERR '${command.fullName}' does not write keys: send it without SESSION ID`;
     wrappedArgs.clear();
     if (refusal !== "" || command !== execCommand) return refusal;
     return client.state.transaction?.hasLocalCommands ? notOfKeys : "";

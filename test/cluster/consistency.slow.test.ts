@@ -82,7 +82,7 @@ for (const place of ["the leader", "a follower"]) {
     }
     assert.match(
       String(reply),
-      /^-NOREPLICAS 3 voters are wanted for this write and (2 can|the leader cannot)/,
+      /^-NOREPLICAS 3 voters are required for this write and (2 can|the leader cannot)/,
     );
     assert.equal(await cluster.call(asked, "SET", "k", "y"), "OK");
     assert.equal(await client.call("GET", "k"), "y");

@@ -158,7 +158,10 @@ test("a member is added, joins, is promoted and removed, and then exits by itsel
     /^n4 is announced as a learner\nstart it with: kvorum start --id n4 --listen \S+ --replica-of/,
   );
   assert.match(await done(kvorum(cluster, "n1", "member", "list")), /^n4 +learner .*has not joined yet$/m);
-  assert.match((await kvorum(cluster, "n1", "member", "add", "n4", address)).stderr, /n4 is that already/);
+  assert.match(
+    (await kvorum(cluster, "n1", "member", "add", "n4", address)).stderr,
+    /n4 already has that role/,
+  );
   cluster.start("n4", "--replica-of", cluster.clientsOf("n1"));
   assert.equal(await cluster.call("n4", "GET", "a"), "1");
   await done(kvorum(cluster, "n4", "member", "promote", "n4"));

@@ -40,7 +40,7 @@ test("quorum write failure", async () => {
     reply = await say(cluster, master, "SET key other");
   }
   const before = await say(cluster, master, "GET key");
-  assert.match(await say(cluster, master, "SET key never"), /^ERROR NOREPLICAS 3 voters are wanted/);
+  assert.match(await say(cluster, master, "SET key never"), /^ERROR NOREPLICAS 3 voters are required/);
   assert.equal(await say(cluster, master, "GET key"), before);
 });
 

@@ -149,7 +149,7 @@ test("a watch ends when its user or role is removed, and other watches continue"
   await admin.call("SET", "a", "1");
   equal((await watches.pop()!.next()).value!.events.length, 1);
   for (const watch of watches)
-    await rejects(watch.next(), { code: 14, message: /rights of the user have changed/ });
+    await rejects(watch.next(), { code: 14, message: /permissions of the user have changed/ });
 });
 
 test("a request that was begun before its user was removed is refused", async () => {

@@ -96,7 +96,7 @@ test("a write concern above the majority is refused if unreachable, and reported
   cluster.loses = ({ from, to }) => from === silent || to === silent;
   assert.match(await client.call("SET", "a", "2"), /^-UNDER_REPLICATED this was applied/);
   assert.equal(await client.call("GET", "a"), "$1\r\n2\r\n");
-  assert.match(await client.call("SET", "a", "3"), /^-NOREPLICAS 3 voters are wanted/);
+  assert.match(await client.call("SET", "a", "3"), /^-NOREPLICAS 3 voters are required/);
   client.writeQuorum = 0;
   assert.equal(await client.call("SET", "a", "4"), "+OK\r\n");
   await cluster.close();
@@ -115,7 +115,7 @@ test("a write refused for lack of voters is also refused through a follower, and
   let reply = await client.call("INCR", "a");
   for (; applied < 20 && reply.startsWith("-UNDER_REPLICATED"); reply = await client.call("INCR", "a"))
     applied++;
-  assert.match(reply, /^-NOREPLICAS 3 voters are wanted/);
+  assert.match(reply, /^-NOREPLICAS 3 voters are required/);
   assert.equal(await client.call("GET", "a"), `$1\r\n${applied}\r\n`);
   client.writeQuorum = 0;
   assert.equal(await client.call("INCR", "a"), `:${applied + 1}\r\n`);

@@ -68,7 +68,7 @@ test("a new command waits, up to the write timeout, for a member that has not re
   });
   assert.equal(await node.client().call("SET", "k", "v"), "+OK\r\n");
   assert.equal(isAnswered, false);
-  const refused = /^-CLUSTERDOWN 'shout' waits until n3 tells which release it runs: this was not applied/;
+  const refused = /^-CLUSTERDOWN 'shout' waits until n3 reports which release it runs: this was not applied/;
   assert.match(await first, refused);
   // The next one does not wait as long again.
   const beforeMs = node.clock.monotonicMs();

@@ -120,7 +120,7 @@ describe("lines are the text protocol when", () => {
   });
 
   test("the only line is unterminated, which is reported", async () => {
-    const error = "ERROR the last line has no end, so it was not carried out\n";
+    const error = "ERROR the last line was not executed: it must end with a newline\n";
     assert.equal(await received(["SET a 5", "end"]), error);
     assert.equal(await received(["GET a\nSET a 5", "end"]), "NOT_FOUND\n");
   });

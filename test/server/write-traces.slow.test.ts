@@ -64,6 +64,6 @@ test("an unreachable collector causes one log line", async () => {
   await using node = await SpawnedNode.startIn(folder.path, "--otlp-endpoint", endpoint);
   await using client = await RawClient.connect(node.port);
   await client.call("SET", "key", "value");
-  await node.running.sees(/\/v1\/traces takes no traces: /, "stderr");
+  await node.running.sees(/\/v1\/traces does not accept traces: /, "stderr");
   assert.equal(await client.call("SET", "key", "value"), "OK");
 });

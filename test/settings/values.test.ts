@@ -107,7 +107,7 @@ test("every format gives the same result however an editor has saved it, or name
       assert.deepEqual(await read(saved), expected, JSON.stringify(saved.toString()));
     const utf32 = Buffer.from(Uint32Array.from(`\ufeff${text}`, (letter) => letter.codePointAt(0)!).buffer);
     for (const saved of [Buffer.from(text, "latin1"), utf32])
-      assert.match((await configure(sourcesOf(saved))).errors, /save it in the encoding UTF-8$/);
+      assert.match((await configure(sourcesOf(saved))).errors, /save it as UTF-8$/);
   }
 });
 

@@ -73,7 +73,7 @@ export class Leadership implements Checker {
 
   /** Reports a leader that is not a voter in its committed configuration. */
   leadsWithoutVote(node: NodeId, term: Term): void {
-    this.#violations.add(`${node} leads term ${term}, and has committed that it is no voter.`);
+    this.#violations.add(`${node} leads term ${term}, and has committed that it is not a voter.`);
   }
 
   #officeOf(process: object, term: Term): Office {

@@ -142,7 +142,7 @@ export async function takeTurn(
   options: QueueOptions,
 ): Promise<Turn | null> {
   const { wait, signal, ...ofLease } = options;
-  if (name === "") throw new KvClientError("ERR", "name: expected a text that is not empty");
+  if (name === "") throw new KvClientError("ERR", "name: expected a non-empty string");
   const untilMs = wait === undefined ? Number.POSITIVE_INFINITY : client.monotonicMs() + wait;
   const lease = await grantLease(client, ofLease);
   const prefix = `${name}/`;

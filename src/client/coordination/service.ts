@@ -20,7 +20,7 @@ export class Service<T extends Instance = Instance> {
   readonly #prefix: string;
 
   constructor(client: Coordinator, name: string) {
-    if (name === "") throw new KvClientError("ERR", "name: expected a text that is not empty");
+    if (name === "") throw new KvClientError("ERR", "name: expected a non-empty string");
     this.#client = client;
     // Escape slashes, which would nest this service under another one.
     this.#prefix = `services/${name.replace(/[%/]/g, encodeURIComponent)}/`;

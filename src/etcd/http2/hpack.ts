@@ -114,7 +114,7 @@ export class HpackDecoder {
     const length = this.#number(0x7f);
     const from = this.#at;
     this.#at += length;
-    if (this.#at > this.#end) throw new HpackError("a text that ends behind its header");
+    if (this.#at > this.#end) throw new HpackError("a string extends past the end of its header block");
     return isHuffman
       ? decodeHuffman(this.#bytes, from, this.#at)
       : this.#bytes.toString("latin1", from, this.#at);

@@ -109,7 +109,7 @@ function readValue({ name, message, scalar, enumNames }: Field, given: unknown, 
   if (message !== "") return readObject(message, given, depth + 1);
   const expected = scalar ?? "name of a value";
   if (typeof given === "object" && given !== null)
-    throw new JsonError(`${name}: an object or array is no ${expected}`);
+    throw new JsonError(`${name}: an object or array is not a valid ${expected}`);
   if (enumNames !== undefined) {
     const value = typeof given === "number" ? given : enumNames.indexOf(String(given));
     if (enumNames[value] !== undefined) return value;
@@ -129,7 +129,7 @@ function readValue({ name, message, scalar, enumNames }: Field, given: unknown, 
     const fits = scalar === "int64" ? BigInt.asIntN(64, value) : BigInt.asUintN(64, value);
     if (fits === value) return value;
   }
-  throw new JsonError(`${name}: ${JSON.stringify(given).slice(0, shownMax)} is no ${expected}`);
+  throw new JsonError(`${name}: ${JSON.stringify(given).slice(0, shownMax)} is not a valid ${expected}`);
 }
 
 /** The maximum number of characters of an invalid value quoted in an error. */

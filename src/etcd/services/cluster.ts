@@ -144,7 +144,7 @@ function freeId(taken: readonly string[]): string {
 const peerPortOffset = 10_000;
 const cannotUpdateUrls = new EtcdError(
   codes.failedPrecondition,
-  "etcdserver: members tell their addresses themselves: start this one with --peer-announce",
+  "etcdserver: members advertise their own addresses: start this one with --peer-announce",
 );
 const notLearner = new EtcdError(codes.failedPrecondition, "etcdserver: can only promote a learner member");
 const notReady = new EtcdError(

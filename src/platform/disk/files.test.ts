@@ -37,7 +37,7 @@ test("text files are read in UTF-8 and UTF-16, and rejected in other encodings",
   assert.equal(systemFiles.readSavedText(path, 100), "");
   writeFileSync(path, Buffer.from(text, "latin1"));
   assert.throws(() => systemFiles.readSavedText(path, 100), {
-    message: `cannot read ${path}: it is no text in UTF-8: save it in the encoding UTF-8`,
+    message: `cannot read ${path}: it is not valid UTF-8: save it as UTF-8`,
   });
 });
 

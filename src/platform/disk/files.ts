@@ -124,14 +124,14 @@ function readBytes(path: string, bytesMax: number): Buffer {
 function decodeText(bytes: Buffer): string {
   const [first, second, third, fourth] = bytes;
   const isUtf32 = (first === 0 && second === 0) || (third === 0 && fourth === 0);
-  if (isUtf32) throw new Error("it is UTF-32 or binary data: save it in the encoding UTF-8");
+  if (isUtf32) throw new Error("it is UTF-32 or binary data: save it as UTF-8");
   const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
   const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
   const encoding = isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8";
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw new Error(`it is no text in ${encoding.toUpperCase()}: save it in the encoding UTF-8`);
+    throw new Error(`it is not valid ${encoding.toUpperCase()}: save it as UTF-8`);
   }
 }
 

@@ -71,7 +71,7 @@ export class MembershipChanges {
     if (consensus instanceof KvorumError) return Promise.reject(consensus);
     const target = to ?? consensus.roster.bestSuccessor;
     if (target === undefined)
-      return Promise.reject(new KvorumError("ERR", "there is no other voter to hand over to"));
+      return Promise.reject(new KvorumError("ERR", "there is no other voter to transfer leadership to"));
     const refusal = consensus.transfer(target);
     if (refusal !== undefined && refusal !== "notCaughtUp") return Promise.reject(refused(refusal, target));
     const hasStarted = refusal === undefined;
@@ -209,10 +209,10 @@ const refusals: Readonly<Record<Refusal, readonly [ErrorCode, string]>> = {
   termNotCommitted: ["BUSY", "this leader was just elected and is not ready yet, try again"],
   changePending: ["BUSY", "another membership change is not committed yet, try again"],
   noSuchMember: ["ERR", "there is no member ID"],
-  alreadySo: ["ERR", "ID is that already"],
+  alreadySo: ["ERR", "ID already has that role"],
   lastVoter: ["ERR", "ID is the last voter"],
   notCaughtUp: ["BUSY", "ID lags behind or cannot be reached, try again"],
-  notVoter: ["ERR", "ID is no voter"],
+  notVoter: ["ERR", "ID is not a voter"],
 };
 
 function displaced(): KvorumError {
@@ -229,6 +229,6 @@ function stillLeader(): KvorumError {
 function unknown(what: string): KvorumError {
   return new KvorumError(
     "UNKNOWN_OUTCOME",
-    `${what} was not confirmed within the write timeout: it may have happened or not`,
+    `${what} was not confirmed within the write timeout: check the result with kvorum status`,
   );
 }

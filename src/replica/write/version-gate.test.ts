@@ -27,7 +27,7 @@ test("a command that waits tries again at the next tick, although a later one is
   const refusal = (): string | undefined => gate.refusalOf(commandOf(hset), hset);
   assert.equal(refusal(), undefined);
   nowMs = 1_000;
-  assert.match(refusal()!, /^CLUSTERDOWN 'hset' waits until n1 tells/);
+  assert.match(refusal()!, /^CLUSTERDOWN 'hset' waits until n1 reports/);
   assert.equal(gate.isAwaited, true);
 
   // All members have reported their release. Now the leader's entry has its own time.

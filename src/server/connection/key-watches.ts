@@ -202,7 +202,7 @@ function writeElements(out: ReplyWriter, changes: readonly KeyChange[]): void {
 /** Returns the error for a watch that the server has ended. It tells the client how to resume. */
 export function endText(end: WatchEnd): string {
   if (end.reason === "compacted")
-    return `COMPACTED the changes behind revision ${end.next - 1} are forgotten, up to ${end.oldest - 1}: read the keys, then go on from there`;
+    return `COMPACTED the changes after revision ${end.next - 1} were discarded, up to ${end.oldest - 1}: read the keys again, then watch from their revision`;
   if (end.reason === "refused") return end.message;
   return `CLUSTERDOWN this member has no leader: ask another one for changes since ${end.next - 1}`;
 }

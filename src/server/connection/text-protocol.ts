@@ -85,7 +85,7 @@ export class TextProtocol {
    * rather than no reply at all.
    */
   endedWithinLine(): void {
-    if (!this.#hasHadLine) this.error("the last line has no end, so it was not carried out");
+    if (!this.#hasHadLine) this.error("the last line was not executed: it must end with a newline");
   }
 
   /** Writes an error line. */
