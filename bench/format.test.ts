@@ -14,9 +14,3 @@ test("measured values show three digits", () => {
   assert.equal(format.value(117.4, "B/key"), "117 B/key");
   assert.equal(format.value(1.856, "x"), "1.86x");
 });
-
-test("goals say their side", () => {
-  assert.equal(format.goal({ on: "ratio", limit: 0.95 }, { better: "higher", unit: "op/s" }), "≥ 0.95x");
-  assert.equal(format.goal({ on: "value", limit: 120 }, { better: "lower", unit: "B/key" }), "≤ 120 B/key");
-  assert.equal(format.goal({ on: "value", limit: 2 }, { better: "lower", unit: "x" }), "≤ 2.00x");
-});

@@ -1,4 +1,4 @@
-import type { Figure, Goal, Unit } from "./results.ts";
+import type { Unit } from "./results.ts";
 import type { Spread } from "./statistics.ts";
 
 /** Number formats for the terminal and the HTML report. */
@@ -24,17 +24,6 @@ export const format = {
   /** "1.04x (1.01–1.08)" */
   ratioSpread({ median, min, max }: Spread): string {
     return `${format.ratio(median)} (${min.toFixed(2)}–${max.toFixed(2)})`;
-  },
-
-  /** "≥ 0.95x", "≤ 120 B/key" */
-  goal({ on, limit }: Goal, { better, unit }: Pick<Figure, "better" | "unit">): string {
-    const sign = better === "higher" ? "≥" : "≤";
-    if (on === "ratio" || unit === "x") return `${sign} ${format.ratio(limit)}`;
-    return `${sign} ${format.count(limit)} ${unit}`;
-  },
-
-  percent(part: number): string {
-    return `${(part * 100).toFixed(part < 0.1 ? 1 : 0)} %`;
   },
 } as const;
 

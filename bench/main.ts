@@ -8,7 +8,7 @@ import { leaveServerCore, whyImpossible } from "./programs.ts";
 import { markdownTable } from "./report/markdown.ts";
 import { page } from "./report/page.ts";
 import { ratioChart } from "./report/ratio-chart.ts";
-import { summary, table } from "./report/terminal.ts";
+import { table, warnings } from "./report/terminal.ts";
 import type { Results, RowResult } from "./results.ts";
 import type { Row } from "./row.ts";
 import { rows } from "./rows/index.ts";
@@ -99,5 +99,5 @@ function writeReports(results: Results, folder: string): void {
 
 function show(results: Results): void {
   console.log(table(results));
-  console.log(summary(results));
+  console.log(warnings(results));
 }

@@ -24,15 +24,6 @@ export interface Figure {
   readonly ours: readonly number[];
   /** The peer's values, in the same order, or empty if the peer cannot provide this metric. */
   readonly peer: readonly number[];
-  readonly goal?: Goal | undefined;
-}
-
-/** The target for a median: either of the per-pair ratios ours : peer, or of our own values. */
-export interface Goal {
-  readonly on: "ratio" | "value";
-  readonly limit: number;
-  /** A stretch target beyond `limit`. */
-  readonly moonshot?: number;
 }
 
 export type Side = "ours" | "peer";

@@ -14,7 +14,7 @@ export interface Row {
   readonly work: string;
   /** A description of the system that kvorum is compared with. */
   readonly peer: string;
-  /** Whether the row runs a second time, with Valkey in the place of Redis. Its goals apply to both runs. */
+  /** Whether the row runs a second time, with Valkey in the place of Redis. */
   readonly includesValkey?: boolean;
   /** Whether the row needs disk space. */
   readonly writesData?: boolean;

@@ -9,7 +9,7 @@ import { startRedis } from "./peers/redis.ts";
 import { type Product, programOf } from "./peers/releases.ts";
 import { startServer } from "./peers/server.ts";
 import { shown } from "./programs.ts";
-import type { Figure, RowResult } from "./results.ts";
+import type { RowResult } from "./results.ts";
 import type { Bench, Row, Start } from "./row.ts";
 
 export interface RunOptions {
@@ -32,7 +32,7 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
   const commands = new Set<string>();
   const startedAt = performance.now();
   const disturbance = watchDisturbance();
-  const { figures, ...findings } = await row.run(benchOf(row, options, commands, folders));
+  const findings = await row.run(benchOf(row, options, commands, folders));
   const { against, product } = options;
   return {
     name: product === "Redis" ? row.name : `${row.name}-valkey`,
@@ -41,14 +41,8 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
     commands: [...commands],
     seconds: Math.round((performance.now() - startedAt) / 1_000),
     disturbance: disturbance(),
-    figures: against === undefined ? figures : figures.map(withoutRatioGoal),
     ...findings,
   };
-}
-
-/** Removes a ratio goal, since those apply only to the default peer. */
-function withoutRatioGoal(figure: Figure): Figure {
-  return figure.goal?.on === "ratio" ? { ...figure, goal: undefined } : figure;
 }
 
 function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: DataFolders): Bench {

@@ -1,121 +1,82 @@
+import { type Comparison, comparisonsOf } from "../comparison.ts";
 import type { Results } from "../results.ts";
-import { type Verdict, verdictsOf } from "../verdict.ts";
 
-/** The metrics of one row that the manual shows. */
-interface Selection {
-  readonly row: string;
-  /** Describes the workload and the peer. */
+type Selection = readonly [row: string, metric: string, label: string, peerName: string];
+
+/** One table of the manual's benchmark page. */
+export interface Section {
   readonly title: string;
-  readonly metrics: RegExp;
-  /** The title in the chart, if the throughput of this row is shown there. */
-  readonly inChart: string | undefined;
-}
-
-/** A selection with its results. */
-export interface Section extends Selection {
   readonly lines: readonly PublishedLine[];
 }
 
 export interface PublishedLine {
   readonly label: string;
-  readonly verdict: Verdict;
+  readonly peerName: string;
+  readonly comparison: Comparison;
   /** The CPU time and the p99 latency that belong to a throughput. */
-  readonly cpu: Verdict | undefined;
-  readonly p99: Verdict | undefined;
+  readonly cpu: Comparison | undefined;
+  readonly p99: Comparison | undefined;
 }
 
-export const throughput: RegExp = /:? throughput$/;
-const all = /./;
+/** The metrics that the manual shows, by table. */
+const selections: Readonly<Record<string, readonly Selection[]>> = {
+  "One node": [
+    ["memory-p1", "SET throughput", "SET", "Redis"],
+    ["memory-p1", "GET throughput", "GET", "Redis"],
+    ["memory-p16", "SET throughput", "SET, pipelined", "Redis"],
+    ["memory-p16", "GET throughput", "GET, pipelined", "Redis"],
+    ["memory-p16-valkey", "SET throughput", "SET, pipelined", "Valkey"],
+    ["memory-p16-valkey", "GET throughput", "GET, pipelined", "Valkey"],
+    ["collections-p16", "HSET throughput", "HSET, pipelined", "Redis"],
+    ["collections-p16-valkey", "ZADD throughput", "ZADD, pipelined", "Valkey"],
+    ["queues", "LPUSH, BRPOP throughput", "LPUSH to 50 blocked clients", "Redis"],
+    ["publish", "to 1 throughput", "PUBLISH to one subscriber", "Redis"],
+    ["rate-limiter", "P1 throughput", "Rate limiter script", "Redis"],
+    ["durable", "c50 P1 throughput", "Durable SET", "durable Redis"],
+    ["encrypted", "SET, pipelines of 1 throughput", "SET with TLS and ACLs", "kvorum without"],
+    ["history", "same database throughput", "SET with a history, pipelined", "kvorum without"],
+  ],
+  "Three durable nodes": [
+    ["same-guarantee", "c50 throughput", "SET", "replicated Redis"],
+    ["quorum-p16", "c50 P16 throughput", "SET, pipelined", "durable Redis"],
+    ["jobs", "jobs throughput", "BullMQ jobs", "durable Redis"],
+    ["quorum", "c50 throughput", "SET", "etcd"],
+    ["read-linearizable", "c51 throughput", "Linearizable GET", "etcd"],
+    ["etcd-api", "put throughput", "etcd put", "etcd"],
+    ["etcd-api", "transaction throughput", "etcd transaction", "etcd"],
+    ["kubernetes", "create throughput", "Creating Kubernetes ConfigMaps", "etcd"],
+  ],
+  "Latency and failover": [
+    ["same-guarantee", "c1 p50", "Replicated SET, one client, median", "replicated Redis"],
+    ["pause", "p99.9 saving", "Request during a snapshot, p99.9", "Redis"],
+    ["etcd-watch", "to 100 p50", "Delivery to 100 watches, median", "etcd"],
+    ["failover-kill", "p50", "Pause after the leader is killed, median", "etcd"],
+    ["failover-cut", "p50", "Pause after the leader is partitioned, median", ""],
+  ],
+  Resources: [
+    ["memory-per-key", "10 M keys", "Memory, 10 million keys", "Redis"],
+    ["memory-per-key-valkey", "10 M keys", "Memory, 10 million keys", "Valkey"],
+    ["idle", "memory", "Memory of an idle member", "etcd"],
+    ["idle", "CPU", "CPU use of an idle member", "etcd"],
+  ],
+};
 
-function select(row: string, title: string, metrics: RegExp = throughput, inChart?: string): Selection {
-  return { row, title, metrics, inChart };
-}
-
-/** Selects a row and its second run, in which Valkey replaces Redis. */
-function withValkey(row: string, title: string, metrics: RegExp = throughput, inChart?: string): Selection[] {
-  return [
-    select(row, `${title}; Redis`, metrics, inChart && `${inChart}; Redis`),
-    select(`${row}-valkey`, `${title}; Valkey`, metrics, inChart && `${inChart}; Valkey`),
-  ];
-}
-
-const selections: readonly Selection[] = [
-  ...withValkey("memory-p1", "In memory, no pipelining", throughput, "In memory"),
-  ...withValkey("memory-p16", "In memory, pipelines of 16", throughput, "In memory, pipelines of 16"),
-  ...withValkey("memory-p64", "In memory, pipelines of 64", throughput, "In memory, pipelines of 64"),
-  ...withValkey("collections-p16", "Collections, pipelines of 16"),
-  select("collections-p1", "Collections, no pipelining; Redis"),
-  ...withValkey("queues", "Queues with 50 blocked clients", throughput, "Queues"),
-  select("publish", "`PUBLISH` to a number of subscribers; Redis"),
-  select("rate-limiter", "A rate limiter script; Redis"),
-  select("encrypted", "TLS and an ACL user; the same node without them"),
-  select("history", "Pipelined `SET` on a node with a history; a node without one", /throughput|memory/),
-  select(
-    "durable",
-    "One durable node; Redis with `appendfsync always`",
-    throughput,
-    "One durable node; Redis",
-  ),
-  select("cost-curve", "CPU time by the number of keys; Redis", / at (10 k|10 M) keys$/),
-  select("bulk", "One operation on 200,000 keys or elements; Redis", all),
-  select("cache", "A full cache; Redis", all),
-  ...withValkey("memory-per-key", "Process memory per key", all),
-  select("memory-per-element", "`used_memory` per element; Redis", all),
-  select("recovery", "Restart with 5 million keys; Redis", /second|peak/),
-  select("pause", "Latency during growth and snapshots; Redis", all),
-  select("pause-collections", "Latency with large collections; Redis", /event-loop/),
-  select("neighbours", "Latency beside a noisy client, relative to that without it", /^p99/),
-  select(
-    "same-guarantee",
-    "Three durable nodes; Redis with two replicas and `WAITAOF 1 1`",
-    /throughput|c1 p50/,
-    "Three nodes; Redis with WAITAOF",
-  ),
-  select("quorum", "Three durable nodes; etcd", throughput, "Three nodes, writes; etcd"),
-  select(
-    "quorum-p16",
-    "Three durable nodes; one Redis with `appendfsync always`",
-    throughput,
-    "Three nodes; one durable Redis",
-  ),
-  select("jobs", "BullMQ on three nodes; the same Redis", /throughput|one node/),
-  select("bulk-quorum", "One operation on 200,000 keys or elements, three nodes; the same Redis", all),
-  select("async", "One voter and two learners; Redis with two replicas"),
-  select("read-linearizable", "Linearizable reads; etcd", throughput, "Three nodes, reads; etcd"),
-  select("read-stale", "Stale reads; etcd's serializable reads"),
-  select("etcd-api", "The etcd API by gRPC, and `KvClient`; etcd, and the package `etcd3`"),
-  select("etcd-watch", "Time from a put until a number of watches have it; etcd", /p50|p99/),
-  select("kubernetes", "ConfigMaps created through kube-apiserver; etcd", /throughput|CPU/),
-  select("idle", "One idle node of three; etcd", all),
-  select("failover-kill", "`kill -9` of the leader; etcd", all),
-  select("failover-cut", "The leader's links go silent", all),
-  select("transfer", "Leadership transfer", all),
-  select("starved", "Elections under CPU starvation; etcd", all),
-  select("shards", "Shards that share two cores; Valkey Cluster", all),
-  select(
-    "client",
-    "`KvClient` with 1 to 100 callers; ioredis on the same node",
-    /^\w+ \d+, ioredis: throughput/,
-  ),
-];
-
-/** Returns the sections of the rows that `results` contains. */
+/** Returns the selected metrics that `results` contains. */
 export function sectionsOf({ rows }: Results): Section[] {
-  const verdicts = verdictsOf(rows);
-  return selections
-    .map((selection) => {
-      const ofRow = verdicts.filter(({ row }) => row === selection.row);
-      const selected = ofRow.filter(({ figure }) => selection.metrics.test(figure.name));
-      return { ...selection, lines: selected.map((verdict) => lineOf(verdict, ofRow)) };
-    })
+  const all = comparisonsOf(rows);
+  return Object.entries(selections)
+    .map(([title, selected]) => ({ title, lines: selected.flatMap((each) => lineOf(each, all) ?? []) }))
     .filter(({ lines }) => lines.length > 0);
 }
 
-function lineOf(verdict: Verdict, ofRow: readonly Verdict[]): PublishedLine {
-  const { name } = verdict.figure;
-  const related = (metric: string): Verdict | undefined =>
-    throughput.test(name)
-      ? ofRow.find(({ figure }) => figure.name === name.replace("throughput", metric))
-      : undefined;
-  return { label: name.replace(throughput, ""), verdict, cpu: related("CPU"), p99: related("p99") };
+function lineOf(
+  [row, metric, label, peerName]: Selection,
+  all: readonly Comparison[],
+): PublishedLine | undefined {
+  const find = (name: string): Comparison | undefined =>
+    all.find((each) => each.row === row && each.figure.name === name);
+  const related = (name: string): Comparison | undefined =>
+    metric.endsWith("throughput") ? find(metric.replace("throughput", name)) : undefined;
+  const comparison = find(metric);
+  return comparison && { label, peerName, comparison, cpu: related("CPU"), p99: related("p99") };
 }

@@ -1,20 +1,20 @@
 import type { Results } from "../results.ts";
 import { type Html, html } from "./html.ts";
-import { type PublishedLine, sectionsOf, throughput } from "./published.ts";
+import { type PublishedLine, sectionsOf } from "./published.ts";
 
 const width = 820;
 const lineHeight = 20;
 const top = 72;
 /** The horizontal positions of the line labels and of the plot. */
-const [labelEnd, plotStart, plotEnd] = [400, 420, 770];
-const ticks = [0.25, 0.5, 1, 2, 4, 8, 16];
+const [labelEnd, plotStart, plotEnd] = [400, 420, 790];
+const ticks = [0.25, 0.5, 1, 2, 4, 8];
 
 /** Draws the main throughput ratios as an SVG image: bars that start at 1, on a logarithmic scale. */
 export function ratioChart(results: Results): string {
-  const lines = sectionsOf(results).flatMap(({ inChart, lines }) =>
+  const lines = sectionsOf(results).flatMap(({ title, lines }) =>
     lines
-      .filter(({ verdict }) => inChart && verdict.ratio !== undefined && throughput.test(verdict.figure.name))
-      .map((line, i) => ({ line, title: i === 0 ? inChart : undefined })),
+      .filter(({ comparison }) => comparison.ratio !== undefined && comparison.figure.unit === "op/s")
+      .map((line, i) => ({ line, title: i === 0 ? title : undefined })),
   );
   const bottom = top + lines.length * lineHeight;
   const grid = ticks.map(
@@ -28,20 +28,17 @@ export function ratioChart(results: Results): string {
 <title>Throughput of kvorum, divided by that of the peer</title>
 <rect width="100%" height="100%" fill="#fff"/>
 <text x="12" y="22" font-size="15" font-weight="600">Throughput of kvorum, divided by that of the peer</text>
-<text x="12" y="40" fill="#57606a">Bar: median. Line: minimum to maximum. Ring: goal. c: connections. P: pipeline depth.</text>
+<text x="12" y="40" fill="#57606a">Bar: median. Line: minimum to maximum. To the right of 1×, kvorum is faster.</text>
 ${grid}${lines.map(({ line, title }, i) => bar(line, title, top + (i + 0.5) * lineHeight))}</svg>
 `.text;
 }
 
-function bar({ label, verdict }: PublishedLine, title: string | undefined, y: number): Html {
-  const { median, min, max } = verdict.ratio!;
-  const goal = verdict.figure.goal?.limit;
+function bar({ label, peerName, comparison }: PublishedLine, title: string | undefined, y: number): Html {
+  const { median, min, max } = comparison.ratio!;
   return html`${title === undefined ? [] : html`<text x="12" y="${y + 4}" font-weight="600">${title}</text>`}
-<text x="${labelEnd}" y="${y + 4}" text-anchor="end">${label}</text>
+<text x="${labelEnd}" y="${y + 4}" text-anchor="end">${label} <tspan fill="#57606a">vs. ${peerName}</tspan></text>
 <rect x="${Math.min(x(1), x(median))}" y="${y - 6}" width="${Math.abs(x(median) - x(1))}" height="12" fill="${median < 1 ? "#e8a15c" : "#5aa9e6"}"/>
 <line x1="${x(min)}" x2="${x(max)}" y1="${y}" y2="${y}" stroke="#1f2328"/>
-${goal === undefined ? [] : html`<circle cx="${x(goal)}" cy="${y}" r="3.5" fill="none" stroke="#1f2328"/>`}
-<text x="${width - 12}" y="${y + 4}" text-anchor="end">${median.toFixed(2)}</text>
 `;
 }
 

@@ -4,7 +4,7 @@ import type { Results, RowResult } from "../results.ts";
 import { markdownTable } from "./markdown.ts";
 import { page } from "./page.ts";
 import { ratioChart } from "./ratio-chart.ts";
-import { summary, table } from "./terminal.ts";
+import { table, warnings } from "./terminal.ts";
 
 const row: RowResult = {
   name: "memory-p1",
@@ -20,7 +20,6 @@ const row: RowResult = {
       better: "higher",
       ours: [90_000, 91_000],
       peer: [100_000, 100_000],
-      goal: { on: "ratio", limit: 0.95 },
     },
     { name: "SET p50", unit: "ms", better: "lower", ours: [0.2, 0.2], peer: [0.3, 0.3] },
     {
@@ -29,7 +28,6 @@ const row: RowResult = {
       better: "lower",
       ours: [3, 4],
       peer: [],
-      goal: { on: "value", limit: 20 },
     },
   ],
   charts: [
@@ -57,27 +55,25 @@ const results: Results = {
   rows: [row],
 };
 
-const missed = "memory-p1 SET throughput: 0.91x (0.90–0.91), goal ≥ 0.95x: 4.7 % short";
-
-test("the table has a line for each figure, with its ratio, its goal and the outcome", () => {
+test("the table has a line for each figure, with its ratio and which direction is better", () => {
   const lines = table(results).split("\n");
   const line = (name: string): string => lines.find((each) => each.includes(name)) ?? "";
   assert.match(
     line("SET throughput"),
-    /memory-p1 .* 90\.5 k op\/s +100 k op\/s +0\.91x \(0\.90–0\.91\) +≥ 0\.95x .*missed/,
+    /memory-p1 .* 90\.5 k op\/s +100 k op\/s +0\.91x \(0\.90–0\.91\) +higher/,
   );
   assert.match(line("SET p50"), / 0\.200 ms +0\.300 ms +0\.67x/);
-  assert.match(line("delay"), / 3\.50 ms .* ≤ 20 ms .*reached/);
+  assert.match(line("delay"), / 3\.50 ms .* lower/);
 });
 
-test("the manual's table shows the selected metrics, with missed goals and disturbed rows", () => {
+test("the manual's table shows the selected metrics, and marks disturbed rows", () => {
   const disturbance = { othersCores: 0.4, stolenCores: 0 };
   const cpu = { name: "SET CPU", unit: "µs/op", better: "lower", ours: [3, 3], peer: [2, 2] } as const;
   const text = markdownTable({ ...results, rows: [{ ...row, disturbance, figures: [...row.figures, cpu] }] });
   assert.match(text, /Node\.js 20\.20\.2, Redis 7\.0\.15/);
   assert.deepEqual(text.trimEnd().split("\n").slice(-2), [
-    "| **In memory, no pipelining; Redis** (`memory-p1`, disturbed) | | | | | | |",
-    "| SET | 90.5 k op/s | 100 k op/s | 0.91x (0.90–0.91) | 1.50 | | ≥ 0.95x, missed |",
+    "| --- | --- | --- | --- | --- | --- |",
+    "| SET (`memory-p1`, disturbed) | 90.5 k op/s | Redis: 100 k op/s | 0.91x (0.90–0.91) | 1.50 | |",
   ]);
 });
 
@@ -89,13 +85,9 @@ test("the manual's chart draws a ratio below 1 to the left of the peer", () => {
   assert.equal(x! + width!, peerX);
 });
 
-test("the summary counts the goals and names each that was missed, with the distance", () => {
-  assert.equal(summary(results), `\n1 of 2 goals reached\n  ${missed}`);
-});
-
 test("a disturbed row and a quick run are named as such", () => {
   const disturbance = { othersCores: 0.4, stolenCores: 0.01 };
-  const text = summary({ ...results, isQuick: true, rows: [{ ...row, disturbance }] });
+  const text = warnings({ ...results, isQuick: true, rows: [{ ...row, disturbance }] });
   assert.match(text, /A quick run/);
   assert.match(
     text,
@@ -105,7 +97,7 @@ test("a disturbed row and a quick run are named as such", () => {
 
 test("the page says the same, with the machine and the commands", () => {
   const text = page(results);
-  for (const part of ["1 of 2 goals reached", missed, "A remark.", "redis-benchmark -p PORT", "AMD EPYC"]) {
+  for (const part of ["0.91x (0.90–0.91)", "A remark.", "redis-benchmark -p PORT", "AMD EPYC"]) {
     assert.ok(text.includes(part), part);
   }
 });

@@ -19,6 +19,6 @@ export const asynchronous: Row = {
     await using ours = await startLearners(bench);
     await using peer = await startReplicas(bench);
     const sides = { ours: () => leaderOf(ours), peer: () => leaderOf(peer) };
-    return await measureSets(bench, sides, loads, { on: "ratio", limit: 1 });
+    return await measureSets(bench, sides, loads);
   },
 };

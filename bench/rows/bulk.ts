@@ -42,7 +42,6 @@ export const bulkQuorum: Row = {
       better: "lower",
       ours: [(await termAt(port)) - termBefore],
       peer: [],
-      goal: { on: "value", limit: 0 },
     };
     return { ...findings, figures: [...findings.figures, elections] };
   },
@@ -58,7 +57,7 @@ async function compare(bench: Bench, ourPort: number, peerPort: number): Promise
   const runs = await bench.inPairs("operations", runOurs, runPeer);
   const figures = operations.map(({ name }, i): Figure => {
     const durations = pick(runs, (run) => run[i]!);
-    return { name, unit: "ms", better: "lower", ...durations, goal: { on: "ratio", limit: 3 } };
+    return { name, unit: "ms", better: "lower", ...durations };
   });
   const version = textOf(String(await ask(peerPort, "INFO", "server")), "redis_version");
   return { figures, charts: [], remarks: [`The peer reports redis_version ${version}.`] };

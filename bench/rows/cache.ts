@@ -48,23 +48,21 @@ async function measure(bench: Bench): Promise<Findings> {
       unit: "%",
       better: "higher",
       ...rates,
-      goal: { on: "ratio", limit: 1 },
     });
   }
   const streams = await onBoth("new keys", (start) => stream(start, sizes));
-  const lower = (name: string, unit: Figure["unit"], field: keyof Stream, limit: number): Figure => {
+  const lower = (name: string, unit: Figure["unit"], field: keyof Stream): Figure => {
     return {
       name,
       unit,
       better: "lower",
       ...pick(streams, (run) => run[field]),
-      goal: { on: "value", limit },
     };
   };
   figures.push(
-    lower("most memory, of the limit", "%", "mostPercent", 102),
-    lower("p99.9 wait while evicting", "ms", "p999Ms", 5),
-    lower("longest wait while evicting", "ms", "longestMs", 5),
+    lower("most memory, of the limit", "%", "mostPercent"),
+    lower("p99.9 wait while evicting", "ms", "p999Ms"),
+    lower("longest wait while evicting", "ms", "longestMs"),
   );
   const remarks = [
     `The hit rate is that of the second half of ${format.count(sizes.requests)} requests for ${format.count(sizes.zipfKeys)} keys. Redis records access times in whole seconds, which costs its LRU some hits in such a short run.`,

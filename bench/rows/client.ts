@@ -6,7 +6,7 @@ import { type Pairs, pick } from "../pairs.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Server } from "../peers/server.ts";
 import { loadCore, pinned, sharedCores, shown } from "../programs.ts";
-import type { BarGroup, Chart, Figure, Findings, Goal } from "../results.ts";
+import type { BarGroup, Chart, Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { startVoters } from "./cluster-peers.ts";
 
@@ -33,7 +33,6 @@ export const client: Row = {
 interface Comparison {
   readonly label: string;
   readonly runs: Pairs<ClientMeasured>;
-  readonly goal?: Goal;
 }
 
 /** A client that KvClient is compared with, and the server that it connects to. */
@@ -41,14 +40,13 @@ interface Rival {
   readonly name: string;
   readonly kind: ClientKind;
   readonly server: "kvorum" | "peer";
-  readonly goal?: Goal;
 }
 
 const rivals: readonly Rival[] = [
-  { name: "ioredis", kind: "ioredis", server: "kvorum", goal: { on: "ratio", limit: 1 } },
-  { name: "ioredis on Redis", kind: "ioredis", server: "peer", goal: { on: "ratio", limit: 1 } },
+  { name: "ioredis", kind: "ioredis", server: "kvorum" },
+  { name: "ioredis on Redis", kind: "ioredis", server: "peer" },
   { name: "node-redis", kind: "node-redis", server: "kvorum" },
-  { name: "new connections", kind: "unpooled", server: "kvorum", goal: { on: "ratio", limit: 10 } },
+  { name: "new connections", kind: "unpooled", server: "kvorum" },
 ];
 
 async function measure(bench: Bench): Promise<Findings> {
@@ -97,10 +95,9 @@ async function besideRivals(
       return all;
     },
   );
-  return rivals.map(({ name, goal }, i) => ({
+  return rivals.map(({ name }, i) => ({
     label: `${label}, ${name}`,
     runs: { ours: rounds.ours.map(([run]) => run!), peer: rounds.peer.map((runs) => runs[i]!) },
-    ...(goal && { goal }),
   }));
 }
 
@@ -141,12 +138,11 @@ async function inCluster(
   return { label, runs };
 }
 
-function figuresOf({ label, runs, goal }: Comparison): Figure[] {
+function figuresOf({ label, runs }: Comparison): Figure[] {
   return [
     {
       ...({ name: `${label}: throughput`, unit: "op/s", better: "higher" } as const),
       ...pick(runs, (run) => run.opsPerSecond),
-      goal,
     },
     {
       ...({ name: `${label}: CPU`, unit: "µs/op", better: "lower" } as const),

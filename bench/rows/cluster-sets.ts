@@ -1,6 +1,6 @@
 import { type Load, redisBenchmark, redisBenchmarkCommand, type Target } from "../load/redis-benchmark.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
-import type { Findings, Goal } from "../results.ts";
+import type { Findings } from "../results.ts";
 import type { Bench } from "../row.ts";
 import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
@@ -18,7 +18,6 @@ export async function measureSets(
   bench: Bench,
   { ours, peer }: Sides,
   loads: readonly Load[],
-  throughput: Goal,
 ): Promise<Findings> {
   const cases: Case[] = [];
   for (const full of loads) {
@@ -29,7 +28,7 @@ export async function measureSets(
     bench.note(`${label}, warming up`);
     await on(ours)();
     await on(peer)();
-    cases.push({ label, runs: await bench.inPairs(label, on(ours), on(peer)), throughput });
+    cases.push({ label, runs: await bench.inPairs(label, on(ours), on(peer)) });
   }
   return findingsOf(cases, [sharedCoresRemark(cases, "Redis")]);
 }

@@ -3,7 +3,7 @@ import { Pipeline } from "../load/pipeline.ts";
 import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import type { Server } from "../peers/server.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
-import type { Findings, Goal } from "../results.ts";
+import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
@@ -49,8 +49,6 @@ const works: readonly Work[] = [
   },
 ];
 
-const throughput: Goal = { on: "ratio", limit: 1 };
-const cpu: Goal = { on: "ratio", limit: 1 };
 const connections = 50;
 /** Request counts are divided by these factors without pipelining and in a quick run. */
 const singleDivisor = 8;
@@ -92,7 +90,7 @@ async function measure(bench: Bench, pipeline: number): Promise<Findings> {
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),
     );
-    cases.push({ label, runs, throughput, ...(pipeline === 1 ? {} : { cpu }) });
+    cases.push({ label, runs });
   }
   return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
 }

@@ -45,7 +45,7 @@ async function measure(bench: Bench): Promise<Findings> {
   const tooHigh = results.filter(({ ratio }) => ratio > tolerance);
   const share = (name: string, { length }: readonly unknown[]): Figure => {
     const ours = [(100 * length) / results.length];
-    return { name, unit: "%", better: "lower", ours, peer: [], goal: { on: "value", limit: 0 } };
+    return { name, unit: "%", better: "lower", ours, peer: [] };
   };
   const list = (outliers: typeof results): string =>
     outliers.map(({ name, ratio }) => `${name} (${ratio.toFixed(2)})`).join("; ") || "none";

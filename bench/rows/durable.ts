@@ -43,7 +43,7 @@ async function measure(bench: Bench): Promise<Findings> {
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),
     );
-    cases.push({ label, runs, throughput: { on: "ratio", limit: 1 } });
+    cases.push({ label, runs });
   }
   return findingsOf(cases, [
     "Both compact their logs automatically, with default settings. All threads of a server, including I/O threads, share its core, which is idle while they wait for the disk.",

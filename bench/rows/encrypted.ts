@@ -20,13 +20,11 @@ const [user, password] = ["bench", "a long password"];
 interface Batches {
   readonly pipeline: number;
   readonly requests: number;
-  /** The minimum throughput relative to plaintext connections. */
-  readonly ratio: number;
 }
 
 const batches: readonly Batches[] = [
-  { pipeline: 1, requests: 50_000, ratio: 0.8 },
-  { pipeline: 16, requests: 400_000, ratio: 0.8 },
+  { pipeline: 1, requests: 50_000 },
+  { pipeline: 16, requests: 400_000 },
 ];
 
 export const encrypted: Row = {
@@ -50,7 +48,7 @@ async function measure(bench: Bench): Promise<Findings> {
   await ask(server.port, "ACL", "SETUSER", user, "on", `>${password}`, "~key:*", "~memtier*", "+@all");
   await fill(server, { from: 0, to: keys });
   const cases: Case[] = [];
-  for (const { pipeline, requests, ratio } of batches) {
+  for (const { pipeline, requests } of batches) {
     for (const word of ["set", "get"] as const) {
       const plain: Load = {
         ...{ command: word, connections, pipeline, keys, valueBytes },
@@ -64,7 +62,7 @@ async function measure(bench: Bench): Promise<Findings> {
         () => redisBenchmark(withTls, secured),
         () => redisBenchmark(server, plain),
       );
-      cases.push({ label, runs, throughput: { on: "ratio", limit: ratio } });
+      cases.push({ label, runs });
     }
   }
   return findingsOf(cases, [busyRemark(cases, "the node without TLS")]);

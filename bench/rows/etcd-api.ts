@@ -57,7 +57,7 @@ async function measure(bench: Bench): Promise<Findings> {
     const runPeer = etcd && (() => closedLoad(etcd, load));
     await closedLoad(target, { ...load, requests: sized(warmUpRequests) });
     const runs = await bench.inPairs(label, () => closedLoad(target, load), runPeer);
-    cases.push({ label, runs, throughput: { on: "ratio", limit: 3 }, p99: { on: "ratio", limit: 1 } });
+    cases.push({ label, runs });
   }
 
   const findings = findingsOf(cases, [sharedCoresRemark(cases, "etcd"), ...missingRemarks(peer)]);
@@ -90,15 +90,13 @@ async function fill(target: ClosedTarget): Promise<void> {
 }
 
 function figuresOf(label: string, runs: Pairs<ClientMeasured>): Figure[] {
-  const goal = (limit: number): Pick<Figure, "goal"> =>
-    runs.peer.length > 0 ? { goal: { on: "ratio", limit } } : {};
   return [
     {
-      ...({ name: `${label} throughput`, unit: "op/s", better: "higher", ...goal(5) } as const),
+      ...({ name: `${label} throughput`, unit: "op/s", better: "higher" } as const),
       ...pick(runs, (run) => run.opsPerSecond),
     },
     {
-      ...({ name: `${label} p99`, unit: "ms", better: "lower", ...goal(1) } as const),
+      ...({ name: `${label} p99`, unit: "ms", better: "lower" } as const),
       ...pick(runs, (run) => run.latencyMs.p99),
     },
   ];

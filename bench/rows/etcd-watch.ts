@@ -44,8 +44,7 @@ async function measure(bench: Bench): Promise<Findings> {
     await runOurs();
     const label = `${isByClient ? "KvClient " : ""}to ${load.watchers}`;
     const runs = await bench.inPairs(label, runOurs, runPeer);
-    const lower = { on: "ratio", limit: 1 } as const;
-    cases.push({ label, runs, p50: lower, p99: lower });
+    cases.push({ label, runs });
   }
   return findingsOf(cases, [sharedCoresRemark(cases, "etcd"), ...missingRemarks(peer)]);
 }

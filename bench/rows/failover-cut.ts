@@ -56,7 +56,7 @@ async function measureCuts(bench: Bench, cluster: Cluster, links: Links): Promis
   });
   const alone = { ours: [seen], peer: [] };
   return {
-    figures: figuresOf(alone, { p99: { on: "value", limit: 1_500 } }),
+    figures: figuresOf(alone),
     charts: chartsOf(alone),
     remarks: [seenRemark(alone, "")],
   };

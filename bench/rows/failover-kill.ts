@@ -32,7 +32,7 @@ async function measure(bench: Bench): Promise<Findings> {
     peer: peer === undefined ? [] : [await writesUnder(bench, "etcd", peer, killing(peerKills))],
   };
   return {
-    figures: figuresOf(both, { p50: { on: "value", limit: 200 }, p99: { on: "value", limit: 500 } }),
+    figures: figuresOf(both),
     charts: chartsOf(both),
     remarks: [seenRemark(both, "etcd"), ...missingRemarks(peer)],
   };

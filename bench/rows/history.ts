@@ -46,7 +46,7 @@ async function measure(bench: Bench): Promise<Findings> {
       () => redisBenchmark(server, load),
       () => redisBenchmark(plain, load),
     );
-    cases.push({ label, runs, throughput: { on: "ratio", limit: db === 0 ? 0.7 : 0.95 } });
+    cases.push({ label, runs });
   }
   const findings = findingsOf(cases, ["Two identical nodes differ by a few percent."]);
   return { ...findings, figures: [...findings.figures, ...memory] };

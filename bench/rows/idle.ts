@@ -40,8 +40,8 @@ async function measure(bench: Bench): Promise<Findings> {
   const cpu = pick(runs, (usage) => usage.cpuPercent);
   const memory = pick(runs, (usage) => usage.residentMiB);
   const figures: Figure[] = [
-    { name: "CPU", unit: "%", better: "lower", ...cpu, goal: { on: "value", limit: 0.5 } },
-    { name: "memory", unit: "MiB", better: "lower", ...memory, goal: { on: "value", limit: 80 } },
+    { name: "CPU", unit: "%", better: "lower", ...cpu },
+    { name: "memory", unit: "MiB", better: "lower", ...memory },
   ];
   return {
     figures,

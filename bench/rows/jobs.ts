@@ -58,7 +58,6 @@ async function measure(bench: Bench): Promise<Findings> {
     better: "lower",
     ours: runs.ours.map((run) => run.cpuMicrosPerOp / ours.specs.length),
     peer: runs.peer.map((run) => run.cpuMicrosPerOp),
-    goal: { on: "ratio", limit: 1.5 },
   };
   return { ...findings, figures: [...findings.figures, memberCpu] };
 }

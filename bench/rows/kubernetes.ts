@@ -49,7 +49,7 @@ async function measure(bench: Bench): Promise<Findings> {
   bench.note("warming up");
   for (let i = 0; i < warmUpRuns; i++) for (const run of [runOurs, runPeer]) await run?.();
   const runs = await bench.inPairs("create", runOurs, runPeer);
-  const cases: Case[] = [{ label: "create", runs, cpu: { on: "ratio", limit: 0.5 } }];
+  const cases: Case[] = [{ label: "create", runs }];
   return findingsOf(cases, missingRemarks(peer));
 }
 

@@ -1,6 +1,6 @@
 import type { Measured } from "../load/redis-benchmark.ts";
 import { type Pairs, pick } from "../pairs.ts";
-import type { BarGroup, Chart, Figure, Findings, Goal } from "../results.ts";
+import type { BarGroup, Chart, Figure, Findings } from "../results.ts";
 import { median } from "../statistics.ts";
 
 /** One load, measured alternately on both sides. */
@@ -8,11 +8,6 @@ export interface Case {
   /** "SET" */
   readonly label: string;
   readonly runs: Pairs<Measured>;
-  /** The goals, which are omitted if the peer is not installed. */
-  readonly throughput?: Goal;
-  readonly cpu?: Goal;
-  readonly p50?: Goal;
-  readonly p99?: Goal;
 }
 
 export function findingsOf(cases: readonly Case[], remarks: readonly string[]): Findings {
@@ -20,37 +15,32 @@ export function findingsOf(cases: readonly Case[], remarks: readonly string[]): 
 }
 
 function figuresOf(cases: readonly Case[]): Figure[] {
-  return cases.flatMap(({ label, runs, throughput, cpu, p50, p99 }) => {
+  return cases.flatMap(({ label, runs }) => {
     const of = (get: (run: Measured) => number): Pairs<number> => pick(runs, get);
-    const beside = (goal: Goal | undefined): Goal | undefined => (runs.peer.length > 0 ? goal : undefined);
     return [
       {
         name: `${label} throughput`,
         unit: "op/s",
         better: "higher",
         ...of((run) => run.opsPerSecond),
-        goal: beside(throughput),
       },
       {
         name: `${label} CPU`,
         unit: "µs/op",
         better: "lower",
         ...of((run) => run.cpuMicrosPerOp),
-        goal: beside(cpu),
       },
       {
         name: `${label} p50`,
         unit: "ms",
         better: "lower",
         ...of((run) => run.latencyMs.p50),
-        goal: beside(p50),
       },
       {
         name: `${label} p99`,
         unit: "ms",
         better: "lower",
         ...of((run) => run.latencyMs.p99),
-        goal: beside(p99),
       },
     ] satisfies Figure[];
   });

@@ -5,6 +5,4 @@ export const memoryP64: Row = throughputRow({
   name: "memory-p64",
   pipeline: 64,
   requests: 800_000,
-  throughput: { on: "ratio", limit: 1.2 },
-  cpu: { on: "ratio", limit: 0.75 },
 });

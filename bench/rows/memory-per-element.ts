@@ -58,7 +58,7 @@ async function measure(bench: Bench): Promise<Findings> {
       () => bytesOf(bench.startPeer, each),
       1,
     );
-    figures.push({ name, unit: "B/element", better: "lower", ...bytes, goal: { on: "ratio", limit: 1 } });
+    figures.push({ name, unit: "B/element", better: "lower", ...bytes });
   }
   const groups = figures.map(({ name, ours, peer }) => ({ label: name, ours, peer }));
   return {

@@ -6,7 +6,7 @@ import { keyBytes, valueBytes } from "../load/set-batch.ts";
 import { memoryOf } from "../measure/memory.ts";
 import { type Pairs, pick } from "../pairs.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
-import type { BarGroup, Figure, Findings, Goal, Line } from "../results.ts";
+import type { BarGroup, Figure, Findings, Line } from "../results.ts";
 import type { Bench, Row, Start } from "../row.ts";
 
 /** Memory measurements of a growing table. */
@@ -24,7 +24,6 @@ interface Kind {
   readonly sizes: readonly number[];
 }
 
-const goal: Goal = { on: "value", limit: 120 };
 const overwrittenKeys = 2_000_000;
 /** One pair is enough, since memory usage hardly depends on other load on the machine. */
 const pairs = 1;
@@ -54,7 +53,7 @@ async function measure(bench: Bench): Promise<Findings> {
     for (const size of grown.ours[0]!.bytesPerKey.keys()) {
       const values = pick(grown, (growth) => growth.bytesPerKey.get(size)!);
       const label = `${format.count(size)} keys${kind.label}`;
-      figures.push({ name: label, unit: "B/key", better: "lower", ...values, goal });
+      figures.push({ name: label, unit: "B/key", better: "lower", ...values });
       groups.push({ label, ...values });
     }
     lines.push(...linesOf(grown, kind, bench.peerName));
@@ -68,7 +67,7 @@ async function measure(bench: Bench): Promise<Findings> {
   for (const [i, how] of ["in turn", "and at random"].entries()) {
     const label = `${format.count(overwrittenKeys)} keys, overwritten ${how}`;
     const values = pick(overwritten, (bytes) => bytes[i]!);
-    figures.push({ name: label, unit: "B/key", better: "lower", ...values, goal });
+    figures.push({ name: label, unit: "B/key", better: "lower", ...values });
     groups.push({ label, ...values });
   }
   return {

@@ -19,8 +19,6 @@ const subscribers = 1_000;
 /** The message size results in about 10 MB per second across all subscribers. */
 const message = "x".repeat(1_000);
 const messageMs = 100;
-/** The goal, as a multiple of the latency without the noisy neighbour. */
-const goal = { on: "value", limit: 3 } as const;
 
 /** Starts a background load that runs until it is disposed of. Resolves once it has started. */
 type Burden = (port: number) => Promise<Disposable>;
@@ -70,7 +68,7 @@ async function measure(bench: Bench): Promise<Findings> {
       ours.map(({ quiet, beside }) => beside.latencyMs[percentile] / quiet.latencyMs[percentile]);
     for (const percentile of ["p50", "p99"] as const)
       figures.push({
-        ...{ name: `${percentile} beside ${what}`, unit: "x", better: "lower", goal },
+        ...{ name: `${percentile} beside ${what}`, unit: "x", better: "lower" },
         ...{ ours: times(percentile), peer: [] },
       });
   }

@@ -8,7 +8,6 @@ import type { BarGroup, Chart, Figure, Line } from "../results.ts";
 /** A moderate rate, which uses a tenth to a third of a server's core. */
 export const requestsPerSecond = 10_000;
 export const connections = 50;
-const pauseMsMax = 10;
 
 /**
  * The same open-loop load in several phases. The first is the baseline, and the last runs during the activity
@@ -51,7 +50,6 @@ export function figuresOf<Phase extends string>({ phases, runs }: OpenLoads<Phas
       unit: "x",
       better: "lower",
       ...pick(runs, (run) => p999(run, last) / p999(run, quiet)),
-      goal: { on: "value", limit: 2 },
     },
     ...pauseFigures(
       runs,
@@ -61,20 +59,16 @@ export function figuresOf<Phase extends string>({ phases, runs }: OpenLoads<Phas
   ];
 }
 
-/**
- * Applies the goal to the server's own maximum event loop delay or, if it reports none, to the slowest
- * request.
- */
+/** Returns the slowest request, and the server's maximum event loop delay if it reports one. */
 function pauseFigures<Phase extends string>(
   runs: Pairs<OpenRun<Phase>>,
   last: Phase,
   longest: Figure,
 ): Figure[] {
-  const goal = { on: "value", limit: pauseMsMax } as const;
   const delays = runs.ours.flatMap((run) => run.eventLoopDelayMs ?? []);
-  if (delays.length < runs.ours.length) return [{ ...longest, goal }];
+  if (delays.length < runs.ours.length) return [longest];
   const name = `longest event-loop delay, ${last}`;
-  return [longest, { name, unit: "ms", better: "lower", ours: delays, peer: [], goal }];
+  return [longest, { name, unit: "ms", better: "lower", ours: delays, peer: [] }];
 }
 
 export function chartsOf<Phase extends string>(loads: OpenLoads<Phase>): Chart[] {

@@ -18,7 +18,6 @@ const phases = ["growing", "resting", "saving", "deleting"] as const;
 type Phase = (typeof phases)[number];
 type Runs = Readonly<Record<Phase, OpenRun<"load">>>;
 
-const pauseMsMax = 10;
 /** A pair takes almost two minutes. */
 const pairs = 1;
 const full = { elements: 1_000_000, seconds: 3 };
@@ -61,7 +60,6 @@ async function measure(bench: Bench): Promise<Findings> {
     {
       ...{ name: `longest event-loop delay, ${phase}`, unit: "ms", better: "lower" },
       ...{ ours: runs.ours.flatMap((run) => run[phase].eventLoopDelayMs ?? []), peer: [] },
-      ...(phase === "resting" ? {} : { goal: { on: "value", limit: pauseMsMax } }),
     },
   ]);
   return { figures, charts: [], remarks: [] };

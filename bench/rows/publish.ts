@@ -1,6 +1,6 @@
 import { type PublishLoad, publishLoad, publishLoadCommand } from "../load/publish-load.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
-import type { Findings, Goal } from "../results.ts";
+import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
@@ -11,8 +11,6 @@ const levels: readonly PublishLoad[] = [
   { subscribers: 1_000, batches: 80 },
 ];
 const quickDivisor = 10;
-const throughput: Goal = { on: "ratio", limit: 1 };
-const cpu: Goal = { on: "ratio", limit: 1 };
 
 /** Compares PUBLISH with Redis. */
 export const publish: Row = {
@@ -35,7 +33,7 @@ async function measure(bench: Bench): Promise<Findings> {
       () => publishLoad(ours, load),
       () => publishLoad(peer, load),
     );
-    cases.push({ label, runs, throughput, cpu });
+    cases.push({ label, runs });
   }
   return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
 }

@@ -1,6 +1,6 @@
 import { elementsOf, queueLoad } from "../load/queue-load.ts";
 import { pinned, shown } from "../programs.ts";
-import type { Findings, Goal } from "../results.ts";
+import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
@@ -9,7 +9,6 @@ const workers = 50;
 /** Batches per run. A run takes about a second. */
 const batches = 400;
 const quickDivisor = 10;
-const goal: Goal = { on: "ratio", limit: 0.8, moonshot: 1 };
 
 /** Compares blocking queue consumers with Redis. */
 export const queues: Row = {
@@ -38,7 +37,7 @@ async function measure(bench: Bench): Promise<Findings> {
       () => queueLoad(ours, load),
       () => queueLoad(peer, load),
     );
-    cases.push({ label, runs, throughput: goal, cpu: goal });
+    cases.push({ label, runs });
   }
   return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
 }

@@ -22,6 +22,6 @@ export const quorumP16: Row = {
     await using peer = await Cluster.start(durableRedis, 1, bench.dataFolder);
     for (const command of peer.commands) bench.started(command);
     const sides = { ours: () => leaderOf(ours), peer: () => leaderOf(peer) };
-    return await measureSets(bench, sides, loads, { on: "ratio", limit: 0.8, moonshot: 1 });
+    return await measureSets(bench, sides, loads);
   },
 };

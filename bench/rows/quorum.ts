@@ -14,14 +14,12 @@ interface Level {
   readonly connections: number;
   /** Requests per run, chosen so that each side takes a few seconds. */
   readonly requests: { readonly ours: number; readonly peer: number };
-  /** Writes per second, as a multiple of etcd's. */
-  readonly goal: number;
 }
 
 const levels: readonly Level[] = [
-  { connections: 50, requests: { ours: 50_000, peer: 10_000 }, goal: 10 },
-  { connections: 200, requests: { ours: 70_000, peer: 10_000 }, goal: 10 },
-  { connections: 1_000, requests: { ours: 70_000, peer: 15_000 }, goal: 10 },
+  { connections: 50, requests: { ours: 50_000, peer: 10_000 } },
+  { connections: 200, requests: { ours: 70_000, peer: 10_000 } },
+  { connections: 1_000, requests: { ours: 70_000, peer: 15_000 } },
 ];
 /** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
@@ -46,7 +44,7 @@ async function measure(bench: Bench): Promise<Findings> {
 
 async function caseOf(
   bench: Bench,
-  { connections, requests, goal }: Level,
+  { connections, requests }: Level,
   ours: Cluster,
   peer: Cluster | undefined,
 ): Promise<Case> {
@@ -71,5 +69,5 @@ async function caseOf(
   await runOurs();
   await runPeer?.();
   const runs = await bench.inPairs(label, runOurs, runPeer);
-  return { label, runs, throughput: { on: "ratio", limit: goal }, p99: { on: "ratio", limit: 1 } };
+  return { label, runs };
 }

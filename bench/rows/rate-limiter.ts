@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { ask } from "../peers/ask.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
-import type { Findings, Goal } from "../results.ts";
+import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
@@ -22,7 +22,6 @@ const loads: readonly Load[] = [1, 16].map((pipeline) => ({
   requests: pipeline === 1 ? 40_000 : 160_000,
 }));
 const quickDivisor = 10;
-const cpu: Goal = { on: "ratio", limit: 1 };
 
 export const rateLimiter: Row = {
   name: "rate-limiter",
@@ -48,7 +47,7 @@ async function measure(bench: Bench): Promise<Findings> {
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),
     );
-    cases.push({ label, runs, cpu });
+    cases.push({ label, runs });
   }
   return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
 }

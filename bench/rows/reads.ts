@@ -63,7 +63,7 @@ async function caseOf(
   await runOurs();
   await runPeer?.();
   const runs = await bench.inPairs(label, runOurs, runPeer);
-  return { label, runs, throughput: { on: "ratio", limit: 10 } };
+  return { label, runs };
 }
 
 function allOf({ specs, pids }: Cluster): ClosedTarget {

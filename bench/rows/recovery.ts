@@ -89,7 +89,6 @@ function findingsOf(runs: Pairs<Restart>, { snapshotKeys, logEntries }: Sizes): 
         unit: "op/s",
         better: "higher",
         ...perSecond,
-        goal: { on: "ratio", limit: 1 },
       },
       { name: "until the first answer", unit: "ms", better: "lower", ...ready },
       { name: "CPU until then", unit: "ms", better: "lower", ...pick(runs, (run) => run.cpuMs) },

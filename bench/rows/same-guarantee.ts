@@ -8,7 +8,7 @@ import type { Bench, Row } from "../row.ts";
 import { leaderOf, startVoters } from "./cluster-peers.ts";
 import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
-interface Level extends Pick<Case, "throughput" | "p50" | "p99"> {
+interface Level {
   readonly connections: number;
   readonly requests: number;
   /** V8 optimizes the code that runs once per log entry only after some 100,000 writes of 50 connections. */
@@ -16,14 +16,8 @@ interface Level extends Pick<Case, "throughput" | "p50" | "p99"> {
 }
 
 const levels: readonly Level[] = [
-  {
-    connections: 50,
-    requests: 16_000,
-    warmUpRuns: 6,
-    throughput: { on: "ratio", limit: 2 },
-    p99: { on: "ratio", limit: 1 },
-  },
-  { connections: 1, requests: 800, warmUpRuns: 1, p50: { on: "ratio", limit: 1 } },
+  { connections: 50, requests: 16_000, warmUpRuns: 6 },
+  { connections: 1, requests: 800, warmUpRuns: 1 },
 ];
 const keys = 100_000;
 const quickDivisor = 4;
@@ -43,7 +37,7 @@ async function measure(bench: Bench): Promise<Findings> {
   await using peer = await Cluster.start(durableRedis, ours.specs.length, bench.dataFolder);
   for (const command of peer.commands) bench.started(command);
   const cases: Case[] = [];
-  for (const { connections, requests: full, warmUpRuns, ...goals } of levels) {
+  for (const { connections, requests: full, warmUpRuns } of levels) {
     const label = `c${connections}`;
     const requests = bench.isQuick ? full / quickDivisor : full;
     const on = (cluster: Cluster, protocol: ClosedLoad["protocol"]) => {
@@ -54,7 +48,7 @@ async function measure(bench: Bench): Promise<Findings> {
     const [runOurs, runPeer] = [on(ours, "redis"), on(peer, "redis-waitaof")];
     bench.note(`${label}, warming up`);
     for (let i = 0; i < warmUpRuns; i++) for (const run of [runOurs, runPeer]) await run();
-    cases.push({ label, runs: await bench.inPairs(label, runOurs, runPeer), ...goals });
+    cases.push({ label, runs: await bench.inPairs(label, runOurs, runPeer) });
   }
   return findingsOf(cases, [sharedCoresRemark(cases, "Redis")]);
 }

@@ -139,13 +139,9 @@ function costFigures(kind: string, byCount: ReadonlyMap<number, Runs>): Figure[]
     ...({ name: `${kind}, ${shardsIn(count)}: CPU`, unit: "µs/op", better: "lower" } as const),
     ...pick(runs, cpuOf),
   });
-  const goal = { on: "value", limit: 1.2 } as const;
   const scaled = [...byCount].flatMap(([count, runs]): Figure[] => {
     const cost = costOf(count, runs);
-    return [
-      cost,
-      { ...cost, name: `${cost.name} relative to 1 shard`, unit: "x", ...relative(runs, cpuOf), goal },
-    ];
+    return [cost, { ...cost, name: `${cost.name} relative to 1 shard`, unit: "x", ...relative(runs, cpuOf) }];
   });
   return [costOf(1, basesOf(...byCount.values())), ...scaled];
 }
@@ -161,7 +157,6 @@ function scalingFigures({ saturated: two, forwarded }: InMemory): Figure[] {
     {
       ...({ name: "full load, 2 shards: relative to 1 shard", unit: "x", better: "higher" } as const),
       ...relative(two, rateOf),
-      goal: { on: "value", limit: 1.6 },
     },
     { name: "forwarded: CPU relative to direct", unit: "x", better: "lower", ...forwarding(cpuOf) },
     { name: "forwarded: rate relative to direct", unit: "x", better: "higher", ...forwarding(rateOf) },
@@ -169,17 +164,16 @@ function scalingFigures({ saturated: two, forwarded }: InMemory): Figure[] {
 }
 
 function splitFigures(splits: readonly SplitSeen[]): Figure[] {
-  const figure = (name: string, unit: Figure["unit"], ours: number[], limit?: number): Figure => {
-    const goal = limit === undefined ? undefined : ({ on: "value", limit } as const);
-    return { name: `split: ${name}`, unit, better: "lower", ours, peer: [], goal };
+  const figure = (name: string, unit: Figure["unit"], ours: number[]): Figure => {
+    return { name: `split: ${name}`, unit, better: "lower", ours, peer: [] };
   };
   const all = (field: keyof SplitSeen): number[] => splits.map((seen) => seen[field]);
   return [
-    figure("longest pause of moved slots", "ms", all("pauseMs"), 200),
+    figure("longest pause of moved slots", "ms", all("pauseMs")),
     figure("longest pause of other slots", "ms", all("otherPauseMs")),
     figure("duration", "ms", all("splitMs")),
     // The sum, because a median would hide a loss in one split.
-    figure("acknowledged writes lost", "writes", [all("lost").reduce((sum, lost) => sum + lost)], 0),
+    figure("acknowledged writes lost", "writes", [all("lost").reduce((sum, lost) => sum + lost)]),
   ];
 }
 

@@ -53,9 +53,8 @@ async function measure(bench: Bench): Promise<Findings> {
     const before = await terms();
     await starve(groups, performance.now() + (bench.isQuick ? quickDurationMs : durationMs));
     const [our, their] = (await terms()).map((term, i) => term - before[i]!) as [number, number];
-    // A ratio with 0 is undefined, so etcd's count is the goal.
-    const goal = { on: "value", limit: their } as const;
-    figures.push({ name, unit: "elections", better: "lower", ours: [our], peer: [], goal });
+    // A ratio with 0 is undefined, so etcd's count is reported as a remark.
+    figures.push({ name, unit: "elections", better: "lower", ours: [our], peer: [] });
     if (peer !== undefined) remarks.push(`Elections of etcd, ${name}: ${their}.`);
   }
   return { figures, charts: [], remarks: [...remarks, ...missingRemarks(peer)] };

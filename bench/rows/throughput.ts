@@ -3,7 +3,7 @@ import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-
 import { valueBytes } from "../load/set-batch.ts";
 import type { Server } from "../peers/server.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
-import type { Findings, Goal } from "../results.ts";
+import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
@@ -12,8 +12,6 @@ export interface ThroughputRow {
   readonly pipeline: number;
   /** Requests per run. A run takes about a second. */
   readonly requests: number;
-  readonly throughput: Goal;
-  readonly cpu: Goal;
 }
 
 type Command = Load["command"];
@@ -54,7 +52,7 @@ async function measure(bench: Bench, row: ThroughputRow): Promise<Findings> {
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),
     );
-    cases.push({ label, runs, throughput: row.throughput, cpu: row.cpu });
+    cases.push({ label, runs });
   }
   return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
 }

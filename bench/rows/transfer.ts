@@ -31,11 +31,10 @@ async function measure(bench: Bench): Promise<Findings> {
   const alone = { ours: [seen], peer: [] };
   return {
     figures: [
-      ...figuresOf(alone, { p99: { on: "value", limit: 50 } }),
+      ...figuresOf(alone),
       {
         ...({ name: "refused or broken", unit: "errors", better: "lower", peer: [] } as const),
         ours: [seen.errors],
-        goal: { on: "value", limit: 0 },
       },
     ],
     charts: chartsOf(alone),

@@ -6,7 +6,7 @@ import { ask } from "../peers/ask.ts";
 import type { Cluster, MemberSpec } from "../peers/cluster.ts";
 import { etcdCall } from "../peers/etcd-cluster.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
-import type { Chart, Figure, Goal } from "../results.ts";
+import type { Chart, Figure } from "../results.ts";
 import type { Bench } from "../row.ts";
 import { percentile } from "../statistics.ts";
 
@@ -81,17 +81,14 @@ async function keysIn(protocol: Protocol, port: number): Promise<number> {
   return Number(((await etcdCall(port, "kv/range", range)) as { count?: string }).count ?? 0);
 }
 
-export function figuresOf(
-  { ours, peer }: Pairs<Seen>,
-  goals: { readonly p50?: Goal; readonly p99: Goal },
-): Figure[] {
+export function figuresOf({ ours, peer }: Pairs<Seen>): Figure[] {
   const of = (get: (seen: Seen) => number): Pairs<number> => ({ ours: ours.map(get), peer: peer.map(get) });
-  const wait = (name: string, get: (seen: Seen) => number, goal?: Goal): Figure => {
-    return { name, unit: "ms", better: "lower", ...of(get), goal };
+  const wait = (name: string, get: (seen: Seen) => number): Figure => {
+    return { name, unit: "ms", better: "lower", ...of(get) };
   };
   return [
-    wait("p50", (seen) => percentile(seen.longestMs, 50), goals.p50),
-    wait("p99", (seen) => percentile(seen.longestMs, 99), goals.p99),
+    wait("p50", (seen) => percentile(seen.longestMs, 50)),
+    wait("p99", (seen) => percentile(seen.longestMs, 99)),
     wait("longest", (seen) => percentile(seen.longestMs, 100)),
     wait("p50, clients of the leader", (seen) => percentile(seen.longestOfStruckMs, 50)),
     {
@@ -99,7 +96,6 @@ export function figuresOf(
       ours: ours.map((seen) => seen.lost),
       // A ratio with 0 is undefined, so the remark reports the peer's losses instead.
       peer: [],
-      goal: { on: "value", limit: 0 },
     },
   ];
 }
