@@ -85,6 +85,14 @@ test("the manual's chart draws a ratio below 1 to the left of the peer", () => {
   assert.equal(x! + width!, peerX);
 });
 
+test("a write that was lost in any run causes a warning", () => {
+  const lost = { name: "lost", unit: "writes", better: "lower", peer: [] } as const;
+  const warningsOf = (ours: number[]): string =>
+    warnings({ ...results, rows: [{ ...row, figures: [{ ...lost, ours }] }] });
+  assert.equal(warningsOf([0, 0, 0]), "");
+  assert.match(warningsOf([0, 2, 0]), /lost: 2 writes/);
+});
+
 test("a disturbed row and a quick run are named as such", () => {
   const disturbance = { othersCores: 0.4, stolenCores: 0.01 };
   const text = warnings({ ...results, isQuick: true, rows: [{ ...row, disturbance }] });

@@ -39,11 +39,14 @@ function cellsOf({ figure, ours, peer, ratio }: Comparison, row: string): string
   ];
 }
 
-/** Lists the reasons not to rely on these results. */
+/** Lists lost or failed writes, and the reasons not to rely on these results. */
 export function warnings({ rows, isQuick }: Results): string {
   const disturbed = rows.flatMap((row) => {
     const sentence = disturbanceSentence(row);
     return sentence === undefined ? [] : `${row.name}: ${sentence}`;
   });
-  return [...(isQuick ? [quickSentence] : []), ...disturbed].join("\n");
+  const failures = comparisonsOf(rows)
+    .filter(({ figure, ours }) => (figure.unit === "writes" || figure.unit === "errors") && ours.max > 0)
+    .map(({ row, figure, ours }) => pc.red(`${row}, ${figure.name}: ${format.value(ours.max, figure.unit)}`));
+  return [...(isQuick ? [quickSentence] : []), ...disturbed, ...failures].join("\n");
 }
