@@ -1,19 +1,30 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
-import { redis } from "../support/redis-server.ts";
+import { requireRight } from "../support/programs.ts";
+import { redis, startRedisFrom } from "../support/redis-server.ts";
 import { step } from "./conversation.ts";
 import { differencesElsewhere, knownDifferences } from "./differences.ts";
 import { masks, omissions } from "./exceptions.ts";
 import { lastWordOf } from "./known.ts";
 import { type OpenPair, openPair } from "./pair.ts";
+import { System } from "./system.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const document = readFileSync(join(root, "docs/reference/compatibility.md"), "utf8");
 const limitsPage = readFileSync(join(root, "docs/reference/limits.md"), "utf8");
 const readme = readFileSync(join(root, "test/differential/README.md"), "utf8");
+const sameAsRedis8 = rowsOf(section("Changes since Redis 7.0"));
+const unsupported = namesIn(section("Unsupported commands"));
+
+const program8 = process.env.KVORUM_TESTS_REDIS_8 ?? "";
+const redis8 = requireRight(
+  existsSync(program8),
+  "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
+  "the same cases are compared with Redis 7.0",
+);
 
 describe("the intentional differences exist", redis, () => {
   let pair: OpenPair;
@@ -30,14 +41,25 @@ describe("the intentional differences exist", redis, () => {
   }
 
   test("the document lists the unsupported Redis commands", async () => {
-    const { elements } = await pair.reference.ask(0, step("COMMAND", "LIST"));
-    const names = elements.map(({ bytes }) => bytes!.toString());
-    const missing = names.filter((name) => commandNamed(name) === undefined && isOfKnownFamily(name));
+    const names = await commandsOf(pair.reference);
     assert.deepEqual(
-      namesIn(section("Unsupported commands")),
-      missing.map((name) => name.toUpperCase()).sort(),
+      unsupported.filter((name) => names.includes(name)),
+      names.filter(isMissing),
     );
   });
+});
+
+test("Redis 8.8 differs or matches as the document says", redis8, async (t) => {
+  await using server = await startRedisFrom(program8, "--enable-debug-command", "yes");
+  const reference = new System("reference", [{ host: "127.0.0.1", port: server.port }]);
+  t.after(() => reference.close());
+  assert.deepEqual(unsupported, (await commandsOf(reference)).filter(isMissing));
+  for (const { title, conversation, redis, kvorum } of knownDifferences)
+    assert.equal(
+      await lastWordOf(reference, conversation),
+      sameAsRedis8.includes(title) ? kvorum : redis,
+      title,
+    );
 });
 
 for (const { title, file, test: name } of differencesElsewhere) {
@@ -50,7 +72,7 @@ for (const { title, file, test: name } of differencesElsewhere) {
 test("the document has a row for each difference, and no other", () => {
   const titles = [...knownDifferences, ...differencesElsewhere].map(({ title }) => title);
   const rows = [...rowsOf(section("Redis commands", limitsPage)), ...rowsOf(section("Differences"))];
-  assert.deepEqual(rows.sort(), titles.sort());
+  assert.deepEqual([...rows, ...sameAsRedis8].sort(), titles.sort());
 });
 
 test("the document lists every exception that the random conversations ignore", () => {
@@ -60,9 +82,15 @@ test("the document lists every exception that the random conversations ignore", 
   assert.deepEqual(omitted.sort(), omissions.map(({ title }) => title).sort());
 });
 
+async function commandsOf(system: System): Promise<string[]> {
+  const { elements } = await system.ask(0, step("COMMAND", "LIST"));
+  return elements.map(({ bytes }) => bytes!.toString().toUpperCase()).sort();
+}
+
 /** Subcommands of a missing command need not be listed. */
-function isOfKnownFamily(name: string): boolean {
-  return !name.includes("|") || commandNamed(name.split("|")[0]!) !== undefined;
+function isMissing(name: string): boolean {
+  const isKnown = (each: string): boolean => commandNamed(each.toLowerCase()) !== undefined;
+  return !isKnown(name) && (!name.includes("|") || isKnown(name.split("|")[0]!));
 }
 
 function section(head: string, page = document): string {
