@@ -89,8 +89,8 @@ test("the link check detects a broken link", () => {
 
 test("the README names the two commands", () => {
   const readme = read(join(root, "README.md"));
-  assert.match(readme, /npm start/);
-  assert.match(readme, /npm test/);
+  assert.match(readme, /^npm ci && npm start/m);
+  assert.match(readme, /^npm ci && npm test/m);
 });
 
 test("the lock file names no registry, so each user installs from their own", () => {

@@ -116,7 +116,7 @@ export const redisRules: Rules = [
     cluster-require-full-coverage cluster-link-sendbuf-limit cluster-preferred-endpoint-type cluster-ping-interval
     cluster-announce-human-nodename cluster-blacklist-ttl cluster-manual-failover-timeout
     cluster-message-gossip-perc cluster-compatibility-sample-ratio slot-migration-*`,
-    unneeded("every member has all slots (see cluster)"),
+    unneeded("each shard manages its slots and failover with Raft (see cluster and shards)"),
   ],
   ["cluster-announce-client-*", unapplied("set the address that clients are told with announce")],
   [
