@@ -183,6 +183,11 @@ export class ReplyWriter {
     this.countedError(text);
   }
 
+  /** Writes the error for a command that was not executed at all. */
+  refuse(text: string): void {
+    this.error(text);
+  }
+
   /** Writes an error that the statistics already include, because a script's command returned it. */
   countedError(text: string): void {
     this.errors++;

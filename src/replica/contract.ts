@@ -238,6 +238,11 @@ export interface Origin {
   perform(command: Command, args: Arguments): void;
   /** Called when the complete reply to the oldest pending command is in `out`. */
   answered(): void;
+  /**
+   * Called instead of `answered` when the oldest pending command is a blocking one whose slots this shard does not
+   * serve. It had no effect, and nothing was written to `out`. Without this method, `error` becomes the reply.
+   */
+  refused?(error: string): void;
   /** Called when part of a large reply is in `out` and may be sent. */
   progressed(): void;
   /**

@@ -161,7 +161,7 @@ export class Admission {
       !this.#server.budget.wasExhausted &&
       !access.configured.isStarting &&
       replica.unavailability === undefined &&
-      (settings.redirect !== "moved" || replica.leads || state.isLink)
+      (settings.redirect !== "moved" || replica.leads || state.port.neverRedirects === true)
     );
   }
 

@@ -25,8 +25,9 @@ import { topologyOf } from "./cluster/topology.ts";
 import { endTracking } from "./commands/client/tracking.ts";
 import { localHandlers, promptHandlers } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
-import { type ClientRouter, Connection, type Port } from "./connection/connection.ts";
+import { Connection, type Port } from "./connection/connection.ts";
 import { dispatch } from "./connection/dispatch.ts";
+import type { Routing } from "./connection/routing.ts";
 import type { LocalHandler, ServerContext, ServerParts } from "./context.ts";
 import { HistoryMaintenance } from "./history-maintenance.ts";
 import { LeaseHolders } from "./lease-holders.ts";
@@ -76,8 +77,8 @@ export class Server implements ServerContext {
   coarseMs: number;
   readonly clientPort: ClientPort;
   shards: Shards | undefined;
-  /** Routes commands to shards; undefined for a node without a peer port. */
-  router: ClientRouter | undefined;
+  /** Creates the routing of a client's commands to shards; undefined for a node without a peer port. */
+  createRouting: ((connection: Connection) => Routing) | undefined;
 
   /** Notifies clients of key changes. */
   readonly watches: WatchHub;
@@ -301,7 +302,6 @@ export class Server implements ServerContext {
   /** Accepts a link from a member of any shard. A link is never refused, but counts toward `maxclients`. */
   acceptLink(port: Port, stream: Stream): Connection {
     const connection = this.connect(port, stream);
-    connection.state.isLink = true;
     if (this.#isOpen) this.clients.set(connection.state.id, connection);
     else connection.closeWhenSent();
     return connection;
@@ -397,7 +397,7 @@ export class Server implements ServerContext {
   /** Releases everything that a closed connection held. */
   forget(connection: Connection, error: Error | undefined): void {
     if (connection.mayWait) this.replica.waiting.leave(connection);
-    connection.state.forwarding?.leave();
+    connection.state.routing?.forwarding?.leave();
     this.clientMemory.release(connection);
     if (this.clients.delete(connection.state.id)) {
       this.#connectionLimits.remove(connection);
@@ -477,9 +477,9 @@ export class Server implements ServerContext {
     if (idleMsMax === 0) return;
     for (const connection of this.clients.values()) {
       const idleMs = this.coarseMs - connection.state.lastActiveMs;
-      const { isSubscribed, isMonitor, keyWatches, isLink } = connection.state;
+      const { isSubscribed, isMonitor, keyWatches, port } = connection.state;
       const isExpected = connection.isWaiting || isSubscribed || isMonitor || keyWatches !== undefined;
-      if (idleMs > idleMsMax && !isExpected && !isLink) connection.timeOut();
+      if (idleMs > idleMsMax && !isExpected && !port.ignoresIdleTimeout) connection.timeOut();
     }
   }
 

@@ -18,17 +18,3 @@ export interface Shards {
    */
   ask(shard: number, action: string, fields?: PeerReply): Promise<PeerReply>;
 }
-
-/** The commands of one client that were sent to a shard through a link. src/shards/routing implements this. */
-export interface Forwarding {
-  /** Whether replies are outstanding. No other command of the client may be submitted meanwhile. */
-  readonly isBusy: boolean;
-  /** The memory of the outstanding commands, and of replies that wait for earlier ones. */
-  readonly heldBytes: number;
-  /** Continues to read replies, if that was paused because the client did not read its own. */
-  resume(): void;
-  /** Executes CLIENT UNBLOCK for the blocked command. Resolves with whether it was blocked, or with an error. */
-  unblock(isError: boolean): Promise<boolean | string>;
-  /** Cancels the blocked command, because the client has disconnected or is about to. */
-  leave(): void;
-}

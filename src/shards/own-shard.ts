@@ -39,7 +39,7 @@ export class OwnShard {
     const isLoaded = this.#server.replica.unavailability?.everything === undefined;
     const isKnown =
       group === undefined || group === this.#currentGroup || group === this.state.ownership.ticket;
-    return isLoaded && isKnown && this.state.ownership.parent === undefined;
+    return isLoaded && isKnown && this.state.phase !== "awaitingRelease";
   }
 
   get leads(): boolean {

@@ -56,8 +56,8 @@ export class ShardService {
     this.#timer = clock.every(tickMs, () => this.#tick());
     own.state.listen(() => {
       const { split } = own.state.ownership;
-      if (split?.founders !== undefined && split.ticket !== this.#frozenTicket) {
-        this.#frozenTicket = split.ticket;
+      if (own.state.phase === "frozen" && split!.ticket !== this.#frozenTicket) {
+        this.#frozenTicket = split!.ticket;
         this.#isHandingOver = true;
         clock.after(handoverMs, () => {
           this.#isHandingOver = false;

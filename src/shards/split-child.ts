@@ -38,7 +38,7 @@ export class SplitChild {
     if (isReleased === false) {
       // After a restart, ADOPT may be in the log already. It has been applied once a later write is.
       await own.change("SWEEP");
-      if (own.state.ownership.parent !== undefined)
+      if (own.state.phase === "awaitingRelease")
         this.#onCanceled(`shard ${parent} has canceled split ${ticket}, for which this node was started`);
     }
     if (isReleased !== true) return;

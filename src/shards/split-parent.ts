@@ -90,7 +90,7 @@ export class SplitParent {
     const { split, lastTicket } = own.state.ownership;
     if (lastTicket === 0) return;
     const nowMs = server.clock.monotonicMs();
-    const phase = `${lastTicket} ${split?.ticket} ${split?.founders !== undefined}`;
+    const phase = `${lastTicket} ${split?.ticket} ${own.state.phase}`;
     if (phase !== this.#seen.phase) this.#seen = { phase, sinceMs: nowMs };
     if (!own.leads || !own.isCurrent || this.#isCleaning) return;
     this.#isCleaning = true;
@@ -105,7 +105,7 @@ export class SplitParent {
   async #clean(phaseMs: number): Promise<void> {
     const { own, server } = this.#parts;
     const { split, lastTicket } = own.state.ownership;
-    if (split?.founders !== undefined && phaseMs > limits.splitFrozenMsMax)
+    if (split !== undefined && own.state.phase === "frozen" && phaseMs > limits.splitFrozenMsMax)
       await this.#cancel(split.ticket, "the new shard did not elect a leader in time", false);
     else if (split !== undefined && phaseMs > limits.splitPreparedMsMax)
       await this.#cancel(split.ticket, "the members of the new shard did not keep up", false);
@@ -123,7 +123,7 @@ export class SplitParent {
     const outcome = this.#outcomeOf(ticket);
     if (outcome !== undefined) return outcome;
     const { split } = own.state.ownership;
-    if (split?.ticket === ticket && split.founders !== undefined) return { phase: "switching" };
+    if (split?.ticket === ticket && own.state.phase === "frozen") return { phase: "switching" };
     const learners = members.flatMap((id) =>
       own.splitLearners.filter((one) => one.id === id && one.split === ticket),
     );

@@ -105,7 +105,7 @@ export class Executor implements NestedExecutor {
   /** Replies with an error, and returns true, if this shard does not serve the keys of a command or transaction. */
   refusesSlots(command: Command, args: Arguments, db: number, out: ReplyWriter): boolean {
     const refusal = slotRefusal(this.state, command, args, db);
-    if (refusal !== "") out.error(refusal);
+    if (refusal !== "") out.refuse(refusal);
     return refusal !== "";
   }
 

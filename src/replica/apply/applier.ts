@@ -298,10 +298,16 @@ export class Applier {
 
   /**
    * If the command that was just applied has blocked (such as BLPOP), registers its client as waiting and
-   * returns true. Its reply then comes later.
+   * returns true. Its reply then comes later. A blocking command whose slots were refused has no reply yet either.
    */
   #registerIfBlocked(origin: Origin | undefined, batch?: Batch): boolean {
     const { waiters } = this.#engine;
+    const { refusal } = waiters;
+    if (refusal !== undefined) {
+      waiters.refusal = undefined;
+      if (origin !== undefined) this.#waiting?.refuse({ origin, batch }, refusal);
+      return true;
+    }
     if (waiters.begun === 0) return false;
     this.#waiting?.begun(waiters.begun, origin, batch);
     waiters.begun = 0;

@@ -10,7 +10,8 @@ interface BufferedReply {
   readonly batch: Batch;
   /** Index of the log entry that unblocked the client. */
   readonly index: LogIndex;
-  readonly reply: Buffer;
+  /** The encoded reply, or the error for `reportRefusal`. */
+  readonly reply: Buffer | string;
   readonly sinceMs: number;
 }
 
@@ -53,7 +54,7 @@ export class KeptReplies {
     return writeQuorum === 0 || this.#quorums.isHeld(writeQuorum, index);
   }
 
-  keep(origin: Origin, batch: Batch, reply: Buffer, sinceMs: number): void {
+  keep(origin: Origin, batch: Batch, reply: Buffer | string, sinceMs: number): void {
     this.#kept.push({ origin, batch, reply, index: this.#applyingIndex, sinceMs });
   }
 
@@ -70,10 +71,23 @@ export class KeptReplies {
         this.#kept.push(each);
         continue;
       }
-      if (isLate) origin.out.error(underReplicated);
+      if (typeof reply === "string" && areEarlierRepliesSent(batch)) {
+        reportRefusal(origin, reply);
+        continue;
+      }
+      if (isLate || typeof reply === "string") origin.out.error(underReplicated);
       else origin.out.raw(reply);
       origin.answered();
     }
+  }
+}
+
+/** Tells an origin that this shard does not serve the slots of its blocking command. */
+export function reportRefusal(origin: Origin, error: string): void {
+  if (origin.refused !== undefined) origin.refused(error);
+  else {
+    origin.out.error(error);
+    origin.answered();
   }
 }
 

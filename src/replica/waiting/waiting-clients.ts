@@ -12,7 +12,7 @@ import type { Batch } from "../write/batch.ts";
 import { Confirmations } from "./confirmations.ts";
 import { Departures, type DeparturesParts } from "./departures.ts";
 import { canGiveBack, giveBack } from "./give-back.ts";
-import type { KeptReplies } from "./kept-replies.ts";
+import { type KeptReplies, reportRefusal } from "./kept-replies.ts";
 import { Probes } from "./probes.ts";
 import { WaitPrefix } from "./wait-prefix.ts";
 
@@ -113,7 +113,20 @@ export class WaitingClients implements Callers, WaitingCommands {
     this.departures.add(id);
   }
 
+  /** Reports that this shard does not serve the slots of a blocking command, after the client's earlier replies. */
+  refuse(client: Client, error: string): void {
+    const { origin, batch } = client;
+    if (origin.isGone) return;
+    if (this.#mayAnswer(client)) reportRefusal(origin, error);
+    else this.#parts.kept!.keep(origin, batch!, error, this.#parts.clock.monotonicMs());
+  }
+
   // Called by the engine
+
+  dismissed({ id }: Waiter, error: string): void {
+    const client = this.#forget(id);
+    if (client !== undefined) this.refuse(client, error);
+  }
 
   outOf(waiter: Waiter): ReplyWriter {
     const client = this.#clients.get(waiter.id);

@@ -241,7 +241,7 @@ export class AccessControl {
   refusalOf(client: ClientContext, command: Command, args: Arguments): string {
     const { users } = this;
     // A link may act as a restricted user that has not reached this shard yet.
-    if (this.#isOpen && !client.state.isLink) return "";
+    if (this.#isOpen && !client.state.port.isPreauthenticated) return "";
     const user = users.get(client.state.user);
     const denial = user === undefined ? noUser : denialOf(user, command, args);
     // Members check a script's commands against the stored users.

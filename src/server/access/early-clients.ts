@@ -72,8 +72,8 @@ export class EarlyClients {
     if (login.check !== undefined) return login.check;
     const { access } = this.#server;
     const { users } = access;
-    if (login.users === users || state.isLink) {
-      if (this.#isCaughtUp || state.isLink) state.earlyLogin = undefined;
+    if (login.users === users || state.port.isPreauthenticated) {
+      if (this.#isCaughtUp || state.port.isPreauthenticated) state.earlyLogin = undefined;
     } else if (login.password === undefined) access.logOut(state);
     else {
       const finish = (isRight: boolean): void => {
@@ -98,7 +98,7 @@ export class EarlyClients {
   ): string | undefined {
     if (this.#isCaughtUp && !this.#isReleasing) return "";
     this.#checkSoleVoter();
-    if (this.lacksUsers && !client?.state.isLink && reachesOthers.test(command.fullName))
+    if (this.lacksUsers && !client?.state.port.isPreauthenticated && reachesOthers.test(command.fullName))
       return this.#awaitLoad(waiter, command);
     const options = waiter.request ?? {};
     if (this.#isLoading || !this.#needsCurrentUsers(command, options, client?.state)) return "";
@@ -150,7 +150,7 @@ export class EarlyClients {
 
   #needsCurrentUsers(command: Command, { readMode }: CallOptions, state: ClientState | undefined): boolean {
     const { access, parts } = this.#server;
-    if (state?.isLink) return false;
+    if (state?.port.isPreauthenticated) return false;
     const transaction = state?.transaction;
     if (transaction !== undefined && command.name !== "exec" && command.wrappedCommandAt === undefined)
       return false;

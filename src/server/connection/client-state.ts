@@ -10,14 +10,16 @@ import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
 import type { Subscriptions } from "../../pubsub/subscriptions.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
 import type { EarlyLogin } from "../access/early-clients.ts";
-import type { Forwarding } from "../shards.ts";
+import type { Port } from "./connection.ts";
 import type { KeyWatches } from "./key-watches.ts";
 import { slotOf } from "./redirect.ts";
+import type { Routing } from "./routing.ts";
 import { Watches } from "./watches.ts";
 
 /** The per-connection state (database, name, user, MULTI queue …), including what CLIENT LIST shows. */
 export class ClientState {
   readonly id: number;
+  readonly port: Port;
   readonly remoteAddress: string;
   readonly localAddress: string;
   /** The path of the Unix domain socket through which the client is connected, if any. */
@@ -41,10 +43,8 @@ export class ClientState {
   isReadonly = false;
   /** Whether the client has sent a command that only Redis Cluster clients use, such as CLUSTER SLOTS. */
   isClusterAware = false;
-  /** Whether this is a link, through which a member forwards its clients' commands to this shard. */
-  isLink = false;
-  /** The client's forwarded commands; undefined until it sends the first. */
-  forwarding: Forwarding | undefined;
+  /** Undefined at a node without a peer port. */
+  routing: Routing | undefined;
   /** Whether the client has sent CLIENT CAPA redirect. */
   followsRedirects = false;
   noEvict = false;
@@ -69,8 +69,9 @@ export class ClientState {
   /** The client's CLIENT TRACKING options; undefined until it sends that command. */
   tracker: Tracker | undefined;
 
-  constructor(id: number, stream: Stream, nowMs: number) {
+  constructor(id: number, port: Port, stream: Stream, nowMs: number) {
     this.id = id;
+    this.port = port;
     this.remoteAddress = stream.remoteAddress;
     this.localAddress = stream.localAddress;
     this.socketPath = stream.socketPath;
@@ -101,6 +102,11 @@ export class ClientState {
     out.muted = this.replyMode === "skipping";
   }
 
+  endTransaction(): void {
+    this.transaction = undefined;
+    this.watched.clear();
+  }
+
   endKeyWatches(): void {
     this.keyWatches?.close();
     this.keyWatches = undefined;
@@ -110,7 +116,7 @@ export class ClientState {
   get heldBytes(): number {
     const names = this.name.length + this.libraryName.length + this.libraryVersion.length;
     const subscriptions = this.subscriptions?.heldBytes ?? 0;
-    const commands = (this.transaction?.heldBytes ?? 0) + (this.forwarding?.heldBytes ?? 0);
+    const commands = (this.transaction?.heldBytes ?? 0) + (this.routing?.forwarding?.heldBytes ?? 0);
     return limits.clientBytes + names + subscriptions + commands + this.watched.heldBytes;
   }
 }

@@ -27,6 +27,7 @@ import { LocalCommands } from "./local-commands.ts";
 import { OutputLimiter } from "./output-limiter.ts";
 import { ClientReplies } from "./replies.ts";
 import { ReplyQueue } from "./reply-queue.ts";
+import type { Routing } from "./routing.ts";
 import { TextProtocol } from "./text-protocol.ts";
 
 /**
@@ -41,32 +42,24 @@ import { TextProtocol } from "./text-protocol.ts";
  */
 type Wait = "nothing" | "replies" | "replica" | "client" | "turn";
 
-/** The behavior that differs between the RESP ports (Redis and Sentinel). */
+/** The behavior that differs between the RESP ports (Redis, Sentinel, and the links between members). */
 export interface Port {
   /** The protocol of inline commands. Defaults to the setting `inline-protocol`. */
   readonly inlineProtocol?: "redis";
+  /** Whether another member has authenticated the client, possibly as a user that this one does not know yet. */
+  readonly isPreauthenticated?: boolean;
+  /** Whether a follower passes commands to its leader even with `redirect moved`. */
+  readonly neverRedirects?: boolean;
+  readonly ignoresIdleTimeout?: boolean;
+  /** Whether WATCH replies with the revisions of its keys, instead of storing them. */
+  readonly returnsWatchedRevisions?: boolean;
+  /** Encodes the error of a command that was not executed. Returns undefined for an ordinary error reply. */
+  encodeRefusal?(error: string): Buffer | undefined;
   /** Handles one command. Returns false if it has to wait; it is then decoded again later. */
   dispatch(connection: Connection, args: Arguments): boolean;
   /** Called when input has arrived, even if it is not decoded yet. */
   received?(connection: Connection): void;
   closed?(connection: Connection): void;
-}
-
-/** Decides which shard executes a command. src/shards/routing implements this. */
-export interface Router {
-  /** Whether a single-key command (`Command.isPlain`) may take the fast path to this member's replica. */
-  isDirect(connection: Connection, slot: number): boolean;
-  /**
-   * Routes a well-formed command. Returns true if the router has taken it, false if it has to wait, an error
-   * to refuse it, and undefined if the connection executes it as usual.
-   */
-  route(connection: Connection, command: Command, args: Arguments): boolean | string | undefined;
-}
-
-/** The router of clients, as opposed to that of a link. */
-export interface ClientRouter extends Router {
-  /** Takes over a blocking command that a split has ended with `refusal`. Its reply is still outstanding. */
-  blockAgain(connection: Connection, args: Arguments, sinceMs: number, refusal: string): void;
 }
 
 /** A protocol error reported by the decoder. */
@@ -122,8 +115,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   canUseFastPath = false;
   /** The client's user if it has restricted permissions, otherwise undefined. */
   restrictedUser: User | undefined = undefined;
-  /** Undefined while this shard is the only one and is not being split. `refreshFastPath` sets it. */
-  router: Router | undefined = undefined;
+  /** `state.routing` while it is active, otherwise undefined. `refreshFastPath` sets it. */
+  activeRouting: Routing | undefined = undefined;
   /** Lets a local command such as WAIT reply later. */
   readonly late: DeferredReply;
   wasHeld = false;
@@ -141,12 +134,6 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #lifecycle: LifecycleState = OPEN;
   /** Whether the last command may block on a key indefinitely, as BLPOP does. */
   #mayWait = false;
-  /** A copy of the blocking command that the replica has, in case a split moves its keys. */
-  #blocked: { readonly args: Arguments; readonly sinceMs: number } | undefined;
-  /** The error with which a split has ended that command. The next call of `answered` then brings no reply. */
-  #dismissal: string | undefined;
-  /** The number of outstanding replies up to the last one that `expectOneShard` was called for. */
-  #repliesOfOneShard = 0;
   /** Whether a call of `flush` is scheduled for the end of this event loop iteration. */
   #isFlushing = false;
   /** Whether commands are being decoded and executed right now. */
@@ -164,7 +151,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.stream = stream;
     this.out = new ClientReplies(this);
     this.#replies = new ReplyQueue(this.out);
-    this.state = new ClientState(id, stream, server.coarseMs);
+    this.state = new ClientState(id, port, stream, server.coarseMs);
     server.access.assignInitialUser(this.state, stream.certifiedName);
     this.#input = new Input({
       clock: server.clock,
@@ -240,7 +227,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.sendReplies();
     this.count();
     this.state.keyWatches?.resume();
-    this.state.forwarding?.resume();
+    this.state.routing?.forwarding?.resume();
     if (this.#waitsFor === "client") this.#continueSoon();
   }
 
@@ -273,18 +260,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   answered(): void {
-    if (this.#repliesOfOneShard > 0) {
-      this.#repliesOfOneShard--;
-      if (this.server.replica.store.shard.isSharded && !this.isGone) this.cutOff(splitDuringCommand);
-    }
-    if (this.#dismissal !== undefined) {
-      this.#blockAgain(this.#dismissal);
-      return;
-    }
+    this.state.routing?.answered?.();
     this.#replies.answered();
     if (!this.isWaiting) {
       this.#mayWait = false;
-      this.#blocked = undefined;
       this.memory.submittedBytes = 0;
       this.out.answered();
       this.#text?.settled();
@@ -293,40 +272,17 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#flushSoon();
   }
 
-  /**
-   * Called after a command that concerns all keys, such as KEYS or FLUSHALL, was submitted to this shard alone.
-   * If the cluster's first split ends before it does, it covers only some keys. Part of its reply may have been
-   * sent by then, so the connection is closed.
-   */
-  expectOneShard(): void {
-    if (!this.server.replica.store.shard.isSharded && !this.isRedirected)
-      this.#repliesOfOneShard = this.#replies.owed;
+  refused(error: string): void {
+    if (this.state.routing?.takeRefused?.(error)) return;
+    this.out.refuse(error);
+    this.answered();
   }
 
-  /** Whether the client gets MOVED for the keys of other shards, instead of having its commands forwarded. */
-  get isRedirected(): boolean {
-    return this.server.settings.redirect === "moved" && this.stream.ignoresRedirects !== true;
-  }
-
-  /**
-   * Called instead of writing the error that a split is moving a command's keys. Returns true if that is the
-   * blocking command, which is then sent again without the client's knowledge.
-   */
-  retriesBlocked(error: string): boolean {
-    this.#dismissal = this.#blocked !== undefined && this.#replies.owed === 1 ? error : undefined;
-    return this.#dismissal !== undefined;
-  }
-
-  #blockAgain(refusal: string): void {
-    const { args, sinceMs } = this.#blocked!;
-    this.#dismissal = undefined;
-    this.#blocked = undefined;
-    if (this.isClosing) this.answered();
-    else this.server.router!.blockAgain(this, args, sinceMs, refusal);
-  }
-
-  /** Records that the router has taken a command, and calls `answered` once it has written the reply. */
-  forwarded(mayBlock: boolean): void {
+  /** Records that routing has taken a command, and calls `answered` once it has written the reply. */
+  forwarded(command: Command, mayBlock: boolean): void {
+    // Within a transaction, only EXEC is forwarded.
+    if (this.state.transaction !== undefined) this.state.endTransaction();
+    this.state.lastCommand = command.fullName;
     this.#replies.owe();
     this.#mayWait = mayBlock;
   }
@@ -401,7 +357,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.sendReplies();
     this.count();
     this.state.keyWatches?.resume();
-    this.state.forwarding?.resume();
+    this.state.routing?.forwarding?.resume();
     if (!this.isWaiting && !this.isGone) this.#afterReplies();
   }
 
@@ -478,7 +434,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (!this.#mayWait) return;
     this.#advanceTo(CLOSING);
     this.server.replica.waiting.leave(this, isReading);
-    this.state.forwarding?.leave();
+    this.state.routing?.forwarding?.leave();
   }
 
   /** Closes the connection immediately, for CLIENT KILL. */
@@ -498,13 +454,17 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     return this.#replies.owed > 0;
   }
 
+  get outstandingReplies(): number {
+    return this.#replies.owed;
+  }
+
   get mayWait(): boolean {
     return this.#mayWait;
   }
 
   get isBlocked(): boolean {
     const { replica, pause, throttle } = this.server;
-    if (this.#mayWait && this.state.forwarding?.isBusy) return true;
+    if (this.#mayWait && this.state.routing?.forwarding?.isBusy) return true;
     return this.late.isBlocked || replica.waiting.has(this) || pause.has(this) || throttle.has(this);
   }
 
@@ -541,8 +501,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       if (mayWait(request.command, args)) {
         this.#mayWait = true;
         this.memory.submittedBytes = bytes * blockedBytesFactor;
-        if (this.server.router !== undefined && !this.state.isLink)
-          this.#blocked = { args: args.copy(), sinceMs: this.server.clock.monotonicMs() };
+        this.state.routing?.submittedBlocking?.(args);
         this.waitForReplies();
       } else if (bytes > limits.wholeArgumentBytesMax) {
         this.memory.submittedBytes = bytes;
@@ -731,8 +690,6 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 }
 
-const splitDuringCommand =
-  "the cluster was split during its command on all keys, which covered only one shard";
 const noArguments: Arguments = new Arguments();
 /** The memory of a blocked command relative to its size. It is stored with an index row for each key. */
 const blockedBytesFactor = 4;

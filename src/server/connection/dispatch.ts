@@ -5,10 +5,11 @@ import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
 import { arityFits, asRead, commandOf, execCommand, findCommand } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { ADMIT, HOLD, isQueued, isScript } from "../admission.ts";
-import type { Connection, Router } from "./connection.ts";
+import type { Connection } from "./connection.ts";
 import { withSessionOwner } from "./own-sessions.ts";
 import { isHttpRequest, malformedRequest, subcommandOf } from "./request-errors.ts";
 import { isShort } from "./request-limits.ts";
+import { EXECUTE, type Routing, TAKEN, WAIT } from "./routing.ts";
 import { abort, discardWithError, exec, executeTransactionCommand, queueCommand } from "./transactions.ts";
 
 /**
@@ -25,7 +26,7 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
     (!top.denyOom || connection.server.admission.hasMemoryFor(top, args)) &&
     (connection.restrictedUser === undefined ||
       denialOf(connection.restrictedUser, top, args) === undefined) &&
-    (connection.router === undefined || isDirect(connection, connection.router, args))
+    (connection.activeRouting === undefined || isDirect(connection, connection.activeRouting, args))
   ) {
     const { request } = connection;
     request.command = top;
@@ -41,11 +42,11 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
 }
 
 /** Whether this member's replica serves a single-key command. If so, sets `args.routedSlot`. */
-function isDirect(connection: Connection, router: Router, args: Arguments): boolean {
+function isDirect(connection: Connection, routing: Routing, args: Arguments): boolean {
   // The other databases belong to the shard that has slot 0.
-  if (connection.state.db !== 0) return router.isDirect(connection, 0);
+  if (connection.state.db !== 0) return routing.isDirect(0);
   const slot = keySlot(args.bytes, args.start[1]!, args.end[1]!);
-  if (!router.isDirect(connection, slot)) return false;
+  if (!routing.isDirect(slot)) return false;
   args.routedSlot = slot;
   return true;
 }
@@ -57,13 +58,11 @@ function isDirect(connection: Connection, router: Router, args: Arguments): bool
 export function refreshFastPath(connection: Connection): void {
   const { state, server } = connection;
   const { access, admission } = server;
-  // A link may act as a user that this shard does not know.
-  const isOpen = access.isOpen && !state.isLink;
+  const isOpen = access.isOpen && !state.port.isPreauthenticated;
   const user = isOpen ? undefined : access.users.get(state.user);
   connection.restrictedUser = user?.isAll === true ? undefined : user;
-  if (!state.isLink)
-    connection.router =
-      server.replica.store.shard.isActive || state.forwarding?.isBusy ? server.router : undefined;
+  state.routing ??= server.createRouting?.(connection);
+  connection.activeRouting = state.routing?.isActive ? state.routing : undefined;
   connection.canUseFastPath =
     state.tracker === undefined &&
     state.replyMode === "on" &&
@@ -80,9 +79,10 @@ function admitAndRoute(connection: Connection, top: Command | undefined, args: A
     malformed !== "" && top?.parsesSubcommand && command !== top
       ? admission.denialOf(connection, command ?? top, args)
       : "";
-  const routed = malformed === "" ? connection.router?.route(connection, command!, args) : undefined;
-  if (typeof routed === "boolean") return routed;
-  const decision = denial || malformed || routed || admission.decide(connection, command!, args, connection);
+  const routed = malformed === "" ? (connection.activeRouting?.route(command!, args) ?? EXECUTE) : malformed;
+  if (routed === TAKEN || routed === WAIT) return routed === TAKEN;
+  const decision =
+    denial || (routed === EXECUTE ? admission.decide(connection, command!, args, connection) : routed);
   if (decision === ADMIT) return route(connection, command!, args);
   if (decision === HOLD) {
     connection.waitForDrain();
@@ -123,8 +123,7 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   request.args = named;
   request.db = state.db;
   if (!connection.submit()) return false;
-  // The sender on a link checks which slots the reply covers.
-  if (shardScopeOf(wrapped, state.db) === "shards" && !state.isLink) connection.expectOneShard();
+  if (shardScopeOf(wrapped, state.db) === "shards") state.routing?.submittedForAllKeys?.();
   return true;
 }
 
@@ -172,5 +171,5 @@ function refuse(
   }
   if (state.transaction !== undefined) state.transaction.isBroken = true;
   else if (state.tracker !== undefined) state.tracker.isNextChosen = false;
-  out.error(refusal);
+  out.refuse(refusal);
 }

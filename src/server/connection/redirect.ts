@@ -12,7 +12,7 @@ import type { ClientContext } from "../context.ts";
  */
 export function redirection(client: ClientContext, command: Command, args: Arguments): string {
   const { server, state, request } = client;
-  if (server.settings.redirect !== "moved" || server.replica.leads || state.isLink) return "";
+  if (server.settings.redirect !== "moved" || server.replica.leads || state.port.neverRedirects) return "";
   // A message published at any member reaches the subscribers of all members.
   if (command.group === "pubsub") return "";
   const slot = command.insideMulti === "commit" ? (state.transaction?.slot ?? -1) : slotOf(command, args);

@@ -1,5 +1,4 @@
 import { limits } from "../../base/limits.ts";
-import { slotsMoving } from "../../engine/executor/slot-check.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -13,7 +12,6 @@ import { reachesThreshold } from "../stats/command-log.ts";
 import type { Stats } from "../stats/stats.ts";
 import type { ClientState } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
-import { isSlotRefusal, refusalType } from "./link-refusal.ts";
 
 /**
  * The reply buffer of a client. It also records command statistics: calls, errors, and the duration of
@@ -92,12 +90,18 @@ export class ClientReplies extends ReplyWriter {
   }
 
   override error(text: string): void {
-    if (this.#depth === 0 && text.startsWith(slotsMoving) && this.#connection.retriesBlocked(text)) return;
-    // An error at depth 0 is not the result of a running command.
-    if (this.#depth === 0 && this.#connection.state.isLink && isSlotRefusal(text)) {
-      this.errors++;
-      this.raw(Buffer.from(`${refusalType}${text}\r\n`, "latin1"));
-    } else super.error(text);
+    super.error(text);
+    this.#stats.noteError(text);
+  }
+
+  override refuse(text: string): void {
+    const encoded = this.#connection.state.port.encodeRefusal?.(text);
+    if (encoded === undefined) {
+      this.error(text);
+      return;
+    }
+    this.errors++;
+    this.raw(encoded);
     this.#stats.noteError(text);
   }
 

@@ -142,7 +142,7 @@ function propose(
     state.transaction = transaction;
     return false;
   }
-  if (transaction.isShardWide) connection.expectOneShard();
+  if (transaction.isShardWide) state.routing?.submittedForAllKeys?.();
   // Later commands wait for the reply, because a SELECT in the transaction affects them only if the
   // transaction is executed.
   if (transaction.hasLocalCommands) connection.waitForReplies();
@@ -156,9 +156,14 @@ export function abort(connection: Connection, refusal: string): void {
 
 /** Discards the transaction, with `answer` as the error. */
 export function discardWithError({ state, out }: Connection, answer: string): void {
-  state.transaction = undefined;
-  state.watched.clear();
-  out.error(answer);
+  state.endTransaction();
+  out.refuse(answer);
+}
+
+/** Replies to EXEC as if a watched key had changed. */
+export function discardAsChanged({ state, out }: Connection): void {
+  state.endTransaction();
+  out.nullArray();
 }
 
 /**
@@ -175,8 +180,7 @@ export function discard({ state, out }: ClientContext): void {
     out.error("ERR DISCARD without MULTI");
     return;
   }
-  state.transaction = undefined;
-  state.watched.clear();
+  state.endTransaction();
   out.ok();
 }
 
@@ -203,7 +207,7 @@ export function watch({ state, out, server }: ClientContext, args: Arguments): v
     out.error("ERR WATCH inside MULTI is not allowed");
     return;
   }
-  if (state.isLink) {
+  if (state.port.returnsWatchedRevisions) {
     // The client's own member keeps the revisions, so that they outlast the link and a split.
     out.array(args.count - 1);
     for (let i = 1; i < args.count; i++)

@@ -1,10 +1,13 @@
-import { crossSlot } from "../../engine/executor/slot-check.ts";
+import { assert } from "../../base/assert.ts";
+import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ownerOf } from "../../protocol/shard-map.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
-import type { ClientRouter, Connection } from "../../server/connection/connection.ts";
+import type { Connection } from "../../server/connection/connection.ts";
+import { EXECUTE, type Routing, type RoutingVerdict, TAKEN, WAIT } from "../../server/connection/routing.ts";
+import { discardAsChanged } from "../../server/connection/transactions.ts";
 import type { ShardParts } from "../parts.ts";
 import { Forwarder } from "./forwarder.ts";
 import type { Gate } from "./gate.ts";
@@ -16,189 +19,223 @@ import type { Job } from "./jobs/job.ts";
 import type { Slots } from "./jobs/single.ts";
 import { maySpread } from "./jobs/spread.ts";
 import { boundCommandOf } from "./jobs/transaction.ts";
+import { isRetryable } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
 import { Placement } from "./placement.ts";
 import { clusterRefusal, movedError } from "./redirection.ts";
 
-/** See `Router.route`. */
-type Verdict = boolean | string | undefined;
+/** The components that the routers of all clients share. */
+interface RouterParts extends ShardParts {
+  readonly gate: Gate;
+  readonly guests: Guests;
+  readonly links: Links;
+}
 
 /**
- * Routes the commands of clients. A command goes directly to this member's replica if this shard serves its
+ * Routes the commands of one client. A command goes directly to this member's replica if this shard serves its
  * slots, they are not about to move, and no forwarded command precedes it. All others go through a link, if
  * need be to this same member, because only then can they be kept in order and sent again.
  */
-export class ShardRouter implements ClientRouter {
-  readonly #parts: ShardParts;
-  readonly #gate: Gate;
-  readonly #guests: Guests;
-  readonly #links: Links;
-  readonly #placement = new Placement();
+export class ClientRouter implements Routing {
+  forwarding: Forwarder | undefined = undefined;
+  readonly #parts: RouterParts;
+  readonly #connection: Connection;
+  /** A copy of the blocking command that the replica has, in case a split moves its keys. */
+  #blocked: { readonly args: Arguments; readonly sinceMs: number } | undefined;
+  /** The number of outstanding replies up to the last one that is complete only if the cluster has one shard. */
+  #repliesOfOneShard = 0;
 
-  constructor(parts: ShardParts, { gate, guests, links }: { gate: Gate; guests: Guests; links: Links }) {
+  constructor(parts: RouterParts, connection: Connection) {
     this.#parts = parts;
-    this.#gate = gate;
-    this.#guests = guests;
-    this.#links = links;
+    this.#connection = connection;
   }
 
-  isDirect({ state }: Connection, slot: number): boolean {
-    const { first, last, split, parent } = this.#parts.own.state.ownership;
-    const isServed = slot >= first && slot < (split?.first ?? last + 1) && parent === undefined;
-    return isServed && state.forwarding?.isBusy !== true;
+  get isActive(): boolean {
+    return this.#parts.own.state.isActive || this.forwarding?.isBusy === true;
   }
 
-  route(connection: Connection, command: Command, args: Arguments): Verdict {
-    const verdict = this.#route(
-      connection,
-      command,
-      args,
-      this.#placement.locate(connection.state, command, args),
-    );
-    this.#placement.clear();
+  isDirect(slot: number): boolean {
+    return this.#parts.own.state.isStable(slot) && this.forwarding?.isBusy !== true;
+  }
+
+  route(command: Command, args: Arguments): RoutingVerdict {
+    const verdict = this.#route(command, args, placement.locate(this.#connection.state, command, args));
+    placement.clear();
     return verdict;
   }
 
-  blockAgain(connection: Connection, args: Arguments, sinceMs: number, refusal: string): void {
-    const place = this.#placement.locate(connection.state, commandOf(args), args);
-    const job = new BlockingJob(place, args, this.#parts.server.clock, sinceMs);
-    job.resumeAfter(refusal);
-    this.#forwarderOf(connection).addRefused(describe(job, connection, place));
-    place.clear();
+  submittedForAllKeys(): void {
+    if (!this.#parts.own.state.isSharded && !this.#isRedirected)
+      this.#repliesOfOneShard = this.#connection.outstandingReplies;
   }
 
-  #route(connection: Connection, command: Command, args: Arguments, place: Placement): Verdict {
+  submittedBlocking(args: Arguments): void {
+    this.#blocked = { args: args.copy(), sinceMs: this.#parts.server.clock.monotonicMs() };
+  }
+
+  answered(): void {
+    if (this.#blocked !== undefined && this.#connection.outstandingReplies === 1) this.#blocked = undefined;
+    if (this.#repliesOfOneShard === 0) return;
+    this.#repliesOfOneShard--;
+    // Part of the reply may have been sent, so an error cannot replace it.
+    if (this.#parts.own.state.isSharded && !this.#connection.isGone)
+      this.#connection.cutOff(
+        "the cluster was split during its command on all keys, which covered only one shard",
+      );
+  }
+
+  takeRefused(error: string): boolean {
+    const connection = this.#connection;
+    const blocked = this.#blocked;
+    const isRetried = this.#isRedirected ? error.startsWith(slotsMoving) : isRetryable(error);
+    if (blocked === undefined || !isRetried) return false;
+    this.#blocked = undefined;
+    // A canceled blocking command gets no reply.
+    if (connection.isClosing) {
+      connection.answered();
+      return true;
+    }
+    const place = placement.locate(connection.state, commandOf(blocked.args), blocked.args);
+    const job = new BlockingJob(place, blocked.args, this.#parts.server.clock, blocked.sinceMs);
+    job.resumeAfter(error);
+    this.#forwarder().addRefused(describe(job, connection, place));
+    place.clear();
+    return true;
+  }
+
+  #route(command: Command, args: Arguments, place: Placement): RoutingVerdict {
     const { own, server } = this.#parts;
-    const { state } = connection;
+    const { state } = this.#connection;
     // Admission control refuses the command, and must not reveal the layout first.
     if (server.mustAuthenticate(state) || server.replica.unavailability?.everything !== undefined)
-      return state.forwarding?.isBusy ? false : undefined;
-    const redirects = connection.isRedirected;
+      return this.forwarding?.isBusy ? WAIT : EXECUTE;
+    const redirects = this.#isRedirected;
     if (redirects && isShardChannelCommand(command)) {
       const refusal = clusterRefusal(this.#parts, place.span.addCommand(command, args));
       place.span.clear();
-      if (refusal !== undefined) return this.#refuse(connection, command, args, refusal);
+      if (refusal !== undefined) return this.#refuse(command, args, refusal);
     }
     const isQueued = state.transaction !== undefined && place.transaction === undefined;
-    if (place.isAnywhere) return isQueued ? undefined : this.#routeKeyless(connection, command, args);
-    if (!own.isCurrent) return this.#gate.hold(connection);
+    if (place.isAnywhere) return isQueued ? EXECUTE : this.#routeKeyless(command, args);
+    if (!own.isCurrent) return this.#parts.gate.hold(this.#connection);
     const refusal = redirects ? clusterRefusal(this.#parts, place.span, place.isNumbered) : undefined;
-    if (refusal !== undefined) return this.#refuse(connection, command, args, refusal);
-    if (isQueued) return undefined;
+    if (refusal !== undefined) return this.#refuse(command, args, refusal);
+    if (isQueued) return EXECUTE;
     const { first, last } = own.state.ownership;
     // A client that follows MOVED would repeat the transaction without its WATCH.
-    if (redirects && (place.watched.min < first || place.watched.max > last)) return failWatch(connection);
-    return this.#routeData(connection, command, args, place);
+    if (redirects && (place.watched.min < first || place.watched.max > last)) return this.#failWatch();
+    const verdict = this.#routeData(command, args, place);
+    // A transaction with a command such as CLIENT SETNAME cannot be forwarded.
+    if (verdict === EXECUTE && place.max >= 0 && !own.state.isStable(place.max))
+      assert(
+        place.transaction && boundCommandOf(place.transaction),
+        "a command on a moving slot uses a link",
+      );
+    return verdict;
   }
 
-  #routeData(connection: Connection, command: Command, args: Arguments, place: Placement): Verdict {
+  #routeData(command: Command, args: Arguments, place: Placement): RoutingVerdict {
     const { own, directory } = this.#parts;
     const { first, last, split } = own.state.ownership;
     const { min, max, transaction } = place;
     const bound = transaction && boundCommandOf(transaction);
-    if (bound !== undefined && !own.state.isSharded) return this.#direct(connection, command, args);
-    if (place.isShardWide && this.#spansShards(connection, place))
+    if (bound !== undefined && !own.state.isSharded) return this.#direct(command, args);
+    if (place.isShardWide && this.#spansShards(place))
       return transaction === undefined || !own.state.isSharded
-        ? this.#forward(connection, command, args, transaction && { min: first, max: last })
-        : this.#refuse(connection, command, args, crossSlot);
+        ? this.#forward(command, args, transaction && { min: first, max: last })
+        : this.#refuse(command, args, crossSlot);
     const isOwn = min >= first && max <= last;
     const isMoving = split !== undefined && (max >= split.first || place.isShardWide);
-    const isEarly = connection.state.forwarding?.isBusy === true && command.route !== "local";
-    if (isOwn && (bound !== undefined || !(isMoving || isEarly)))
-      return this.#direct(connection, command, args);
-    const spreads = maySpread(place.command) && !connection.isRedirected;
+    const isEarly = this.forwarding?.isBusy === true && command.route !== "local";
+    if (isOwn && (bound !== undefined || !(isMoving || isEarly))) return this.#direct(command, args);
+    const spreads = maySpread(place.command) && !this.#isRedirected;
     const isDivided = !isOwn && !spreads && max > ownerOf(directory.map, min)!.last;
-    if (isDivided && !place.isNumbered) return this.#refuse(connection, command, args, crossSlot);
+    if (isDivided && !place.isNumbered) return this.#refuse(command, args, crossSlot);
     if (bound !== undefined)
       return `ERR '${bound.fullName}' cannot be part of a transaction on the keys of another shard: send it on its own`;
     // A link cannot carry push messages.
-    if (command.name === "watchkeys")
-      return this.#refuse(connection, command, args, movedError(directory.map, min));
-    if (max < 0) return this.#forward(connection, command, args, { min: first, max: first });
+    if (command.name === "watchkeys") return this.#refuse(command, args, movedError(directory.map, min));
+    if (max < 0) return this.#forward(command, args, { min: first, max: first });
     // A numbered write may have been applied before a split separated its keys. Each of their shards then has its reply.
-    return this.#forward(connection, command, args, { min, max: place.isNumbered && !spreads ? min : max });
+    return this.#forward(command, args, { min, max: place.isNumbered && !spreads ? min : max });
   }
 
   /** WAIT concerns the shards that the client has written to. All other commands without keys are executed here. */
-  #routeKeyless(connection: Connection, command: Command, args: Arguments): Verdict {
+  #routeKeyless(command: Command, args: Arguments): RoutingVerdict {
     const { own } = this.#parts;
     const isWait = command.fullName === "wait" || command.fullName === "waitaof";
-    const written = isWait
-      ? (connection.state.forwarding as Forwarder | undefined)?.writtenShards
-      : undefined;
-    if (written === undefined || written.size === 0) return this.#direct(connection, command, args);
-    return this.#submit(connection, command, args, () =>
-      describe(new WaitJob(bytesOf(args), [own.number, ...written]), connection, this.#placement),
+    const written = isWait ? this.forwarding?.writtenShards : undefined;
+    if (written === undefined || written.size === 0) return this.#direct(command, args);
+    return this.#submit(command, args, () =>
+      describe(new WaitJob(bytesOf(args), [own.number, ...written]), this.#connection, placement),
     );
   }
 
-  #direct(connection: Connection, command: Command, args: Arguments): Verdict {
-    const { forwarding, transaction } = connection.state;
+  #direct(command: Command, args: Arguments): RoutingVerdict {
+    const { transaction } = this.#connection.state;
     const isPrompt = transaction === undefined && this.#parts.server.isPrompt(command);
-    if (forwarding?.isBusy && !isPrompt) return false;
-    return command.wrappedCommandAt === undefined ? undefined : this.#guests.admit(connection, command, args);
+    if (this.forwarding?.isBusy && !isPrompt) return WAIT;
+    return this.#parts.guests.admit(this.#connection, command, args);
   }
 
-  #forward(connection: Connection, command: Command, args: Arguments, slots: Slots | undefined): Verdict {
-    return this.#submit(connection, command, args, () =>
-      createJob(this.#parts, connection, this.#placement, args, slots),
+  #forward(command: Command, args: Arguments, slots: Slots | undefined): RoutingVerdict {
+    return this.#submit(command, args, () =>
+      createJob(this.#parts, this.#connection, placement, args, slots),
     );
   }
 
-  #submit(connection: Connection, command: Command, args: Arguments, create: () => Job): Verdict {
-    const { state } = connection;
-    const forwarder = this.#forwarderOf(connection);
+  #submit(command: Command, args: Arguments, create: () => Job): RoutingVerdict {
+    const forwarder = this.#forwarder();
     // The replica writes its replies directly, so they must all be written before the first forwarded one.
-    if (connection.isWaiting && !forwarder.isBusy) return false;
+    if (this.#connection.isWaiting && !forwarder.isBusy) return WAIT;
     if (forwarder.isFull) forwarder.hold();
     const decision = forwarder.isFull
       ? HOLD
-      : this.#parts.server.admission.decideForwarded(connection, command, args);
-    if (decision === HOLD) connection.waitForDrain();
-    if (decision !== ADMIT) return decision === HOLD ? false : decision;
+      : this.#parts.server.admission.decideForwarded(this.#connection, command, args);
+    if (decision === HOLD) this.#connection.waitForDrain();
+    if (decision !== ADMIT) return decision === HOLD ? WAIT : decision;
     const job = create();
-    if (job.isExclusive && connection.isWaiting) return false;
-    if (state.transaction !== undefined) {
-      state.transaction = undefined;
-      state.watched.clear();
-    }
-    state.lastCommand = command.fullName;
-    connection.forwarded(job.mayBlock);
+    if (job.isExclusive && this.#connection.isWaiting) return WAIT;
+    this.#connection.forwarded(command, job.mayBlock);
     forwarder.add(job);
-    if (job.isExclusive) connection.waitForReplies();
-    return true;
+    if (job.isExclusive) this.#connection.waitForReplies();
+    return TAKEN;
   }
 
   /** As in Redis, a missing permission is reported before a redirection. */
-  #refuse(connection: Connection, command: Command, args: Arguments, error: string): Verdict {
-    if (connection.isWaiting) return false;
-    return this.#parts.server.admission.denialOf(connection, command, args) || error;
+  #refuse(command: Command, args: Arguments, error: string): RoutingVerdict {
+    if (this.#connection.isWaiting) return WAIT;
+    return this.#parts.server.admission.denialOf(this.#connection, command, args) || error;
   }
 
   /** Whether a command such as DBSIZE concerns all shards. Redis Cluster clients add up the replies of all shards. */
-  #spansShards(connection: Connection, { command }: Placement): boolean {
-    const isSummed = connection.state.isClusterAware && summedCommands.has(command.fullName);
-    return !connection.isRedirected && !isSummed;
+  #spansShards({ command }: Placement): boolean {
+    const isSummed = this.#connection.state.isClusterAware && summedCommands.has(command.fullName);
+    return !this.#isRedirected && !isSummed;
   }
 
-  #forwarderOf(connection: Connection): Forwarder {
-    connection.state.forwarding ??= new Forwarder(this.#parts, this.#links, connection);
-    return connection.state.forwarding as Forwarder;
+  /** Whether the client gets MOVED for the keys of other shards, instead of having its commands forwarded. */
+  get #isRedirected(): boolean {
+    return (
+      this.#parts.server.settings.redirect === "moved" && this.#connection.stream.ignoresRedirects !== true
+    );
+  }
+
+  #forwarder(): Forwarder {
+    this.forwarding ??= new Forwarder(this.#parts, this.#parts.links, this.#connection);
+    return this.forwarding;
+  }
+
+  #failWatch(): RoutingVerdict {
+    if (this.#connection.isWaiting) return WAIT;
+    discardAsChanged(this.#connection);
+    return TAKEN;
   }
 }
 
+const placement = new Placement();
 const summedCommands: ReadonlySet<string> = new Set(["dbsize", "scan", "keys"]);
 
 function isShardChannelCommand({ group, firstKey }: Command): boolean {
   return group === "pubsub" && firstKey > 0;
-}
-
-/** Replies to EXEC as if a watched key had changed. */
-function failWatch(connection: Connection): boolean {
-  const { state, out } = connection;
-  if (connection.isWaiting) return false;
-  state.transaction = undefined;
-  state.watched.clear();
-  out.nullArray();
-  return true;
 }

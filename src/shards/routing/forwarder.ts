@@ -1,10 +1,11 @@
+import { assert } from "../../base/assert.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { pause } from "../../platform/clock.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { Invalidation } from "../../pubsub/invalidation.ts";
 import type { Connection } from "../../server/connection/connection.ts";
-import type { Forwarding } from "../../server/shards.ts";
+import type { Forwarding } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Job } from "./jobs/job.ts";
 import { Lane, type LaneOwner } from "./lane.ts";
@@ -43,6 +44,8 @@ export class Forwarder implements Forwarding, LaneOwner {
   /** The size of the complete replies that wait for an earlier one. */
   #replyBytes = 0;
   #mustRetry = false;
+  /** Whether a retry is scheduled or running. */
+  #isRetrying = false;
   /** The shards that have refused a command since the last retry. Undefined stands for a gap in the map. */
   readonly #doubted = new Set<number | undefined>();
   /** The number of retries since the last reply. */
@@ -80,13 +83,16 @@ export class Forwarder implements Forwarding, LaneOwner {
   }
 
   add(job: Job): void {
-    if (!this.isBusy) this.#map = this.#parts.directory.map;
+    assert(!this.#mustRetry, "no command is accepted between a refusal and its retry");
+    assert(!(job.mayBlock && this.isBusy), "a blocking command is the only outstanding one");
+    if (!this.isBusy) this.#updateMap();
     this.#enqueue(job);
     this.#send(job);
   }
 
   /** Adds a job that a shard has already refused. */
   addRefused(job: Job): void {
+    assert(!this.isBusy, "no command is forwarded while the replica has one of the same client");
     this.#enqueue(job);
     this.#mustRetry = true;
     this.#retrySoon();
@@ -151,6 +157,11 @@ export class Forwarder implements Forwarding, LaneOwner {
     );
   }
 
+  #updateMap(): void {
+    assert(this.#lanes.size === 0, "the map is replaced only while no command is outstanding");
+    this.#map = this.#parts.directory.map;
+  }
+
   #enqueue(job: Job): void {
     const nowMs = this.#parts.server.coarseMs;
     if (this.#held !== undefined && nowMs - this.#held.failedMs > pipelineGapMs) this.#held = undefined;
@@ -206,6 +217,8 @@ export class Forwarder implements Forwarding, LaneOwner {
 
   /** The first retry is immediate, because a shard holds commands until its split is decided. */
   #retrySoon(): void {
+    if (this.#isRetrying) return;
+    this.#isRetrying = true;
     const { server, directory } = this.#parts;
     const retries = this.#retries++;
     const doubted = [...this.#doubted];
@@ -222,13 +235,14 @@ export class Forwarder implements Forwarding, LaneOwner {
   }
 
   #retry(): void {
-    const { server, directory } = this.#parts;
+    assert(this.#outstanding === 0, "refused commands are sent again only after all others have returned");
+    const { server } = this.#parts;
     const { writeTimeoutMs } = server.settings;
     const lateMs =
       server.clock.monotonicMs() - (server.replica.pauses?.extend(writeTimeoutMs) ?? writeTimeoutMs);
     // A command may have spent its time at a member that has failed since, so the first retry is always made.
     const mayTimeOut = this.#retries > 1;
-    this.#map = directory.map;
+    this.#updateMap();
     this.#mustRetry = false;
     for (const job of [...this.#jobs]) {
       if (job.reply !== undefined) continue;
@@ -239,6 +253,7 @@ export class Forwarder implements Forwarding, LaneOwner {
       this.#settle(job);
       if (job.reply === undefined) this.#mustRetry = true;
     }
+    this.#isRetrying = false;
     this.#deliver();
     if (this.#mustRetry && this.#outstanding === 0) this.#retrySoon();
   }

@@ -1,4 +1,5 @@
 import type { Connection } from "../../server/connection/connection.ts";
+import { WAIT } from "../../server/connection/routing.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 
 const notServed =
@@ -23,8 +24,8 @@ export class Gate implements ShardTask {
     this.#parts = parts;
     own.state.listen(() => {
       const { split } = own.state.ownership;
-      if (split?.founders === undefined || split.ticket === this.#frozenTicket) return;
-      this.#frozenTicket = split.ticket;
+      if (own.state.phase !== "frozen" || split!.ticket === this.#frozenTicket) return;
+      this.#frozenTicket = split!.ticket;
       this.freezes++;
       // This member will not see the changes of the moved keys, so no client may keep them cached.
       server.replica.store.events.onEmptyFlush?.();
@@ -39,14 +40,14 @@ export class Gate implements ShardTask {
     return (isCutOff || (unavailability ?? stall) !== undefined) && !own.leads && own.info.members.length > 1;
   }
 
-  /** Holds a connection's command, and returns false. After the write timeout it returns an error instead. */
-  hold(connection: Connection): false | string {
+  /** Holds a connection's command. After the write timeout it returns an error instead. */
+  hold(connection: Connection): typeof WAIT | string {
     const { clock, settings } = this.#parts.server;
     const sinceMs = this.#held.get(connection) ?? clock.monotonicMs();
     this.#held.set(connection, sinceMs);
     if (clock.monotonicMs() - sinceMs > settings.writeTimeoutMs) return notServed;
     connection.waitForDrain();
-    return false;
+    return WAIT;
   }
 
   tick(): void {
@@ -54,7 +55,7 @@ export class Gate implements ShardTask {
     const isLeaderless = own.state.isSharded && !own.leads && own.leaderPeer === undefined;
     this.#leaderlessSinceMs = isLeaderless ? (this.#leaderlessSinceMs ?? server.coarseMs) : undefined;
     if (this.#held.size === 0) return;
-    const isOpen = own.isCurrent && own.state.ownership.split?.founders === undefined;
+    const isOpen = own.isCurrent && own.state.phase !== "frozen";
     for (const connection of this.#held.keys()) {
       if (isOpen || connection.isGone) this.#held.delete(connection);
       connection.drain();

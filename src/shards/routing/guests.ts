@@ -4,6 +4,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { catchUp } from "../../replica/caller.ts";
 import type { Connection } from "../../server/connection/connection.ts";
+import { EXECUTE, type RoutingVerdict, WAIT } from "../../server/connection/routing.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 
 /** How long the failure to open a guest session is remembered, for the other commands of the same pipeline. */
@@ -21,21 +22,19 @@ export class Guests implements ShardTask {
     parts.requests.onAction("session", ({ id }) => this.#describe(Number(id)));
   }
 
-  /**
-   * Checks the session of a SESSION ID command that this shard is about to execute. Returns undefined if the
-   * command can continue, false if it has to wait, or an error.
-   */
-  admit(connection: Connection, command: Command, args: Arguments): false | string | undefined {
+  /** Checks the session of a command that this shard is about to execute, if it has the prefix SESSION ID. */
+  admit(connection: Connection, command: Command, args: Arguments): RoutingVerdict {
+    if (command.wrappedCommandAt === undefined) return EXECUTE;
     const { own, server } = this.#parts;
     const id = Number(args.integer(2));
     const origin = Number.isSafeInteger(id) ? (own.state.shardOfSession(id) ?? own.number) : own.number;
-    if (origin === own.number || server.replica.store.hasSession(id)) return undefined;
+    if (origin === own.number || server.replica.store.hasSession(id)) return EXECUTE;
     const refusal = server.admission.denialOf(connection, command, args) || this.#refusals.get(id)?.error;
     if (refusal !== undefined) return refusal;
     if (!this.#opening.has(id)) void this.#openAndWake(id, origin);
     this.#opening.get(id)!.add(connection);
     connection.waitForDrain();
-    return false;
+    return WAIT;
   }
 
   tick(): void {

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
@@ -5,12 +6,20 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { unblockLocal, unblockWaiting } from "../../server/commands/client/client.ts";
 import { Transaction } from "../../server/connection/client-state.ts";
-import type { Connection, Port, Router } from "../../server/connection/connection.ts";
+import type { Connection, Port } from "../../server/connection/connection.ts";
 import { dispatch, refreshFastPath } from "../../server/connection/dispatch.ts";
+import { EXECUTE, type Routing, type RoutingVerdict, WAIT } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Gate } from "./gate.ts";
 import type { Guests } from "./guests.ts";
-import { linkCommand, linkService, memberUnfit, probeFrame } from "./link-protocol.ts";
+import {
+  isRetryable,
+  linkCommand,
+  linkService,
+  memberUnfit,
+  probeFrame,
+  refusalType,
+} from "./link-protocol.ts";
 import type { Acceptor } from "./pipe.ts";
 import { Placement } from "./placement.ts";
 import { movedError } from "./redirection.ts";
@@ -19,9 +28,7 @@ import { movedError } from "./redirection.ts";
 export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Acceptor {
   const { server, network, requests } = parts;
   const accept = (stream: Stream, isRemote: boolean): Connection => {
-    const port = new LinkPort(parts, gate, guests, isRemote);
-    const connection = server.acceptLink(port, stream);
-    connection.router = port;
+    const { connection } = new LinkPort(parts, { gate, guests }, stream, isRemote);
     connection.state.name = "kvorum-link";
     server.access.logIn(connection.state, defaultUser);
     return connection;
@@ -29,7 +36,7 @@ export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Accep
   network.onTunnel(linkService, (stream) => accept(stream, true));
   requests.onAction("unblock", async ({ id, isError }) => {
     const link = server.clients.get(Number(id));
-    if (!link?.state.isLink) return { outcome: false };
+    if (!(link?.state.port instanceof LinkPort)) return { outcome: false };
     if (unblockLocal(link, isError === true)) return { outcome: true };
     return { outcome: link.mayWait && (await unblockWaiting(link, isError === true)) };
   });
@@ -44,8 +51,14 @@ export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Accep
  * - During a split, each moving slot has at most one outstanding command.
  * - After a freeze or `memberUnfit`, all commands are refused until the sender has seen that and sends LINK RESUME.
  */
-class LinkPort implements Port, Router {
+class LinkPort implements Port, Routing {
   readonly inlineProtocol = "redis";
+  readonly isPreauthenticated = true;
+  readonly neverRedirects = true;
+  readonly ignoresIdleTimeout = true;
+  readonly returnsWatchedRevisions = true;
+  readonly isActive = true;
+  readonly connection: Connection;
   readonly #parts: ShardParts;
   readonly #gate: Gate;
   readonly #guests: Guests;
@@ -68,11 +81,18 @@ class LinkPort implements Port, Router {
   readonly #onAnswer: (() => void)[] = [];
   readonly #onNextAnswer: (() => void)[] = [];
 
-  constructor(parts: ShardParts, gate: Gate, guests: Guests, isRemote: boolean) {
+  constructor(
+    parts: ShardParts,
+    { gate, guests }: { gate: Gate; guests: Guests },
+    stream: Stream,
+    isRemote: boolean,
+  ) {
     this.#parts = parts;
     this.#isRemote = isRemote;
     this.#gate = gate;
     this.#guests = guests;
+    this.connection = parts.server.acceptLink(this, stream);
+    this.connection.state.routing = this;
   }
 
   dispatch(connection: Connection, args: Arguments): boolean {
@@ -103,35 +123,42 @@ class LinkPort implements Port, Router {
     connection.progressed();
   }
 
-  isDirect(_connection: Connection, slot: number): boolean {
-    const { first, last, split } = this.#parts.own.state.ownership;
-    return (
-      !this.#isUnfit() &&
-      this.#freezes === this.#gate.freezes &&
-      slot >= first &&
-      slot < (split?.first ?? last + 1)
-    );
+  encodeRefusal(error: string): Buffer | undefined {
+    return isRetryable(error) ? Buffer.from(`${refusalType}${error}\r\n`, "latin1") : undefined;
   }
 
-  route(connection: Connection, command: Command, args: Arguments): false | string | undefined {
+  isDirect(slot: number): boolean {
+    return !this.#isUnfit() && this.#freezes === this.#gate.freezes && this.#parts.own.state.isStable(slot);
+  }
+
+  route(command: Command, args: Arguments): RoutingVerdict {
+    const { connection } = this;
     const { state } = connection;
     const place = placement.locate(state, command, args);
     const isQueued = state.transaction !== undefined && place.transaction === undefined;
     // An unfit member also refuses queued commands and their EXEC, so that the whole transaction is sent again.
     this.#wasUnfit = this.#isUnfit();
     const isAnywhere = isQueued || place.isAnywhere;
-    const verdict = this.#wasUnfit ? memberUnfit : isAnywhere ? undefined : this.#check(connection, place);
+    const verdict = this.#wasUnfit ? memberUnfit : isAnywhere ? EXECUTE : this.#check(connection, place);
     place.clear();
-    return (
-      verdict ??
-      (command.wrappedCommandAt === undefined ? undefined : this.#guests.admit(connection, command, args))
-    );
+    if (verdict !== EXECUTE) return verdict;
+    if (!isAnywhere) this.#assertOrder(place.max);
+    return this.#guests.admit(connection, command, args);
+  }
+
+  /** Asserts the two rules for a command that is about to be executed. `slot` is its highest. */
+  #assertOrder(slot: number): void {
+    const { phase, ownership } = this.#parts.own.state;
+    assert(this.#freezes === this.#gate.freezes, "after a freeze, a link executes nothing until LINK RESUME");
+    if (ownership.split === undefined || slot < ownership.split.first) return;
+    const isClaimed = this.#ticket === ownership.split.ticket && this.#busySlots?.has(slot) !== false;
+    assert(phase === "preparing" && isClaimed, "a command on a moving slot has claimed it before the freeze");
   }
 
   #check(
     connection: Connection,
     { min, max, isShardWide, isNumbered, transaction }: Placement,
-  ): false | string | undefined {
+  ): RoutingVerdict {
     const { own, directory } = this.#parts;
     const { first, last, split } = own.state.ownership;
     if (this.#freezes !== this.#gate.freezes) return slotsMoving;
@@ -139,8 +166,8 @@ class LinkPort implements Port, Router {
     // The engine may have the reply to a numbered write from before a split separated its keys.
     if (max > last && !isNumbered) return crossSlot;
     if (transaction !== undefined && this.#transactionSlot > last) return crossSlot;
-    if (split === undefined || (max < split.first && !isShardWide)) return undefined;
-    if (split.founders !== undefined) return this.#gate.hold(connection);
+    if (split === undefined || (max < split.first && !isShardWide)) return EXECUTE;
+    if (own.state.phase === "frozen") return this.#gate.hold(connection);
     return this.#claim(connection, split.ticket, min === max && !isShardWide ? min : undefined);
   }
 
@@ -149,15 +176,15 @@ class LinkPort implements Port, Router {
   }
 
   /** Lets a command use a moving slot, by default all of them, unless an outstanding command does. */
-  #claim(connection: Connection, ticket: number, slot: number | undefined): false | undefined {
+  #claim(connection: Connection, ticket: number, slot: number | undefined): RoutingVerdict {
     if (!connection.isWaiting) {
       this.#busySlots = new Set();
       this.#ticket = ticket;
     } else if (ticket !== this.#ticket || slot === undefined || this.#busySlots?.has(slot) !== false)
-      return false;
+      return WAIT;
     if (slot === undefined) this.#busySlots = undefined;
     else this.#busySlots?.add(slot);
-    return undefined;
+    return EXECUTE;
   }
 
   #control(connection: Connection, args: Arguments): boolean {
@@ -185,9 +212,9 @@ class LinkPort implements Port, Router {
   #open(connection: Connection, shard: number): boolean {
     const { own } = this.#parts;
     const isOwn = own.number === shard;
-    const { parent, split } = own.state.ownership;
-    const isAboutToServe = isOwn ? parent !== undefined : split?.shard === shard;
-    if (isAboutToServe && this.#gate.hold(connection) === false) return false;
+    const { split } = own.state.ownership;
+    const isAboutToServe = isOwn ? own.state.phase === "awaitingRelease" : split?.shard === shard;
+    if (isAboutToServe && this.#gate.hold(connection) === WAIT) return false;
     this.#freezes = this.#gate.freezes;
     this.#shard = shard;
     if (isOwn && own.isCurrent) connection.out.integer(connection.state.id);

@@ -1,4 +1,4 @@
-import { slotsMoving } from "../../engine/executor/slot-check.ts";
+import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
 import type { Watched } from "../../engine/executor/transaction.ts";
 import { type CallArgument, encodeCall } from "../../replica/caller.ts";
 import type { ClientContext } from "../../server/context.ts";
@@ -21,6 +21,17 @@ export const linkCommand = "link";
 
 /** The name of the tunnel service, which changes with any incompatible change of this protocol. */
 export const linkService = "commands";
+
+/**
+ * Replaces the "-" of an error with which a shard refuses a command's slots. The sender then sends the command
+ * again. A script can return the same text after it has written, but not this reply type.
+ */
+export const refusalType = "?";
+
+/** Whether a refused command may succeed at another shard, or after a split. */
+export function isRetryable(refusal: string): boolean {
+  return refusal.startsWith(slotsMoving) || refusal === crossSlot || refusal.startsWith("MOVED ");
+}
 
 /** The refusal by a member that cannot serve its shard at the moment. Like a freeze, it lasts until LINK RESUME. */
 export const memberUnfit: string = `${slotsMoving} at another member`;

@@ -110,7 +110,7 @@ export class Links implements ShardTask {
   #connectToLearners(): void {
     const { own } = this.#parts;
     const { split } = own.state.ownership;
-    if (split === undefined || split.founders !== undefined) return;
+    if (split === undefined || own.state.phase !== "preparing") return;
     const learners = own.splitLearners.filter((learner) => learner.split === split.ticket);
     const learner = learners.find(({ id }) => id === this.#neighborIn(split.shard)) ?? learners[0];
     const clients = Math.min(this.#memberAt(this.#linksTo(own.number), "").size, spareLinksMax);

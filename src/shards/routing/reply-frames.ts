@@ -1,4 +1,4 @@
-import { refusalType } from "../../server/connection/link-refusal.ts";
+import { refusalType } from "./link-protocol.ts";
 
 const REFUSAL = refusalType.charCodeAt(0);
 const LF = 10;

@@ -1,5 +1,5 @@
 import type { ShardParts, ShardTask } from "../parts.ts";
-import { ShardRouter } from "./client-router.ts";
+import { ClientRouter } from "./client-router.ts";
 import { Gate } from "./gate.ts";
 import { Guests } from "./guests.ts";
 import { serveLinks } from "./link-port.ts";
@@ -10,6 +10,7 @@ export function routingTasks(parts: ShardParts): ShardTask[] {
   const gate = new Gate(parts);
   const guests = new Guests(parts);
   const links = new Links(parts, serveLinks(parts, gate, guests));
-  parts.server.router = new ShardRouter(parts, { gate, guests, links });
+  const shared = { ...parts, gate, guests, links };
+  parts.server.createRouting = (connection) => new ClientRouter(shared, connection);
   return [gate, guests, links];
 }

@@ -39,6 +39,11 @@ export class WaitingClients implements Callers {
     this.engine.run("KVORUM", "CONFIRM", id, this.engine.engine.waiters.find(id)!.offer!.revision);
   }
 
+  dismissed(waiter: { readonly id: number }, error: string): void {
+    this.outOf().error(error);
+    this.answered(waiter);
+  }
+
   offered(): void {}
 
   outOf(): ReplyWriter {

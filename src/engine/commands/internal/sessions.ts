@@ -36,7 +36,7 @@ function open(x: Execution): void {
   }
   const { state } = x;
   // If the split is canceled, the next attempt gets the same shard number and could issue the same IDs.
-  const refusal = state.shard.ownership.parent === undefined ? state.sessions.openRefusal : slotsMoving;
+  const refusal = state.shard.phase !== "awaitingRelease" ? state.sessions.openRefusal : slotsMoving;
   if (refusal !== "") {
     x.out.error(refusal);
     return;

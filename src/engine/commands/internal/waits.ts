@@ -4,6 +4,7 @@ import { commandOf } from "../../../protocol/commands/table.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { waitPrefixLength } from "../../executor/item-words.ts";
+import { slotRefusal } from "../../executor/slot-check.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
 import { awaitedKey } from "../../state/waiters/waiter.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
@@ -45,7 +46,10 @@ function wait(x: Execution): void {
   const term = commandAt > 4 ? numberAt(args, 6) : 0;
   inner.takeRest(args, commandAt);
   state.waiters.caller = { member: args.text(2), deadline, session: 0, sequence: 0, term, seen };
-  x.executor.executeWithin(commandOf(inner), inner, out);
+  const command = commandOf(inner);
+  const refusal = state.shard.isActive ? slotRefusal(state, command, inner, x.db) : "";
+  if (refusal === "") x.executor.executeWithin(command, inner, out);
+  else state.waiters.refusal = refusal;
   state.waiters.caller = undefined;
   inner.clear();
 }

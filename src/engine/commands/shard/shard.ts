@@ -48,7 +48,7 @@ function finish(x: Execution, isDone: boolean): void {
 function sweep(x: Execution): void {
   const { shard, keyspaces } = x.state;
   const keyspace = keyspaces[0]!;
-  let hash = shard.ownership.parent === undefined ? (shard.ownership.sweepAt ?? -1) : -1;
+  let hash = shard.phase !== "awaitingRelease" ? (shard.ownership.sweepAt ?? -1) : -1;
   if (hash < 0) {
     x.out.integer(0);
     return;

@@ -58,7 +58,7 @@ function freeze({ state, args }: Execution, ticket: number): boolean | string {
   const plan = args.count === 5 ? parseJson(args.copyOf(4).toString(), isFreeze) : undefined;
   if (plan === undefined) return syntaxError;
   if (split?.ticket !== ticket) return false;
-  if (split.founders !== undefined) return true;
+  if (shard.phase === "frozen") return true;
   const frozen: Split = { ...split, founders: plan.founders, location: plan.child };
   shard.locate(plan.parent);
   shard.update({ split: frozen, sessionFloor });
@@ -132,6 +132,5 @@ function dismiss({ waiters }: State, waiter: Waiter): void {
   const { args, endKey } = waiter;
   const error = args.is(0, "xread") ? streamsMoving + args.copiesOf().slice(endKey).join(" ") : slotsMoving;
   waiters.remove(waiter);
-  waiters.callers.outOf(waiter).error(error);
-  waiters.callers.answered(waiter);
+  waiters.callers.dismissed(waiter, error);
 }

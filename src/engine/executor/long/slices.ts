@@ -95,7 +95,7 @@ function restart(own: SlicedExecution, handler: Handler): boolean {
   const { hits, misses } = out;
   // The keys may have changed because a split has moved them, and this shard is deleting its copies.
   const refusal = own.state.shard.isActive ? slotRefusal(own.state, own.command, own.args, own.db) : "";
-  if (refusal !== "") return own.fail(refusal);
+  if (refusal !== "") return own.refuse(refusal);
   own.elementsPerSlice *= 4;
   own.work = 0;
   own.followDatabase();
@@ -170,6 +170,12 @@ class SlicedExecution implements Execution {
   /** Ends a job that has written nothing yet with an error. Returns true. */
   fail(error: string): boolean {
     this.#client.error(error);
+    return true;
+  }
+
+  /** Ends a read whose slots this shard no longer serves. */
+  refuse(error: string): boolean {
+    this.#client.refuse(error);
     return true;
   }
 

@@ -23,6 +23,22 @@ export interface Ownership {
   readonly endedSessions?: Readonly<Record<number, number>> | undefined;
 }
 
+/**
+ * The part that a shard has in a split:
+ *
+ *     serving ─PREPARE─► preparing ─FREEZE─► frozen ─RELEASE─► serving              the parent
+ *                                              └─FORK─► awaitingRelease ─ADOPT─► serving   the new shard
+ *
+ * CANCEL returns the parent to `serving`.
+ */
+export type ShardPhase = "serving" | "preparing" | "frozen" | "awaitingRelease";
+
+export function phaseOf({ split, parent }: Ownership): ShardPhase {
+  if (parent !== undefined) return "awaitingRelease";
+  if (split === undefined) return "serving";
+  return split.founders === undefined ? "preparing" : "frozen";
+}
+
 /** A split that moves the slots from `first` on to the new shard `shard`. */
 export interface Split {
   readonly ticket: number;

@@ -4,12 +4,14 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
 import { ForeignSize, slotOfRecord } from "./foreign-size.ts";
-import { type Ownership, type Split, unsplit } from "./ownership.ts";
+import { type Ownership, phaseOf, type ShardPhase, type Split, unsplit } from "./ownership.ts";
 
 /** What the layers above the engine may read of a shard's state. */
 export type ShardView = Pick<
   ShardState,
   | "ownership"
+  | "phase"
+  | "isStable"
   | "locations"
   | "isSharded"
   | "isActive"
@@ -26,6 +28,7 @@ export type ShardView = Pick<
  */
 export class ShardState {
   ownership: Ownership = unsplit;
+  phase: ShardPhase = "serving";
   /** All shards that this one knows of, including itself, sorted by first slot. Empty until the first split. */
   locations: readonly ShardLocation[] = [];
   /** Whether the cluster has several shards. */
@@ -92,6 +95,12 @@ export class ShardState {
     return parent === undefined && current?.ticket === split?.ticket ? split : undefined;
   }
 
+  /** Whether this shard serves a slot, and no split is about to move it. */
+  isStable(slot: number): boolean {
+    const { first, last, split } = this.ownership;
+    return slot >= first && slot < (split?.first ?? last + 1) && this.phase !== "awaitingRelease";
+  }
+
   /** Whether a record is a copy of a key that now belongs to another shard. Readers must ignore it. */
   isForeign(keyspace: Keyspace, handle: number): boolean {
     if (!this.hasForeignKeys || keyspace.db !== 0) return false;
@@ -147,6 +156,7 @@ export class ShardState {
     this.ownership = texts[0] === "" ? unsplit : JSON.parse(texts[0]);
     this.#loaded = texts;
     const { first, last, split, sweepAt } = this.ownership;
+    this.phase = phaseOf(this.ownership);
     this.isSharded = first !== unsplit.first || last !== unsplit.last;
     this.isActive = this.isSharded || split !== undefined;
     this.hasForeignKeys = sweepAt !== undefined;

@@ -12,6 +12,8 @@ export interface Callers {
   answered(waiter: Waiter): void;
   /** Called when a waiter was removed without a reply, because its member or client seemed to be gone. */
   removed(waiter: Waiter): void;
+  /** Called when a waiter was removed without a reply, because a split is moving its keys. */
+  dismissed(waiter: Waiter, error: string): void;
   /** Called when a waiter has received an offer, which its member must confirm. */
   offered(waiter: Waiter): void;
 }
@@ -19,4 +21,10 @@ export interface Callers {
 const nowhere: ReplyWriter = new ReplyWriter();
 nowhere.muted = true;
 
-export const noCallers: Callers = { outOf: () => nowhere, answered() {}, removed() {}, offered() {} };
+export const noCallers: Callers = {
+  outOf: () => nowhere,
+  answered() {},
+  removed() {},
+  dismissed() {},
+  offered() {},
+};

@@ -88,6 +88,8 @@ export class Waiters {
    * which client is waiting.
    */
   begun = 0;
+  /** Local: why this shard has refused the slots of the last blocking command. The replica reports and resets it. */
+  refusal: string | undefined = undefined;
   /**
    * Set when a blocked XREADGROUP is retried and finds nothing: the cluster time at which it can claim a
    * pending entry, or Infinity.

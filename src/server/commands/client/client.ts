@@ -192,7 +192,8 @@ export function unblockWaiting(
   { state, server, request }: ClientContext,
   isError: boolean,
 ): Promise<boolean | string> {
-  if (state.forwarding?.isBusy) return state.forwarding.unblock(isError);
+  const forwarding = state.routing?.forwarding;
+  if (forwarding?.isBusy) return forwarding.unblock(isError);
   return new Promise((resolve) => server.replica.waiting.unblock(request.origin, isError, resolve));
 }
 

@@ -1,0 +1,45 @@
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+
+/** The connection executes the command as it would without shards. */
+export const EXECUTE = 0;
+/** The command has to wait, and is decoded again later. */
+export const WAIT = 1;
+/** Routing has taken the command, and writes its reply. */
+export const TAKEN = 2;
+/** The result of routing. A string refuses the command and is the error reply. */
+export type RoutingVerdict = typeof EXECUTE | typeof WAIT | typeof TAKEN | string;
+
+/** Decides which shard executes the commands of one connection. src/shards/routing implements this. */
+export interface Routing {
+  /** Whether commands must pass `isDirect` or `route`. If not, this member's replica serves all of them. */
+  readonly isActive: boolean;
+  /** Undefined until the first command is forwarded. */
+  readonly forwarding?: Forwarding | undefined;
+  /** Whether a single-key command (`Command.isPlain`) may take the fast path to this member's replica. */
+  isDirect(slot: number): boolean;
+  /** Routes a well-formed command. */
+  route(command: Command, args: Arguments): RoutingVerdict;
+  /** Called after a command that concerns all keys, such as KEYS, was submitted to this member's replica. */
+  submittedForAllKeys?(): void;
+  /** Called after a blocking command was submitted to this member's replica. */
+  submittedBlocking?(args: Arguments): void;
+  /** Called for each outstanding reply once it is written. */
+  answered?(): void;
+  /** Offers the blocking command that the replica has refused. Returns true if routing will write its reply. */
+  takeRefused?(error: string): boolean;
+}
+
+/** The commands of one client that were sent to a shard through a link. */
+export interface Forwarding {
+  /** Whether replies are outstanding. No other command of the client may be submitted meanwhile. */
+  readonly isBusy: boolean;
+  /** The memory of the outstanding commands, and of replies that wait for earlier ones. */
+  readonly heldBytes: number;
+  /** Continues to read replies, if that was paused because the client did not read its own. */
+  resume(): void;
+  /** Executes CLIENT UNBLOCK for the blocked command. Resolves with whether it was blocked, or with an error. */
+  unblock(isError: boolean): Promise<boolean | string>;
+  /** Cancels the blocked command, because the client has disconnected or is about to. */
+  leave(): void;
+}
