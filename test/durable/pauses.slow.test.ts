@@ -9,8 +9,8 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
 
 /**
- * Neither a snapshot nor a start blocks the event loop, whatever the data. Uses the real disk. The target is
- * 20 ms, which the `pause` benchmark checks. Ten times that shows on any machine that the work is sliced.
+ * Neither a snapshot nor a start blocks the event loop, whatever the data. Uses the real disk. This limit shows
+ * on any machine that the work is sliced. The `pause` benchmark measures the actual delays.
  */
 const turnMsMax = 200;
 /** The best attempt counts, because other load on the machine varies. */
