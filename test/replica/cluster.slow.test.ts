@@ -276,7 +276,7 @@ test("leadership is transferred to the named member or the next best, and waitin
   await assert.rejects(cluster.nodes.get(first)!.durable.member.transferLeadership(), { code: "NOT_LEADER" });
   const { member } = cluster.nodes.get(to)!.durable;
   await cluster.nodes.get(to)!.client().call("SET", "a", "3");
-  await assert.rejects(member.transferLeadership("n9"), { code: "ERR", message: /no voter/ });
+  await assert.rejects(member.transferLeadership("n9"), { code: "ERR", message: /is not a voter/ });
   await member.transferLeadership();
   assert.notEqual(await cluster.leader(), to);
   await cluster.close();
