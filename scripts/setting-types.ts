@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { optionNameOf } from "../src/node/embedded/option-name.ts";
 import { supervisorSettings } from "../src/node/embedded/options.ts";
+import { singleNodeSettings } from "../src/settings/member-settings.ts";
 import { type Setting, settings } from "../src/settings/table.ts";
 
 export const settingTypesPath: string = join(import.meta.dirname, "../../src/node/embedded/settings.ts");
@@ -27,6 +28,10 @@ ${settings
   .filter(({ name }) => !supervisorSettings.includes(name))
   .map(propertyOf)
   .join("")}}
+
+/** The settings that the members of a cluster cannot share. */
+export type SingleNodeOption =
+${singleNodeSettings.map(({ name }) => `  | "${optionNameOf(name)}"`).join("\n")};
 `;
 }
 

@@ -15,6 +15,7 @@ const moduleLayers: Layers = [
   ["server", "adapters", "remote"],
   ["etcd", "http", "sentinel", "shards"],
   ["node", "migrate", "backups"],
+  ["supervisor"],
   ["cli"],
 ];
 

@@ -84,6 +84,19 @@ export class KvorumError extends Error {
   }
 }
 
+const transientCodes: readonly ErrorCode[] = [
+  "BUSY",
+  "CLUSTERDOWN",
+  "LOADING",
+  "NOT_LEADER",
+  "UNKNOWN_OUTCOME",
+];
+
+/** Whether an administrative request may succeed later. `applied` says whether the failed one may have had an effect. */
+export function isTransient(error: unknown): error is KvorumError {
+  return error instanceof KvorumError && transientCodes.includes(error.code);
+}
+
 /** An invalid command line. The program exits with code 2. */
 export class UsageError extends Error {
   override readonly name = "UsageError";

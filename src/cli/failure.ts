@@ -2,21 +2,9 @@ import { KvorumError, UsageError } from "../base/errors.ts";
 import { ConnectionError, KvClientError } from "../client/errors.ts";
 import { DiskError } from "../platform/disk/disk.ts";
 import { ConfigError } from "../settings/config-error.ts";
+import { RemovedError } from "../supervisor/removed-error.ts";
 
 export const exitCodes = { done: 0, failed: 1, usageError: 2 } as const;
-
-/**
- * The data directory no longer belongs to a member of its cluster. A special `exitCode` tells a service manager
- * that a restart cannot help.
- */
-export class RemovedError extends KvorumError {
-  readonly exitCode: number;
-
-  constructor(reason: string, exitCode: number) {
-    super("ERR", reason);
-    this.exitCode = exitCode;
-  }
-}
 
 /** A failure that the command has already printed. The program exits with code 1 and prints nothing more. */
 export class ReportedError extends Error {

@@ -33,9 +33,6 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
 /** Rewrites the flag at `at` if it is written in a way that only redis-server understands. */
 function joinRedisArguments(words: string[], at: number): void {
   const flag = words[at]!;
-  // Without a value, this is the internal flag with which `kvorum cluster` starts its nodes.
-  if (flag === "--supervised" && /^(?:no|auto|systemd|upstart)$/i.test(words[at + 1] ?? ""))
-    words.splice(at, 2, `${flag}=${words[at + 1]}`);
   if (!listFlags.includes(flag)) return;
   while (listItem.test(words[at + 2] ?? "")) words.splice(at + 1, 2, `${words[at + 1]} ${words[at + 2]}`);
 }

@@ -3,9 +3,10 @@ import type { Binding, Founder } from "../log/directory/identity.ts";
 import { type AdvertisedAddresses, decodeAbout, encodeAbout } from "../peers/about.ts";
 import type { Hello } from "../peers/hello.ts";
 import type { PeerRequest, ReceivedReply } from "../peers/requests.ts";
-import { type Clock, pause } from "../platform/clock.ts";
+import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Random } from "../platform/random.ts";
+import { poll } from "../platform/retry.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 
@@ -69,9 +70,9 @@ const pollMsMax = 200;
 export async function bootstrap(parts: BootstrapParts): Promise<Binding> {
   const { listed, clock, logger, isWanted } = parts;
   let lastLogged = "";
-  for (let pollMs = pollMsMin; isWanted(); pollMs = Math.min(2 * pollMs, pollMsMax)) {
+  const found = await poll(clock, { backoff: { minMs: pollMsMin, maxMs: pollMsMax }, isWanted }, async () => {
     const others = [...listed].filter(([id]) => id !== parts.id);
-    const results = await Promise.all(others.map(([id, address]) => poll(parts, id, address)));
+    const results = await Promise.all(others.map(([id, address]) => askMember(parts, id, address)));
     for (const one of results) {
       const binding = bindingOf(parts, one);
       if (binding !== undefined) return binding;
@@ -81,8 +82,9 @@ export async function bootstrap(parts: BootstrapParts): Promise<Binding> {
     const text = missing.join("; ");
     if (text !== lastLogged && text !== "") logger.info(`waiting for the first members: ${text}`);
     lastLogged = text;
-    await pause(clock, pollMs);
-  }
+    return undefined;
+  });
+  if (found !== undefined) return found;
   throw new Error("the node was stopped while it waited for the first members");
 }
 
@@ -103,7 +105,7 @@ interface PollResult {
   readonly problem?: string;
 }
 
-async function poll(parts: BootstrapParts, id: NodeId, address: Address): Promise<PollResult> {
+async function askMember(parts: BootstrapParts, id: NodeId, address: Address): Promise<PollResult> {
   try {
     const { from, answer } = await parts.ask(address, { type: "who" });
     const who = answer as Who;

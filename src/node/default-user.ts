@@ -1,5 +1,5 @@
 import { defaultUser } from "../engine/state/users/users.ts";
-import { pause } from "../platform/clock.ts";
+import { poll } from "../platform/retry.ts";
 import { ReplyError } from "../protocol/reply.ts";
 import { call } from "../replica/caller.ts";
 import type { ServerContext } from "../server/context.ts";
@@ -93,16 +93,16 @@ export class DefaultUser {
    * Retries a command until it has a final outcome. Resolves with "" on success, the error text on a
    * permanent failure, or undefined if the node stops. Calls `delayed` with the first transient error.
    */
-  async #untilDone(args: readonly string[], delayed: (error: string) => void): Promise<string | undefined> {
+  #untilDone(args: readonly string[], delayed: (error: string) => void): Promise<string | undefined> {
     const { replica, clock } = this.#server;
-    for (let attempt = 0; !this.#isStopping(); attempt++) {
+    let failures = 0;
+    return poll(clock, { backoff: { minMs: retryMs }, isWanted: () => !this.#isStopping() }, async () => {
       const reply = await call(replica, args);
-      if (this.#isStopping()) break;
+      if (this.#isStopping()) return undefined;
       if (!(reply instanceof ReplyError)) return "";
       if (/^(?:ERR|TOO_LARGE) /.test(reply.message)) return reply.message;
-      if (attempt === 0) delayed(reply.message);
-      await pause(clock, retryMs);
-    }
-    return undefined;
+      if (failures++ === 0) delayed(reply.message);
+      return undefined;
+    });
   }
 }

@@ -2,8 +2,9 @@ import { type Address, formatAddress, parseAddress } from "../base/address.ts";
 import type { Binding } from "../log/directory/identity.ts";
 import { formerPeerPortFor, type MemberMetadata, peerPortFor } from "../peers/about.ts";
 import type { PeerRequest, ReceivedReply } from "../peers/requests.ts";
-import { type Clock, pause } from "../platform/clock.ts";
+import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
+import { poll } from "../platform/retry.ts";
 
 export interface JoiningParts {
   /** The address of any member: its peer port, or its client port if it uses the default peer port. */
@@ -41,7 +42,7 @@ export async function join(parts: JoiningParts): Promise<Binding> {
   const { clock, logger, isWanted } = parts;
   let lastLogged = "";
   let addresses = candidateAddresses(parts.address);
-  while (isWanted()) {
+  const binding = await poll(clock, { backoff: { minMs: retryIntervalMs }, isWanted }, async () => {
     const problems: string[] = [];
     for (const address of addresses) {
       const outcome = await tryAt(parts, address);
@@ -52,8 +53,9 @@ export async function join(parts: JoiningParts): Promise<Binding> {
     const text = problems.join("; ");
     if (text !== lastLogged && text !== "") logger.info(`not a member yet: ${text}${peerAddressHint}`);
     lastLogged = text;
-    await pause(clock, retryIntervalMs);
-  }
+    return undefined;
+  });
+  if (binding !== undefined) return binding;
   throw new Error("the node was stopped while it waited to join a cluster");
 }
 

@@ -1,8 +1,9 @@
 import { parseAddress } from "../base/address.ts";
-import { type ErrorCode, KvorumError } from "../base/errors.ts";
+import { type ErrorCode, isTransient, KvorumError } from "../base/errors.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
-import { type Clock, pause } from "../platform/clock.ts";
+import type { Clock } from "../platform/clock.ts";
+import { type PollOptions, retry } from "../platform/retry.ts";
 import type { Change } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
@@ -23,9 +24,8 @@ export interface LeaderForwarderParts {
   readonly clock: Clock;
 }
 
-const retryMs = 50;
-/** Total time to retry a request. It covers an election and the commit of the new leader's first entry. */
-const retryTimeoutMs = 5_000;
+/** How a change is retried. The timeout covers an election and the commit of the new leader's first entry. */
+export const changeRetries: PollOptions = { timeoutMs: 5_000, backoff: { minMs: 50 }, finishesAttempt: true };
 
 /** Changes the membership or the leader from any member, by forwarding the request to the leader. */
 export class LeaderForwarder implements MemberChanges {
@@ -69,17 +69,12 @@ export class LeaderForwarder implements MemberChanges {
   /** Runs `work` with the current leader, and retries it after transient errors. */
   async #try(work: (leader: NodeId) => Promise<void>): Promise<void> {
     const { member, clock } = this.#parts;
-    for (const endMs = clock.monotonicMs() + retryTimeoutMs; ; await pause(clock, retryMs)) {
+    const retriesAfter = (error: unknown): boolean => isTransient(error) && error.applied === "no";
+    await retry(clock, { ...changeRetries, retriesAfter }, () => {
       const leader = member.status.leaderId;
-      try {
-        if (leader === undefined) throw new KvorumError("CLUSTERDOWN", "no leader is known, try again");
-        await work(leader);
-        return;
-      } catch (error) {
-        const isTransient = error instanceof KvorumError && transientErrors.has(error.code);
-        if (!isTransient || clock.monotonicMs() > endMs) throw error;
-      }
-    }
+      if (leader === undefined) throw new KvorumError("CLUSTERDOWN", "no leader is known, try again");
+      return work(leader);
+    });
   }
 
   async #ask(leader: NodeId, request: Administer): Promise<void> {
@@ -92,9 +87,3 @@ export class LeaderForwarder implements MemberChanges {
     if (refusal !== undefined) throw new KvorumError(refusal as ErrorCode, String(message));
   }
 }
-
-/**
- * Errors that are safe to retry because nothing has changed: the leader is unknown or has changed, or another
- * change is in progress.
- */
-const transientErrors: ReadonlySet<ErrorCode> = new Set(["CLUSTERDOWN", "NOT_LEADER", "BUSY"]);

@@ -5,14 +5,15 @@ import { decodeAbout, encodeAbout, isAbout, type MemberMetadata } from "../peers
 import { engineVersionSupportedBy, type Hello } from "../peers/hello.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
-import { type Clock, pause, type Timer } from "../platform/clock.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
+import { retry } from "../platform/retry.ts";
 import type { Change, Member as Configured } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { Member } from "../replica/member.ts";
 import type { Who } from "./bootstrap.ts";
 import { JoinerMemory } from "./joiner-memory.ts";
-import { LeaderForwarder } from "./leader-forwarder.ts";
+import { changeRetries, LeaderForwarder } from "./leader-forwarder.ts";
 
 export interface MembershipParts {
   /**
@@ -45,12 +46,6 @@ export type Removal = "confirmed" | "unconfirmed";
 type Fate = "removed" | "replaced";
 
 const checkIntervalMs = 500;
-/**
- * The delay before retrying a membership change that was rejected as BUSY, because another change is in
- * progress or the leader has not committed its first entry yet.
- */
-const retryMs = 50;
-const retriesMax = 100;
 
 /**
  * Maintains the membership. The leader adds nodes that ask to join, promotes learners that want to vote once
@@ -191,16 +186,11 @@ export class MembershipManager {
    * Its release is checked on each attempt, because the engine version may be raised in the meantime.
    */
   async #change(change: Change, joining?: Hello): Promise<void> {
-    for (let tries = 0; ; tries++) {
-      try {
-        if (joining !== undefined) this.#rejectOlderRelease(joining);
-        await this.#parts.member.changeMembers(change);
-        return;
-      } catch (error) {
-        if (!(error instanceof KvorumError) || error.code !== "BUSY" || tries >= retriesMax) throw error;
-      }
-      await pause(this.#parts.clock, retryMs);
-    }
+    const retriesAfter = (error: unknown): boolean => error instanceof KvorumError && error.code === "BUSY";
+    await retry(this.#parts.clock, { ...changeRetries, retriesAfter }, () => {
+      if (joining !== undefined) this.#rejectOlderRelease(joining);
+      return this.#parts.member.changeMembers(change);
+    });
   }
 
   async #check(): Promise<void> {

@@ -22,6 +22,18 @@ export interface Definition<T> {
   readonly scope: Scope;
   readonly help: string;
   /**
+   * Set if members that are started together cannot share the value. member-settings.ts derives theirs:
+   *
+   * - `listen`: each member has its own port.
+   * - `socket`: each member has its own path.
+   * - `announce`: each shard has its own port. The nodes of a local cluster do not take the setting.
+   * - `identity`: it says who a member is or where it joins, which the launcher decides.
+   * - `directory`: the launcher gives each member a subdirectory.
+   */
+  readonly perMember?: "listen" | "socket" | "announce" | "identity" | "directory";
+  /** Whether the setting applies only to shard 0. The members of other shards have the default value. */
+  readonly isHomeOnly?: true;
+  /**
    * The placeholder for the value in --help. Overrides the type's placeholder. If it is a unit of time, such as
    * SECONDS, the setting also accepts durations such as 1h at startup.
    */

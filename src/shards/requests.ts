@@ -1,5 +1,5 @@
 import { parseAddress } from "../base/address.ts";
-import { type ErrorCode, KvorumError } from "../base/errors.ts";
+import { type ErrorCode, isTransient, KvorumError } from "../base/errors.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
@@ -10,14 +10,6 @@ export type ActionHandler = (fields: PeerReply) => PeerReply | Promise<PeerReply
 
 /** After this time without a reply, the next member of the shard is asked too. */
 const hedgeMs = 250;
-
-/** Refusals after which another member may succeed. */
-const transientCodes: ReadonlySet<string> = new Set([
-  "CLUSTERDOWN",
-  "LOADING",
-  "NOT_LEADER",
-  "UNKNOWN_OUTCOME",
-]);
 
 /** Serves the actions of this member, and sends actions to others, over the peer port. */
 export class ShardRequests {
@@ -106,7 +98,8 @@ export function askShard(
     };
     const failed = (error: KvorumError): void => {
       pending--;
-      const isFinal = !transientCodes.has(error.code);
+      // BUSY comes from the leader, to which every other member would refer the request.
+      const isFinal = error.code === "BUSY" || !isTransient(error);
       if (isFinal) stop();
       if (started < peers.length) next();
       else if (isFinal || pending === 0) reject(error);

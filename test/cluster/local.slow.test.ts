@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type Ending, Running, type RunOptions, runKvorum, startKvorum } from "../support/command-line.ts";
@@ -108,6 +108,20 @@ test("every node serves etcd clients if a port is given", async () => {
     const members = await fetch(`http://127.0.0.1:${port}/v3/cluster/member/list`, { method: "POST" });
     const text = await members.text();
     for (const other of ports) assert.ok(text.includes(`"clientURLs":["http://127.0.0.1:${other}"]`), text);
+  }
+  assert.equal((await local.stop()).code, 0);
+});
+
+test("every node gets its own value of a setting that nodes cannot share", async () => {
+  await using local = await Local.make(6);
+  const [socket, file] = [join(local.folder.path, "s"), join(local.folder.path, "kvorum.yaml")];
+  writeFileSync(file, `metrics-listen: ${local.base + 3}\nannounce: 127.0.0.1:${local.base}\n`);
+  const environment = { KVORUM_UNIXSOCKET: socket, KVORUM_CONFIG: file };
+  await local.startWith({ environment }, "--base-port", String(local.base)).sees(serving);
+  for (const [at, path] of [socket, `${socket}.n2`, `${socket}.n3`].entries()) {
+    assert.ok(statSync(path).isSocket());
+    assert.equal((await fetch(`http://127.0.0.1:${local.base + 3 + at}/healthz`)).status, 200);
+    assert.match(String(await local.call(1, "CLUSTER", "NODES")), new RegExp(`:${local.base + at}@`));
   }
   assert.equal((await local.stop()).code, 0);
 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterStatus } from "../../src/cli/cluster/cluster-status.ts";
 import { healthOf } from "../../src/cli/cluster/status-text.ts";
 import { targetOf } from "../../src/cli/target.ts";
+import { clusterStatus } from "../../src/remote/cluster-status.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 

@@ -4,8 +4,9 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { test } from "node:test";
-import { MachineFiles } from "../../src/cli/shards/machine-files.ts";
+import { systemDisk } from "../../src/platform/disk/disk-system.ts";
 import { machineOf } from "../../src/shards/control/reports.ts";
+import { MachineFiles } from "../../src/supervisor/machine-files.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { CounterLoad } from "./counter-load.ts";
@@ -142,7 +143,7 @@ test("a split or rebalance that cannot start its member fails cleanly, and can b
   // Nothing listens on the announced port, so the member remains a learner until the rebalance is canceled.
   await cluster.control("REBALANCE");
   await cluster.until(async () => (await cluster.list())[0]!.members.length === 2);
-  await cluster.until(() => new MachineFiles(cluster.directoryOf("n2")).hasData(0));
+  await cluster.until(() => new MachineFiles(systemDisk, cluster.directoryOf("n2")).hasData(0));
   assert.equal((await cluster.run("shard", "cancel")).code, 0);
   await added.sees(/n2 is no longer a member: its data was erased/, "stderr");
 
@@ -152,6 +153,8 @@ test("a split or rebalance that cannot start its member fails cleanly, and can b
       .listen(18_000 + shard, host)
       .unref();
   assert.equal((await cluster.run("shard", "rebalance")).stdout, "4 members were moved\n");
-  await cluster.until(async () => !(await new MachineFiles(cluster.directoryOf("n2")).isHomeProvisional()));
+  await cluster.until(
+    async () => !(await new MachineFiles(systemDisk, cluster.directoryOf("n2")).isHomeProvisional()),
+  );
   await load.check();
 });

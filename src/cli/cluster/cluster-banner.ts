@@ -1,8 +1,9 @@
 import type { Colors } from "picocolors/types.js";
 import { formatAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
-import { type ListedShard, shardTable } from "../shards/shard-list.ts";
-import type { PlannedNode } from "./cluster-plan.ts";
+import type { ListedShard } from "../../remote/shard-client.ts";
+import type { PlannedNode } from "../../supervisor/local/plan.ts";
+import { shardTable } from "../shards/shard-list.ts";
 import { columns } from "./status-text.ts";
 
 /** The ports of each optional service, one per node. A list is empty if the service is disabled. */

@@ -2,8 +2,8 @@ import type { Colors } from "picocolors/types.js";
 import { parseAddress } from "../../base/address.ts";
 import { type Health, healthFrom, type Problem } from "../../base/health.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
+import { type ClusterStatus, clusterStatus } from "../../remote/cluster-status.ts";
 import type { Target } from "../../remote/target.ts";
-import { type ClusterStatus, clusterStatus } from "./cluster-status.ts";
 import { healthOf, problemLines, tableText } from "./status-text.ts";
 
 /** A shard with the status of its members, or with the reason why none of them has replied. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import colors from "picocolors";
-import type { ClusterStatus, MemberStatus, NodeReport } from "./cluster-status.ts";
+import type { ClusterStatus, MemberStatus, NodeReport } from "../../remote/cluster-status.ts";
 import { statusText } from "./status-text.ts";
 
 const plain = colors.createColors(false);

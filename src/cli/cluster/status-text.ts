@@ -1,6 +1,6 @@
 import type { Colors } from "picocolors/types.js";
 import { assessHealth, countVoters, type Health, type MemberHealth } from "../../base/health.ts";
-import type { ClusterStatus, MemberStatus } from "./cluster-status.ts";
+import type { ClusterStatus, MemberStatus } from "../../remote/cluster-status.ts";
 
 /** Formats the cluster status for humans: one row per member, a summary of the quorums, and any problems. */
 export function statusText(cluster: ClusterStatus, colors: Colors): string {

@@ -3,11 +3,11 @@ import type { Address } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { systemNet } from "../../platform/net/net-system.ts";
-import { type ClusterPlan, defaultPort, planCluster } from "../cluster/cluster-plan.ts";
-import { RunningCluster } from "../cluster/running-cluster.ts";
+import { type ClusterPlan, defaultPort, planCluster } from "../../supervisor/local/plan.ts";
+import { runLocalCluster } from "../cluster/running-cluster.ts";
 import { wholeNumberOf } from "../option-values.ts";
+import { ownCommand } from "../print/banner.ts";
 import { ignoreOutputErrors } from "../print/output.ts";
-import { shardedEtcdDatabase } from "../shards/member-config.ts";
 
 export function addClusterCommand(program: Command): void {
   program
@@ -101,6 +101,7 @@ async function runCluster(options: ClusterOptions): Promise<void> {
   const { nodes, dir, basePort, etcdPort, sentinelPort, httpPort } = options;
   const plan = await planCluster({
     directory: dir,
+    program: ownCommand(process.argv[1], process.cwd()),
     nodes: numberOf("--nodes", nodes, nodesMax),
     shards: numberOf("--shards", options.shards, limits.shardsMax),
     basePort: numberOf("--base-port", basePort, basePortMax),
@@ -113,14 +114,11 @@ async function runCluster(options: ClusterOptions): Promise<void> {
   };
   await systemDisk.makeDirectory(dir);
   ignoreOutputErrors();
-  const movesEtcd =
-    plan.isNew && plan.shards > 1 && ports.etcd.length > 0 && !process.env.KVORUM_ETCD_DATABASE;
-  const running = new RunningCluster(dir, plan, ports, [
+  const args = [
     ...(options.redisMode === undefined ? [] : ["--redis-mode", options.redisMode]),
-    ...(movesEtcd ? ["--etcd-database", String(shardedEtcdDatabase)] : []),
     ...(options.resetDefaultUser ? ["--reset-default-user"] : []),
-  ]);
-  await running.untilEnd();
+  ];
+  await runLocalCluster({ directory: dir, plan, ports, args });
 }
 
 function numberOf(flag: string, text: string | undefined, max: number): number | undefined {

@@ -4,11 +4,11 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { slotCount } from "../../protocol/key-slot.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import { type ListedShard, ShardClient } from "../../remote/shard-client.ts";
 import { wholeNumberOf } from "../option-values.ts";
 import { colorsFor, write } from "../print/output.ts";
 import { followOperation, retrying, startOperation, stepText } from "../shards/follow-operation.ts";
-import { ShardClient } from "../shards/shard-client.ts";
-import { type ListedShard, shardTable } from "../shards/shard-list.ts";
+import { shardTable } from "../shards/shard-list.ts";
 import { addServerOptions, targetOf } from "../target.ts";
 
 type Options = Readonly<Record<string, unknown>>;

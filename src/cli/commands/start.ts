@@ -1,18 +1,15 @@
 import { type Command, Option, type OptionValues } from "commander";
-import { KvorumError, UsageError } from "../../base/errors.ts";
-import type { Removal } from "../../node/membership.ts";
+import { UsageError } from "../../base/errors.ts";
 import type { RunningNode } from "../../node/node.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
 import { ConfigError } from "../../settings/config-error.ts";
-import type { Rejoin } from "../cluster/rejoin.ts";
+import type { MemberRole } from "../../supervisor/member-config.ts";
 import { onStopSignals } from "../cluster/stop-signals.ts";
-import { exitCodeOf, exitCodes, RemovedError } from "../failure.ts";
+import { exitCodeOf, exitCodes } from "../failure.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
-import { type MemberRole, memberConfig, removedExitCodes } from "../shards/member-config.ts";
 
 /**
  * Registers `kvorum start`. `addOptions` adds a flag for each setting, but only when this command is being
@@ -20,9 +17,6 @@ import { type MemberRole, memberConfig, removedExitCodes } from "../shards/membe
  */
 export function addStartCommand(program: Command, addOptions: (command: Command) => Command): void {
   addOptions(program.command("start"))
-    .addOption(
-      new Option("--supervised", "report readiness over IPC, and stop when the parent exits").hideHelp(),
-    )
     .addOption(
       new Option("--shard-member <JSON>", "run as a member that a supervisor has started").hideHelp(),
     )
@@ -74,7 +68,10 @@ async function start(command: Command): Promise<void> {
   if (refusals.length > 0) throw new ConfigError(refusals);
   const options = command.opts();
   const role: MemberRole | undefined = options.shardMember && JSON.parse(options.shardMember);
-  const config = role === undefined ? machine : memberConfig(machine, role);
+  const config =
+    role === undefined
+      ? machine
+      : (await import("../../supervisor/member-config.ts")).memberConfig(machine, role);
   // Imported only here, so that the other commands start faster.
   const { createLogger } = await import("../logger.ts");
   ignoreOutputErrors();
@@ -86,7 +83,7 @@ async function start(command: Command): Promise<void> {
   if (config.loglevel === "error" && notes.length > 0)
     logger.error("some options were not applied as written: `kvorum config check` lists them");
   if (config.sharding === undefined) {
-    if (!config.memory && options.supervised !== true) await warnOfShards(config.data, logger);
+    if (!config.memory) await warnOfShards(config.data, logger);
     return runNode(config, logger, options);
   }
   const { runMachine } = await import("../shards/run-machine.ts");
@@ -98,7 +95,8 @@ async function start(command: Command): Promise<void> {
 
 /** Warns if the directory also has members of other shards, which a single node leaves down. */
 async function warnOfShards(data: string, logger: Logger): Promise<void> {
-  const files = new (await import("../shards/machine-files.ts")).MachineFiles(data);
+  const { systemDisk } = await import("../../platform/disk/disk-system.ts");
+  const files = new (await import("../../supervisor/machine-files.ts")).MachineFiles(systemDisk, data);
   // The node itself explains a directory that cannot be read.
   for (const shard of await files.shards().catch(() => []))
     if (await files.hasData(shard))
@@ -112,113 +110,37 @@ async function runNode(
   options: OptionValues,
   member?: { readonly role: MemberRole; readonly machine: NodeConfig },
 ): Promise<void> {
-  const role = member?.role;
-  const { startNode } = await import("../../node/node.ts");
+  const { NodeRunner } = await import("../../supervisor/node-runner.ts");
+  const { systemPlatform } = await import("../../platform/platform.ts");
   const { tuneGarbageCollector } = await import("../../platform/gc-tuning.ts");
   tuneGarbageCollector();
-  const ownExitCode = removedExitCodeOf(options.removedExitCode);
-  const exitCodeAfter = async (removal: Removal): Promise<number> =>
-    role === undefined ? ownExitCode : memberExitCode(role.shard, config.data, removal);
-  const isSupervised = (options.supervised === true || role !== undefined) && process.send !== undefined;
-  const isHome = (role?.shard ?? homeShard) === homeShard;
-  const resetsDefaultUser = isHome && options.resetDefaultUser === true;
-  const rejoin = isHome ? await rejoinOf(options.rejoinMarker, config) : undefined;
-  const launch = async (given: NodeConfig): Promise<RunningNode> => {
-    const node = await startNode(given, logger).catch(async (error: Error) => {
-      throw (await isOutdatedCopy(config))
-        ? new RemovedError(error.message, await exitCodeAfter("unconfirmed"))
-        : error;
-    });
-    rejoin?.mark(node).catch((error: unknown) => logger.error(`--rejoin-marker: ${String(error)}`));
-    if (member !== undefined && !config.memory)
-      import("../shards/markers.ts")
-        .then(({ unmarkWhenAdopted, unmarkWhenPromoted }) =>
-          isHome
-            ? unmarkWhenPromoted(node, config.data, config.id)
-            : unmarkWhenAdopted(node, member.machine.data, member.role.shard),
-        )
-        .catch((error: unknown) =>
-          logger.error(`cannot remove the marker of a new member: ${String(error)}`),
-        );
-    return node;
-  };
-  const current = new Current(await launch({ ...config, resetsDefaultUser }));
-  onStopSignals(logger, () => current.stop(), role !== undefined);
-  if (isSupervised) stopWithParent(current);
-  if (role?.containerBytes !== undefined)
-    process.on("message", (bytes: number) => current.node.resize(bytes));
-  if (await current.node.ready) {
-    // Pass a callback so that `send` does not throw if the parent has just died. `stopWithParent` handles
-    // that case.
+  const runner = new NodeRunner({
+    config,
+    logger,
+    platform: systemPlatform,
+    member: member && { shard: member.role.shard, machineData: member.machine.data },
+    removedExitCode: removedExitCodeOf(options.removedExitCode),
+    resetsDefaultUser: options.resetDefaultUser === true,
+    rejoinMarker: options.rejoinMarker,
+  });
+  await runner.start();
+  const isSupervised = member !== undefined && process.send !== undefined;
+  onStopSignals(logger, () => runner.stop(), member !== undefined);
+  if (isSupervised) stopWithParent(() => void runner.stop());
+  if (member?.role.containerBytes !== undefined)
+    process.on("message", (bytes: number) => runner.node.resize(bytes));
+  if (await runner.node.ready) {
+    // With a callback, `send` does not throw if the parent has just died.
     if (isSupervised) process.send?.("ready", () => {});
-    else printBanner(current.node, config);
+    else printBanner(runner.node, config);
   }
-  for (let ending = await current.node.stopped; ending !== undefined; ending = await current.node.stopped) {
-    if (ending.removal === "confirmed" && rejoin?.isAllowed) {
-      logger.info(
-        `${config.data} belongs to a member that was removed: erasing it to join the cluster again`,
-      );
-      await rejoin.erase();
-    } else if (ending.removal !== undefined)
-      throw new RemovedError(ending.reason, await exitCodeAfter(ending.removal));
-    else if (!ending.startsAgain) throw new KvorumError("ERR", ending.reason);
-    if (current.isStopRequested) break;
-    current.node = await launch(config);
-    if (current.isStopRequested) await current.node.stop();
-    await current.node.ready;
-  }
+  await runner.untilStopped();
   logger.info("stopped");
-}
-
-/** Returns the exit code that tells a supervisor what to do with a removed member, whose directory is `data`. */
-async function memberExitCode(shard: number, data: string, removal: Removal): Promise<number> {
-  const { MachineFiles } = await import("../shards/machine-files.ts");
-  if (shard === homeShard && !(await new MachineFiles(data).isHomeProvisional()))
-    return removedExitCodes.keep;
-  // After a failure the member is restarted, and asks for a confirmation again.
-  return removal === "confirmed" ? removedExitCodes.erase : exitCodes.failed;
 }
 
 function removedExitCodeOf(text: string = String(exitCodes.failed)): number {
   if (/^\d+$/.test(text) && Number(text) <= 255) return Number(text);
   throw new UsageError(`--removed-exit-code: expected a number from 0 to 255, got ${JSON.stringify(text)}`);
-}
-
-async function rejoinOf(
-  marker: string | undefined,
-  { data, place }: NodeConfig,
-): Promise<Rejoin | undefined> {
-  if (!marker) return undefined;
-  // Without an address to join, the empty directory would become a cluster of its own.
-  if (place.listed.size <= 1 && place.join === undefined) return undefined;
-  const rejoin = new (await import("../cluster/rejoin.ts")).Rejoin(marker, data);
-  await rejoin.prepare();
-  return rejoin;
-}
-
-/** Whether the data directory is marked as an outdated copy of a member's directory. */
-async function isOutdatedCopy({ memory, data }: NodeConfig): Promise<boolean> {
-  if (memory) return false;
-  const { readIdentity } = await import("../../log/directory/identity.ts");
-  const { systemDisk } = await import("../../platform/disk/disk-system.ts");
-  const identity = await readIdentity(systemDisk, data).catch(() => undefined);
-  return identity?.isOutdatedCopy === true;
-}
-
-/** Holds the node that this process runs, which is replaced when it has to restart (`Ending.startsAgain`). */
-class Current {
-  node: RunningNode;
-  /** Whether the process was asked to stop, in which case the node is not restarted. */
-  isStopRequested = false;
-
-  constructor(node: RunningNode) {
-    this.node = node;
-  }
-
-  stop(): Promise<void> {
-    this.isStopRequested = true;
-    return this.node.stop();
-  }
 }
 
 function printBanner(node: RunningNode, config: NodeConfig): void {
@@ -227,9 +149,9 @@ function printBanner(node: RunningNode, config: NodeConfig): void {
   new LossyOutput(process.stdout).write(banner(greeting, colorsFor(process.stdout)));
 }
 
-/** Stops the node when its parent, `kvorum cluster` or a supervisor, exits, because Ctrl-C could no longer reach it. */
-function stopWithParent(current: Current): void {
-  if (!process.connected) void current.stop();
-  process.once("disconnect", () => void current.stop());
+/** Stops the node when its supervisor exits, because Ctrl-C could no longer reach it. */
+function stopWithParent(stop: () => void): void {
+  if (!process.connected) stop();
+  process.once("disconnect", stop);
   process.channel?.unref();
 }

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
+import { clusterStatus } from "../../remote/cluster-status.ts";
 import type { Target } from "../../remote/target.ts";
-import { clusterStatus } from "../cluster/cluster-status.ts";
 import { shardsJson, shardsText, statusOfShards } from "../cluster/shard-status.ts";
 import { healthOf, statusText } from "../cluster/status-text.ts";
 import { colorsFor, write } from "../print/output.ts";

@@ -1,30 +1,23 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { KvorumError } from "../../base/errors.ts";
+import { isTransient, KvorumError } from "../../base/errors.ts";
 import { ConnectionError, KvClientError } from "../../client/errors.ts";
+import { systemClock } from "../../platform/clock.ts";
+import { retry } from "../../platform/retry.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import type { ShardClient } from "../../remote/shard-client.ts";
 import { write } from "../print/output.ts";
 import { PhaseBars } from "../print/progress.ts";
-import type { ShardClient } from "./shard-client.ts";
 
 const pollMs = 100;
 /** How long the cluster may be unavailable before the command gives up. It allows for elections and restarts. */
 const outageMsMax = 30_000;
-const transientCodes: ReadonlySet<string> = new Set(["CLUSTERDOWN", "LOADING", "UNKNOWN_OUTCOME", "BUSY"]);
 
-/** Whether an error may go away by itself. The command that has caused it may have been executed. */
-function isTransient(error: unknown): boolean {
-  if (error instanceof KvorumError) return transientCodes.has(error.code);
-  return error instanceof ConnectionError || error instanceof KvClientError;
-}
-
-/** Calls `work` until it succeeds, fails permanently, or has failed for too long. */
-export async function retrying<T>(work: () => Promise<T>): Promise<T> {
-  for (const endMs = performance.now() + outageMsMax; ; await sleep(pollMs))
-    try {
-      return await work();
-    } catch (error) {
-      if (!isTransient(error) || performance.now() > endMs) throw error;
-    }
+/** Calls `work` until it succeeds, fails permanently, or has failed for too long. A failed call may have been executed. */
+export function retrying<T>(work: () => Promise<T>): Promise<T> {
+  const retriesAfter = (error: unknown): boolean =>
+    isTransient(error) || error instanceof ConnectionError || error instanceof KvClientError;
+  const options = { timeoutMs: outageMsMax, backoff: { minMs: pollMs }, keepsAlive: true, retriesAfter };
+  return retry(systemClock, options, work);
 }
 
 /**

@@ -1,22 +1,23 @@
 import { formatAddress } from "../../base/address.ts";
-import { KvorumError } from "../../base/errors.ts";
 import { version } from "../../base/version.ts";
 import { removeIfExists } from "../../log/file-helpers.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
+import { systemPlatform } from "../../platform/platform.ts";
 import { systemProcess } from "../../platform/process.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import { containerBytesOf } from "../../server/memory/container.ts";
-import { touch } from "../cluster/rejoin.ts";
+import { touch } from "../../supervisor/erase.ts";
+import { failureOf } from "../../supervisor/machine-failure.ts";
+import { MachineSupervisor } from "../../supervisor/supervisor.ts";
+import { systemLauncher } from "../../supervisor/system-launcher.ts";
 import { onStopSignals } from "../cluster/stop-signals.ts";
-import { RemovedError, ReportedError } from "../failure.ts";
-import { lossText } from "../logger.ts";
+import { ReportedError } from "../failure.ts";
+import { lossText, textOfLine } from "../logger.ts";
 import { ownCommand } from "../print/banner.ts";
 import { colorsFor } from "../print/output.ts";
-import type { MachineMembers } from "./machine-members.ts";
-import { MachineSupervisor } from "./supervisor.ts";
 
 export interface RunOptions {
   readonly removedExitCode: number;
@@ -49,14 +50,20 @@ export async function runMachine(
     if (supervisor.awaitsAssignments) return;
     isMarkedReady = true;
     if (readyFile !== undefined)
-      touch(readyFile).catch(({ message }: Error) => logger.error(`--ready-file: ${message}`));
+      touch(systemDisk, readyFile).catch(({ message }: Error) => logger.error(`--ready-file: ${message}`));
   };
   const supervisor: MachineSupervisor = new MachineSupervisor({
-    ...{ config, logger, isRaw },
-    args: process.argv.slice(2),
-    environment: process.env,
+    config,
+    logger,
+    platform: systemPlatform,
+    launcher: systemLauncher({
+      args: process.argv.slice(2),
+      environment: process.env,
+      onOutput: (id, line) =>
+        output.write(isRaw ? `${line}\n` : `${id} ${textOfLine(line, process.stderr)}\n`),
+    }),
+    homeRestart: "always",
     containerBytes: containerBytesOf(config.server, systemProcess),
-    onOutput: (id, line) => output.write(isRaw ? `${line}\n` : `${id} ${line}\n`),
     onChange: check,
   });
   onStopSignals(logger, async () => end());
@@ -69,28 +76,6 @@ export async function runMachine(
   if (failure !== undefined) throw failure;
   if (!isClean) throw new ReportedError("a member did not stop cleanly");
   logger.info("stopped");
-}
-
-/**
- * Returns why the supervisor should exit, as a single node would: none of its members can start, or its only member
- * was removed. With --memory, one shard that cannot start is enough.
- */
-function failureOf(
-  { processes, joins }: MachineMembers,
-  isInMemory: boolean,
-  removedExitCode: number,
-): Error | undefined {
-  const home = processes.get(homeShard);
-  if (home === undefined || home.removal === "erase") return undefined;
-  if (home.removal !== undefined && processes.size === 1)
-    return new RemovedError(home.problem!, removedExitCode);
-  // The rebalance that has added the member reports why it cannot start.
-  if (joins.get(homeShard)?.isProvisional) return undefined;
-  const failed = [...processes.values()].filter(
-    ({ wasReady, problem }) => !wasReady && problem !== undefined,
-  );
-  const isFatal = failed.length === processes.size || (isInMemory && failed.length > 0);
-  return isFatal ? new KvorumError("ERR", failed[0]!.problem!) : undefined;
 }
 
 function machineBanner(

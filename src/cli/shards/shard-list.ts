@@ -1,21 +1,6 @@
 import type { Colors } from "picocolors/types.js";
+import type { ListedShard } from "../../remote/shard-client.ts";
 import { bytesText, columns } from "../cluster/status-text.ts";
-
-/** A shard in the reply to SHARD LIST. */
-export interface ListedShard {
-  readonly shard: number;
-  readonly first: number;
-  readonly last: number;
-  readonly isReachable: boolean;
-  readonly leader: string;
-  readonly keys: number;
-  readonly bytes: number;
-  readonly members: readonly {
-    readonly id: string;
-    readonly kind: "voter" | "learner";
-    readonly client: string;
-  }[];
-}
 
 /** Returns the lines of a table with one row per shard. */
 export function shardTable(shards: readonly ListedShard[], colors: Colors): string[] {

@@ -1,11 +1,11 @@
 import { join } from "node:path";
-import { type Address, formatAddress } from "../../base/address.ts";
+import { formatAddress } from "../../base/address.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { ConfigError } from "../../settings/config-error.ts";
+import { nodeListens, singleNodeSettings } from "../../settings/member-settings.ts";
 import type { Ports } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
-import { optionNameOf } from "./option-name.ts";
-import { type ClusterOptions, singleNodeOptions } from "./options.ts";
+import type { ClusterOptions } from "./options.ts";
 import { checkIsObject, readOptions } from "./read-options.ts";
 import { reservePort } from "./reserve-port.ts";
 
@@ -31,12 +31,11 @@ export async function planMembers(options: ClusterOptions, platform: Platform): 
   const members: { readonly id: string; readonly listens: Listens }[] = [];
   for (let i = 0; i < nodes; i++)
     members.push({ id: `n${i + 1}`, listens: await listensOf(shared, i, platform) });
-  const cluster = members.map(({ id, listens }) => `${id}=${formatAddress(listens["peer-listen"]!)}`).join();
+  const cluster = members.map(({ id, listens }) => `${id}=${listens["peer-listen"]}`).join();
   return members.map(({ id, listens }) => {
-    const addresses = Object.entries(listens).map(([name, address]) => [name, formatAddress(address)]);
     const data = shared.sources.data === "default" ? undefined : join(shared.data, id);
     // A member needs a log even with `memory`. Without `data`, that log is in memory.
-    const fixed = { id, cluster, data, memory: false, ...Object.fromEntries(addresses) };
+    const fixed = { id, cluster, data, memory: false, ...listens };
     const { config, refusals, warnings } = readOptions(settings, { fixed });
     if (refusals.length > 0) throw new ConfigError(refusals);
     const ports = {
@@ -51,9 +50,10 @@ export async function planMembers(options: ClusterOptions, platform: Platform): 
 }
 
 function problemsOf(nodes: number, { sources }: NodeConfig): string[] {
-  const unshared: readonly string[] = singleNodeOptions;
+  // A cache has no log, which every member needs.
+  const unshared = [...singleNodeSettings.map(({ name }) => name), "cache"];
   const problems = Object.entries(sources)
-    .filter(([name, source]) => source !== "default" && unshared.includes(optionNameOf(name)))
+    .filter(([name, source]) => source !== "default" && unshared.includes(name))
     .map(([name, source]) => {
       const advice = name === "cache" ? "set maxmemory and maxmemoryPolicy" : "use startNode";
       return `${name} (${source}): the members of a cluster cannot share this setting; remove it, or ${advice}`;
@@ -66,26 +66,20 @@ function problemsOf(nodes: number, { sources }: NodeConfig): string[] {
 }
 
 /** A member's listen addresses, by the name of their setting. */
-type Listens = Readonly<Record<string, Address>>;
+type Listens = Readonly<Record<string, string>>;
 
 /** Returns the addresses of the member with this index. Port 0 gives each a free port, others consecutive ones. */
 async function listensOf(shared: NodeConfig, index: number, platform: Platform): Promise<Listens> {
-  const given = {
-    listen: { host: shared.host, port: shared.port },
-    "peer-listen": shared.peerListen,
-    "etcd-listen": shared.etcdListen,
-    "http-listen": shared.httpListen,
-    "metrics-listen": shared.metricsListen,
-    "sentinel-listen": shared.sentinelListen,
-  };
-  const listens: Record<string, Address> = {};
-  for (const [name, address] of Object.entries(given)) {
-    if (address === undefined) continue;
-    const { host, port } = address;
-    listens[name] = {
-      host,
-      port: port === 0 ? await reservePort(platform, host, `--${name}`) : port + index,
-    };
-  }
+  const listens: Record<string, string> = {};
+  for (const [name, value] of nodeListens(
+    { ...shared.server, peerListen: shared.peerListen },
+    `n${index + 1}`,
+    index,
+  ))
+    if (typeof value === "string") listens[name] = value;
+    else {
+      const port = value.port || (await reservePort(platform, value.host, `--${name}`));
+      listens[name] = formatAddress({ ...value, port });
+    }
   return listens;
 }

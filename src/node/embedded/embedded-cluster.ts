@@ -1,6 +1,6 @@
 import type { Address } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
-import { pause } from "../../platform/clock.ts";
+import { poll } from "../../platform/retry.ts";
 import { type PlannedMember, planMembers } from "./cluster-plan.ts";
 import { embeddedLogger } from "./logger.ts";
 import { ClusterMember, type Member } from "./member.ts";
@@ -194,15 +194,12 @@ export class EmbeddedCluster implements AsyncDisposable {
 
   /** Polls `attempt` until it returns a value. `failure` is the beginning of the error message after a timeout. */
   async #waitFor<T>(failure: string, attempt: () => T | undefined | Promise<T | undefined>): Promise<T> {
-    const endMs = realClock.monotonicMs() + this.#waitMsMax;
-    for (;;) {
+    const result = await poll(realClock, { timeoutMs: this.#waitMsMax, backoff: { minMs: pollMs } }, () => {
       this.#checkNotStopped();
-      const result = await attempt();
-      if (result !== undefined) return result;
-      if (realClock.monotonicMs() > endMs)
-        throw this.#error(`${failure} within ${this.#waitMsMax} ms: set loglevel to "info" to see why`);
-      await pause(realClock, pollMs);
-    }
+      return attempt();
+    });
+    if (result !== undefined) return result;
+    throw this.#error(`${failure} within ${this.#waitMsMax} ms: set loglevel to "info" to see why`);
   }
 
   /** Returns an error whose message ends with the state of each member. */

@@ -1,12 +1,12 @@
 import type { Logger } from "../../platform/logger.ts";
 import type { SettingNameOf } from "./option-name.ts";
-import type { NodeSettings } from "./settings.ts";
+import type { NodeSettings, SingleNodeOption } from "./settings.ts";
 
 /** The options of `startNode`: every setting, in camel case or under its documented name. */
 export type NodeOptions = BothSpellings<NodeSettings> & HostOptions;
 
 /** The options of `startCluster`. Its settings apply to every member. */
-export type ClusterOptions = BothSpellings<Omit<NodeSettings, (typeof singleNodeOptions)[number]>> &
+export type ClusterOptions = BothSpellings<Omit<NodeSettings, SingleNodeOption | "cache">> &
   HostOptions & {
     /** The number of members, from 1 to 9. The default is 3. */
     readonly nodes?: number | undefined;
@@ -19,21 +19,6 @@ export interface HostOptions {
   /** The variables from which to read further settings, such as `process.env`. By default none are read. */
   readonly environment?: Readonly<Record<string, string | undefined>> | undefined;
 }
-
-/** The settings that the members of a cluster cannot share. */
-export const singleNodeOptions = [
-  "id",
-  "cluster",
-  "join",
-  "replicaOf",
-  "cache",
-  "unixsocket",
-  "announce",
-  "peerAnnounce",
-  "etcdAnnounce",
-  "httpAnnounce",
-  "sentinelAnnounce",
-] as const;
 
 /** The settings that only `kvorum start` has, because each member of a shard is a process. */
 export const supervisorSettings: readonly string[] = ["shards", "shard-port-step"];

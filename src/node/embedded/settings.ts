@@ -377,3 +377,15 @@ export interface NodeSettings {
    */
   readonly loglevel?: OptionValue<"loglevel">;
 }
+
+/** The settings that the members of a cluster cannot share. */
+export type SingleNodeOption =
+  | "id"
+  | "announce"
+  | "peerAnnounce"
+  | "etcdAnnounce"
+  | "httpAnnounce"
+  | "sentinelAnnounce"
+  | "cluster"
+  | "join"
+  | "replicaOf";

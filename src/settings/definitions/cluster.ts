@@ -10,6 +10,7 @@ export class ClusterSettings {
     type: types.nodeList,
     default: "",
     scope: "start",
+    perMember: "identity",
     help: "on the first start, all members of a new cluster, including this node; later, their current addresses if these have changed",
   };
   readonly join: Definition<Address | ""> = {
@@ -17,6 +18,7 @@ export class ClusterSettings {
     type: types.optionalAddressOrPort,
     default: "",
     scope: "start",
+    perMember: "identity",
     help: "on the first start, join the cluster of the node at this address as a voter",
   };
   readonly replicaOf: Definition<Address | ""> = {
@@ -24,6 +26,7 @@ export class ClusterSettings {
     type: types.optionalAddressOrPort,
     default: "",
     scope: "start",
+    perMember: "identity",
     help: "on the first start, join the cluster of the node at this address as a learner (an asynchronous read replica)",
   };
   readonly shards: Definition<number> = {

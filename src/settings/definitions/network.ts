@@ -10,6 +10,7 @@ export class NetworkSettings {
     type: types.text(nodeIdPattern, nodeIdExpected),
     default: "n1",
     scope: "start",
+    perMember: "identity",
     placeholder: "ID",
     help: "name of this node",
   };
@@ -18,6 +19,7 @@ export class NetworkSettings {
     type: types.address,
     default: "127.0.0.1:6379",
     scope: "start",
+    perMember: "listen",
     help: "address for clients; port 0 selects any free port",
   };
   readonly unixSocket: Definition<string> = {
@@ -25,6 +27,8 @@ export class NetworkSettings {
     type: types.file,
     default: "",
     scope: "start",
+    perMember: "socket",
+    isHomeOnly: true,
     isHidden: false,
     help: "also accept clients on this Unix domain socket, without TLS; empty: disabled",
   };
@@ -41,6 +45,7 @@ export class NetworkSettings {
     type: types.optionalAddress,
     default: "",
     scope: "start",
+    perMember: "listen",
     help: "address for other members; empty: the client port + 10000, lowered in steps of 19000 until it is under 32768",
   };
   readonly announce: Definition<Address | ""> = {
@@ -48,6 +53,7 @@ export class NetworkSettings {
     type: types.optionalAddress,
     default: "",
     scope: "start",
+    perMember: "announce",
     help: "address to advertise for --listen, if others reach it at a different one; its host is also advertised to members",
   };
   readonly peerAnnounce: Definition<Address | ""> = {
@@ -55,6 +61,7 @@ export class NetworkSettings {
     type: types.optionalAddress,
     default: "",
     scope: "start",
+    perMember: "announce",
     help: "address to advertise for --peer-listen, if members reach it at a different one, such as a published container port",
   };
   readonly etcdListen: Definition<Address | ""> = {
@@ -62,6 +69,8 @@ export class NetworkSettings {
     type: types.optionalAddressOrPort,
     default: "",
     scope: "start",
+    perMember: "listen",
+    isHomeOnly: true,
     help: "address for etcd clients, such as 127.0.0.1:2379; empty: disabled",
   };
   readonly etcdAnnounce: Definition<Address | ""> = {
@@ -69,6 +78,8 @@ export class NetworkSettings {
     type: types.optionalAddress,
     default: "",
     scope: "start",
+    perMember: "announce",
+    isHomeOnly: true,
     help: "address to advertise for --etcd-listen; some etcd clients connect to the advertised address",
   };
   readonly httpListen: Definition<Address | ""> = {
@@ -76,6 +87,7 @@ export class NetworkSettings {
     type: types.optionalAddressOrPort,
     default: "",
     scope: "start",
+    perMember: "listen",
     help: "address for the dashboard, /metrics, /healthz and /readyz, such as 127.0.0.1:8379; empty: disabled",
   };
   readonly httpAnnounce: Definition<Address | ""> = {
@@ -83,6 +95,7 @@ export class NetworkSettings {
     type: types.optionalAddress,
     default: "",
     scope: "start",
+    perMember: "announce",
     help: "address to advertise for --http-listen; the dashboard fails over to it when another member is down",
   };
   readonly metricsListen: Definition<Address | ""> = {
@@ -90,6 +103,7 @@ export class NetworkSettings {
     type: types.optionalAddressOrPort,
     default: "",
     scope: "start",
+    perMember: "listen",
     help: "address for /metrics, including etcd's, and the health checks, without access to keys; empty: disabled",
   };
   readonly metricsPlain: Definition<boolean> = {
@@ -104,6 +118,8 @@ export class NetworkSettings {
     type: types.optionalAddressOrPort,
     default: "",
     scope: "start",
+    perMember: "listen",
+    isHomeOnly: true,
     help: "address for Redis Sentinel clients, such as 127.0.0.1:26379; empty: disabled",
   };
   readonly sentinelAnnounce: Definition<Address | ""> = {
@@ -111,6 +127,8 @@ export class NetworkSettings {
     type: types.optionalAddress,
     default: "",
     scope: "start",
+    perMember: "announce",
+    isHomeOnly: true,
     help: "address to advertise for --sentinel-listen",
   };
   readonly sentinelName: Definition<string> = {

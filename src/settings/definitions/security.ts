@@ -18,6 +18,7 @@ export class SecuritySettings {
     type: types.file,
     default: "",
     scope: "start",
+    isHomeOnly: true,
     isHidden: false,
     help: "file of users in Redis' format, for ACL LOAD and ACL SAVE; loaded at startup if it has changed; empty: none",
   };

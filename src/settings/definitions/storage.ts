@@ -8,6 +8,7 @@ export class StorageSettings {
     type: types.directory,
     default: "",
     scope: "start",
+    perMember: "directory",
     help: "directory for the log and snapshots; empty: ./kvorum-data/ID",
   };
   readonly memory: Definition<boolean> = {

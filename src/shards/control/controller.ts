@@ -1,6 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { PeerReply } from "../../peers/requests.ts";
-import { pause } from "../../platform/clock.ts";
+import { poll } from "../../platform/retry.ts";
 import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
 import { LeaderSpread } from "./leader-spread.ts";
@@ -18,8 +19,6 @@ import type { MachineReport } from "./reports.ts";
 import { OperationRunner } from "./runner.ts";
 import { ControlRecord, type ControlState, type Operation, runningOf } from "./state.ts";
 
-/** The engine version that has introduced shards. */
-const shardsSince = 8;
 /** The time in which the supervisors find a new leader. Until then, a missing machine may be up. */
 const discoveryMs = 2_000;
 const pollMs = 50;
@@ -163,7 +162,7 @@ export class Controller {
     const isDue = wanted > directory.map.length && wanted !== state.declinedShards;
     const isServing = (): boolean =>
       directory.map.every(({ isReachable, leader }) => isReachable && leader !== "");
-    if (!isDue || !isServing() || server.replica.store.version < shardsSince) return false;
+    if (!isDue || !isServing() || !rulesAt(server.replica.store.version).shards) return false;
     const { operation } = state;
     if (operation?.state === "done") this.#failureDelayMs = growthRetryMs;
     if (operation?.state === "failed" && this.#growthMs === 0) {
@@ -242,9 +241,8 @@ export class Controller {
     const { server, directory, network, own } = this.#parts;
     if (server.replica.administration === undefined)
       throw new KvorumError("ERR", "the shards of --memory are fixed: restart with another --shards");
-    if (server.replica.store.version < shardsSince) {
-      const isOld = (id: string): boolean =>
-        id !== own.id && (network.engineVersionOf(id) ?? 0) < shardsSince;
+    if (!rulesAt(server.replica.store.version).shards) {
+      const isOld = (id: string): boolean => id !== own.id && !rulesAt(network.engineVersionOf(id)).shards;
       const old = own.info.members.map(({ id }) => id).filter(isOld);
       if (old.length === 0) throw new KvorumError("BUSY", "the cluster is completing its upgrade; try again");
       throw new KvorumError(
@@ -265,8 +263,7 @@ export class Controller {
   async #awaitMachines(map: readonly ShardInfo[]): Promise<void> {
     const { clock } = this.#parts.server;
     const voters = map.flatMap(votersOf);
-    const endMs = this.#nowMs + discoveryMs;
-    while (this.#nowMs < endMs && voters.some((id) => this.#machines.get(id) === undefined))
-      await pause(clock, pollMs);
+    const options = { timeoutMs: discoveryMs, backoff: { minMs: pollMs } };
+    await poll(clock, options, () => voters.every((id) => this.#machines.get(id)) || undefined);
   }
 }

@@ -1,12 +1,12 @@
-import { formatAddress, parseAddressOrPath } from "../../base/address.ts";
-import { KvorumError } from "../../base/errors.ts";
-import { type Alarm, refusalAlarm } from "../../base/health.ts";
-import type { KvClient } from "../../client/api/client.ts";
-import { nameOf } from "../../client/options/options.ts";
-import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import type { ShardInfo } from "../../protocol/shard-map.ts";
-import { dial, type ServerConnection } from "../../remote/server-connection.ts";
-import type { Target } from "../../remote/target.ts";
+import { formatAddress, parseAddressOrPath } from "../base/address.ts";
+import { KvorumError } from "../base/errors.ts";
+import { type Alarm, refusalAlarm } from "../base/health.ts";
+import type { KvClient } from "../client/api/client.ts";
+import { nameOf } from "../client/options/options.ts";
+import { type Reply, ReplyError } from "../protocol/reply.ts";
+import type { ShardInfo } from "../protocol/shard-map.ts";
+import { dial, type ServerConnection } from "./server-connection.ts";
+import type { Target } from "./target.ts";
 
 /** A member's replication lag relative to the leader's log. */
 export interface MemberLag {

@@ -1,19 +1,17 @@
-import { type Address, formatAddress, isWildcardHost } from "../../base/address.ts";
-import { KvorumError } from "../../base/errors.ts";
-import { candidateAddresses } from "../../node/joining.ts";
-import type { NodeConfig } from "../../node/node-config.ts";
-import { NodeTls } from "../../node/tls.ts";
-import { type Hello, protocolVersion } from "../../peers/hello.ts";
-import { ask, type PeerReply, type PeerRequest } from "../../peers/requests.ts";
-import { ClusterSecrets } from "../../peers/secrets.ts";
-import { silentLogger } from "../../platform/logger.ts";
-import type { Dialer, DialledStream } from "../../platform/net/net-connect.ts";
-import { systemPlatform } from "../../platform/platform.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
-import type { Assignments, MachineReport } from "../../shards/control/reports.ts";
-import { askShard, type ShardRequest } from "../../shards/requests.ts";
-
-const { clock, random } = systemPlatform;
+import { type Address, formatAddress, isWildcardHost } from "../base/address.ts";
+import { KvorumError } from "../base/errors.ts";
+import { candidateAddresses } from "../node/joining.ts";
+import type { NodeConfig } from "../node/node-config.ts";
+import { NodeTls } from "../node/tls.ts";
+import { type Hello, protocolVersion } from "../peers/hello.ts";
+import { ask, type PeerReply, type PeerRequest } from "../peers/requests.ts";
+import { ClusterSecrets } from "../peers/secrets.ts";
+import { silentLogger } from "../platform/logger.ts";
+import type { Dialer, DialledStream } from "../platform/net/net-connect.ts";
+import type { Platform } from "../platform/platform.ts";
+import { homeShard } from "../protocol/shard-map.ts";
+import type { Assignments, MachineReport } from "../shards/control/reports.ts";
+import { askShard, type ShardRequest } from "../shards/requests.ts";
 
 /** A supervisor's requests to the leader of shard 0. They use the peer port, with the members' secret and TLS. */
 export class ControllerLink {
@@ -22,7 +20,8 @@ export class ControllerLink {
   readonly #config: NodeConfig;
   readonly #tls: NodeTls | undefined;
   readonly #secrets: ClusterSecrets;
-  readonly #run: string = random.bytes(8).toString("hex");
+  readonly #platform: Platform;
+  readonly #run: string;
   /** The connections of the requests in progress. */
   readonly #connections = new Set<DialledStream>();
   /** The address that has answered the last report. */
@@ -30,14 +29,16 @@ export class ControllerLink {
   #isOpen = true;
 
   /** Throws KvorumError if the certificate cannot be used. */
-  constructor(config: NodeConfig) {
+  constructor(config: NodeConfig, platform: Platform) {
     const { peerListen, tls, server, place } = config;
     const loopback = peerListen.host.includes(":") ? "::1" : "127.0.0.1";
     this.localPeer = formatAddress(
       isWildcardHost(peerListen.host) ? { ...peerListen, host: loopback } : peerListen,
     );
     this.#config = config;
-    this.#tls = tls && new NodeTls(tls, server, systemPlatform, silentLogger);
+    this.#platform = platform;
+    this.#run = platform.random.bytes(8).toString("hex");
+    this.#tls = tls && new NodeTls(tls, server, platform, silentLogger);
     this.#secrets = new ClusterSecrets(place.secret, place.previousSecret);
   }
 
@@ -105,12 +106,12 @@ export class ControllerLink {
         this.#lastPeer = formatAddress(address);
       return reply;
     };
-    return askShard({ network: { ask: send }, clock }, [peer], request);
+    return askShard({ network: { ask: send }, clock: this.#platform.clock }, [peer], request);
   }
 
   async #send(address: Address, cluster: string, question: PeerRequest): ReturnType<typeof ask> {
     if (!this.#isOpen) throw new KvorumError("ERR", "the supervisor is stopping");
-    const base = (this.#tls?.members ?? systemPlatform).dialer;
+    const base = (this.#tls?.members ?? this.#platform).dialer;
     let connection: DialledStream | undefined;
     const dialer: Dialer = {
       connect: (options) => {
@@ -124,7 +125,7 @@ export class ControllerLink {
         own: this.#hello(cluster),
         secrets: this.#secrets,
         dialer,
-        clock,
+        clock: this.#platform.clock,
       });
     } finally {
       this.#connections.delete(connection!);
@@ -134,7 +135,7 @@ export class ControllerLink {
   #hello(cluster: string): Hello {
     const { id } = this.#config;
     const [peer, run] = [this.announcedPeer, this.#run];
-    const nonce = random.bytes(16).toString("hex");
+    const nonce = this.#platform.random.bytes(16).toString("hex");
     const identity = { cluster, id, incarnation: run, boot: 1, run, peer, client: peer };
     return { protocol: protocolVersion, ...identity, purpose: "ask", twoProofs: true, nonce };
   }

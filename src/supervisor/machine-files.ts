@@ -1,11 +1,11 @@
 import { join } from "node:path";
-import { KvorumError } from "../../base/errors.ts";
-import { filesOfNode, readIdentity } from "../../log/directory/identity.ts";
-import { readSmallFile, replaceSmallFile } from "../../log/directory/small-file.ts";
-import { listIfExists, removeIfExists } from "../../log/file-helpers.ts";
-import { systemDisk } from "../../platform/disk/disk-system.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
-import { eraseNode, resumeErasure, touch } from "../cluster/rejoin.ts";
+import { KvorumError } from "../base/errors.ts";
+import { filesOfNode, readIdentity } from "../log/directory/identity.ts";
+import { readSmallFile, replaceSmallFile } from "../log/directory/small-file.ts";
+import { listIfExists, removeIfExists } from "../log/file-helpers.ts";
+import type { Disk } from "../platform/disk/disk.ts";
+import { homeShard } from "../protocol/shard-map.ts";
+import { eraseNode, resumeErasure, touch } from "./erase.ts";
 import { shardDirectory } from "./member-config.ts";
 
 /** In the data directory: the last known peer addresses of shard 0. */
@@ -25,15 +25,17 @@ export interface StoredMember {
 
 /** The data directory of a machine. It is that of its member of shard 0, with a subdirectory for each other shard. */
 export class MachineFiles {
+  readonly #disk: Disk;
   readonly #data: string;
 
-  constructor(data: string) {
+  constructor(disk: Disk, data: string) {
+    this.#disk = disk;
     this.#data = data;
   }
 
   /** Returns the shards other than 0 that have a directory. */
   async shards(): Promise<number[]> {
-    const names = await listIfExists(systemDisk, this.#data);
+    const names = await listIfExists(this.#disk, this.#data);
     const shards = names.flatMap((name) => /^shard-([1-9]\d*)$/.exec(name)?.[1] ?? []).map(Number);
     return shards.sort((a, b) => a - b);
   }
@@ -41,7 +43,7 @@ export class MachineFiles {
   /** Completes the erasures that a crash has interrupted. */
   async resumeErasures(): Promise<void> {
     for (const shard of [homeShard, ...(await this.shards())])
-      await resumeErasure(shardDirectory(this.#data, shard));
+      await resumeErasure(this.#disk, shardDirectory(this.#data, shard));
   }
 
   /** Whether a shard's directory belongs to a member. If it is damaged, the member's process reports that. */
@@ -55,12 +57,12 @@ export class MachineFiles {
   /** Rejects if the directory is damaged. */
   async read(shard: number): Promise<StoredMember> {
     const directory = shardDirectory(this.#data, shard);
-    const names = await listIfExists(systemDisk, directory);
-    const identity = names.length === 0 ? undefined : await readIdentity(systemDisk, directory);
-    if (identity === undefined && names.length > 0 && (await filesOfNode(systemDisk, directory)).length > 0)
+    const names = await listIfExists(this.#disk, directory);
+    const identity = names.length === 0 ? undefined : await readIdentity(this.#disk, directory);
+    if (identity === undefined && names.length > 0 && (await filesOfNode(this.#disk, directory)).length > 0)
       throw new KvorumError("ERR", `${directory} has the files of a node, but no identity.json`);
     const marker = names.includes(splitFile)
-      ? await readSmallFile(systemDisk, directory, splitFile, format)
+      ? await readSmallFile(this.#disk, directory, splitFile, format)
       : undefined;
     return {
       cluster: identity === undefined || identity.isUnbound ? undefined : identity.clusterId,
@@ -71,38 +73,38 @@ export class MachineFiles {
   /** Creates a member's directory if necessary, and writes or removes its split marker. */
   async prepare(shard: number, split: number | undefined): Promise<void> {
     const directory = shardDirectory(this.#data, shard);
-    await systemDisk.makeDirectory(directory);
-    if (split === undefined) await removeIfExists(systemDisk, join(directory, splitFile));
-    else await replaceSmallFile(systemDisk, directory, splitFile, { format, ticket: split });
-    await systemDisk.syncDirectory(directory);
+    await this.#disk.makeDirectory(directory);
+    if (split === undefined) await removeIfExists(this.#disk, join(directory, splitFile));
+    else await replaceSmallFile(this.#disk, directory, splitFile, { format, ticket: split });
+    await this.#disk.syncDirectory(directory);
   }
 
   /** Erases the data of a member that has stopped. The directories of other shards are kept. */
   async erase(shard: number): Promise<void> {
-    await eraseNode(shardDirectory(this.#data, shard));
+    await eraseNode(this.#disk, shardDirectory(this.#data, shard));
     await this.prepare(shard, undefined);
     if (shard === homeShard) await this.setHomeProvisional(false);
   }
 
   /** Whether a rebalance has added the member of shard 0, and it has not become a voter yet. */
   async isHomeProvisional(): Promise<boolean> {
-    return (await listIfExists(systemDisk, this.#data)).includes(provisionalFile);
+    return (await listIfExists(this.#disk, this.#data)).includes(provisionalFile);
   }
 
   async setHomeProvisional(isProvisional: boolean): Promise<void> {
     const path = join(this.#data, provisionalFile);
-    if (isProvisional) return touch(path);
-    await removeIfExists(systemDisk, path);
-    await systemDisk.syncDirectory(this.#data);
+    if (isProvisional) return touch(this.#disk, path);
+    await removeIfExists(this.#disk, path);
+    await this.#disk.syncDirectory(this.#data);
   }
 
   async readSeeds(): Promise<string[]> {
-    if (!(await listIfExists(systemDisk, this.#data)).includes(machineFile)) return [];
-    return ((await readSmallFile(systemDisk, this.#data, machineFile, format))?.seeds ?? []) as string[];
+    if (!(await listIfExists(this.#disk, this.#data)).includes(machineFile)) return [];
+    return ((await readSmallFile(this.#disk, this.#data, machineFile, format))?.seeds ?? []) as string[];
   }
 
   async saveSeeds(seeds: readonly string[]): Promise<void> {
-    await systemDisk.makeDirectory(this.#data);
-    await replaceSmallFile(systemDisk, this.#data, machineFile, { format, seeds });
+    await this.#disk.makeDirectory(this.#data);
+    await replaceSmallFile(this.#disk, this.#data, machineFile, { format, seeds });
   }
 }

@@ -1,26 +1,28 @@
-import { systemClock } from "../../platform/clock.ts";
-import { ChildNode, type ChildOptions } from "../cluster/child-node.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
+import { type Backoff, delayAfter } from "../platform/retry.ts";
+import type { Child, ChildExit } from "./launcher.ts";
 import { removedExitCodes } from "./member-config.ts";
 
-export interface MemberProcessOptions
-  extends Pick<ChildOptions, "id" | "environment" | "onOutput" | "isRaw"> {
-  /** Returns the command-line arguments for the next start. */
-  readonly args: (isFirstStart: boolean) => readonly string[];
+/** Whether a process that exits on its own is started again. */
+export type RestartPolicy = "always" | "never";
+
+export interface MemberProcessOptions {
+  readonly clock: Clock;
+  readonly restart: RestartPolicy;
+  readonly launch: (isFirstStart: boolean, onReady: () => void) => Child;
   /** Called when the process has become ready or has exited. */
   readonly onChange: () => void;
-  /** Called with a message when the process has exited unexpectedly. */
-  readonly onExit: (message: string, wasServing: boolean) => void;
+  /** Called when the process has exited unexpectedly, and will be restarted after `delayMs`. */
+  readonly onRestart: (how: string, delayMs: number, wasServing: boolean) => void;
 }
 
 /** A process that takes longer than this to stop is killed. No acknowledged write is lost as a result. */
-export const stopMsMax = 20_000;
-/** The delay before a restart doubles with each failure, from the first of these values to the second. */
-const restartMsMin = 250;
-const restartMsMax = 10_000;
+const stopMsMax = 20_000;
+const restartBackoff: Backoff = { minMs: 250, maxMs: 10_000 };
 /** A process that has run for this long has recovered from its earlier failures. */
 const recoveredMs = 30_000;
 
-/** The process of one member. It is restarted whenever it exits, unless its shard has removed it. */
+/** The process of one member. It is restarted as its policy says, unless its shard has removed it. */
 export class MemberProcess {
   isReady = false;
   /** Whether the process has ever been ready. */
@@ -28,8 +30,9 @@ export class MemberProcess {
   /** Set once the process has exited because its shard has removed it: what to do with its data. */
   removal: keyof typeof removedExitCodes | undefined;
   readonly #options: MemberProcessOptions;
-  #child: ChildNode;
-  #restart: NodeJS.Timeout | undefined;
+  #child: Child;
+  #hasEnded = false;
+  #restart: Timer | undefined;
   #startedMs = 0;
   #failures = 0;
   #lastError = "";
@@ -44,6 +47,11 @@ export class MemberProcess {
     return this.#child.pid;
   }
 
+  /** Resolves when the current process has exited. */
+  get ended(): Promise<ChildExit> {
+    return this.#child.ended;
+  }
+
   /** Why the process keeps exiting; undefined unless it has done so repeatedly and recently. */
   get problem(): string | undefined {
     if (this.removal !== undefined) return this.#lastError;
@@ -53,9 +61,12 @@ export class MemberProcess {
   /** Stops the process permanently. Resolves with what went wrong, if anything. */
   async stop(): Promise<string | undefined> {
     this.#isStopping = true;
-    clearTimeout(this.#restart);
-    if (this.#child.hasEnded) return undefined;
-    const { problem } = await this.#child.stop(stopMsMax);
+    this.#restart?.cancel();
+    if (this.#hasEnded) return undefined;
+    this.#child.signal("SIGTERM");
+    const timer = this.#options.clock.after(stopMsMax, () => this.kill());
+    const { problem } = await this.#child.ended;
+    timer.cancel();
     // A process that is still loading its code has no signal handler yet.
     return problem === "SIGTERM" ? undefined : problem;
   }
@@ -65,31 +76,24 @@ export class MemberProcess {
   }
 
   kill(): void {
-    this.#child.kill();
+    this.#child.signal("SIGKILL");
   }
 
   get #hasRecovered(): boolean {
-    return systemClock.monotonicMs() - this.#startedMs > recoveredMs;
+    return this.#options.clock.monotonicMs() - this.#startedMs > recoveredMs;
   }
 
-  #start(isFirstStart: boolean): ChildNode {
-    const { args, onChange, onOutput } = this.#options;
-    let error: string | undefined;
-    this.#startedMs = systemClock.monotonicMs();
-    const child = new ChildNode({
-      ...this.#options,
-      args: args(isFirstStart),
-      onOutput: (line) => {
-        error = /^kvorum: (.*)/.exec(line)?.[1] ?? error;
-        onOutput(line);
-      },
-      onReady: () => {
-        this.isReady = true;
-        this.wasReady = true;
-        onChange();
-      },
+  #start(isFirstStart: boolean): Child {
+    const { clock, launch, onChange } = this.#options;
+    this.#startedMs = clock.monotonicMs();
+    this.#hasEnded = false;
+    const child = launch(isFirstStart, () => {
+      this.isReady = true;
+      this.wasReady = true;
+      onChange();
     });
-    void child.ended.then(({ problem = "exit code 0", code }) => {
+    void child.ended.then(({ problem = "exit code 0", code, error }) => {
+      this.#hasEnded = true;
       const wasServing = this.isReady;
       this.isReady = false;
       this.#lastError = error ?? problem;
@@ -99,16 +103,17 @@ export class MemberProcess {
   }
 
   #exited(how: string, code: number | undefined, wasServing: boolean): void {
-    const { id, onChange, onExit } = this.#options;
+    const { clock, restart, onChange, onRestart } = this.#options;
     if (code === removedExitCodes.erase) this.removal = "erase";
     else if (code === removedExitCodes.keep) this.removal = "keep";
-    else {
+    else if (restart === "always") {
       this.#failures = this.#hasRecovered ? 1 : this.#failures + 1;
-      const delayMs = Math.min(restartMsMax, restartMsMin * 2 ** (this.#failures - 1));
-      onExit(`${id} exited (${how}): restarting it in ${delayMs} ms`, wasServing);
-      this.#restart = setTimeout(() => {
+      const delayMs = delayAfter(this.#failures, restartBackoff);
+      onRestart(how, delayMs, wasServing);
+      const start = (): void => {
         this.#child = this.#start(false);
-      }, delayMs);
+      };
+      this.#restart = clock.after(delayMs, start, true);
     }
     onChange();
   }

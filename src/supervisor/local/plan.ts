@@ -7,9 +7,8 @@ import { isCode, listIfExists } from "../../log/file-helpers.ts";
 import { decodeAbout, peerPortFor } from "../../peers/about.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
-import { ownCommand } from "../print/banner.ts";
-import { MachineFiles } from "../shards/machine-files.ts";
-import { shardDirectory } from "../shards/member-config.ts";
+import { MachineFiles } from "../machine-files.ts";
+import { shardDirectory } from "../member-config.ts";
 
 /** A node that `kvorum cluster` will start. */
 export interface PlannedNode {
@@ -29,6 +28,8 @@ export interface ClusterPlan {
 }
 
 export interface PlanOptions {
+  /** The command that runs kvorum, for advice in errors. */
+  readonly program: string;
   readonly directory: string;
   /** The number of nodes. Defaults to the number found in the directory, or 3 if it is empty. */
   readonly nodes: number | undefined;
@@ -50,7 +51,7 @@ export async function planCluster(options: PlanOptions): Promise<ClusterPlan> {
   const bound = [...found].filter(([, { isUnbound }]) => !isUnbound);
   if (bound.length === 0)
     return { nodes: newNodes(options), others: [], shards: options.shards ?? 1, isNew: true };
-  const founders = foundersOf(options.directory, bound);
+  const founders = foundersOf(options, bound);
   const nodes = founders.map(({ id, about }) => plannedNode(options.directory, id, about));
   rejectMismatch(options, nodes);
   const others = [...found.keys()].filter((id) => nodes.every((node) => node.id !== id));
@@ -68,7 +69,7 @@ export async function planCluster(options: PlanOptions): Promise<ClusterPlan> {
 async function shardsIn(nodes: readonly PlannedNode[]): Promise<number> {
   const shards = new Set([homeShard]);
   for (const { data } of nodes)
-    for (const shard of await new MachineFiles(data).shards())
+    for (const shard of await new MachineFiles(systemDisk, data).shards())
       if ((await identityIn(shardDirectory(data, shard)))?.group !== undefined) shards.add(shard);
   return shards.size;
 }
@@ -107,7 +108,7 @@ async function identityIn(directory: string): Promise<Identity | undefined> {
 }
 
 function foundersOf(
-  directory: string,
+  { directory, program }: PlanOptions,
   bound: readonly (readonly [string, Identity])[],
 ): NonNullable<Identity["founders"]> {
   const [[name, first]] = bound as [[string, Identity]];
@@ -118,7 +119,7 @@ function foundersOf(
       `${directory} holds nodes of different clusters (${name}, ${foreign[0]}): choose another --dir`,
     );
   for (const [, { founders = [] }] of bound) if (founders.length > 0) return founders;
-  const own = `${ownCommand(process.argv[1], process.cwd())} start`;
+  const own = `${program} start`;
   throw new KvorumError(
     "ERR",
     `${join(directory, name)} holds a standalone node: run it with \`${own}${name === "n1" ? "" : ` --id ${name}`}\`, or choose another --dir for the cluster`,

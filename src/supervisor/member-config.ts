@@ -1,8 +1,9 @@
 import { join } from "node:path";
-import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
-import type { NodeConfig } from "../../node/node-config.ts";
-import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
-import { type Join, memberIdOf } from "../../shards/control/reports.ts";
+import { formatAddress, parseAddress } from "../base/address.ts";
+import type { NodeConfig } from "../node/node-config.ts";
+import { homeShard, type ShardMember } from "../protocol/shard-map.ts";
+import { shardValues, shifted } from "../settings/member-settings.ts";
+import { type Join, memberIdOf } from "../shards/control/reports.ts";
 
 /** What a supervisor tells a member's process with --shard-member. All other settings are those of the machine. */
 export interface MemberRole {
@@ -21,7 +22,7 @@ export interface MemberRole {
 export const removedExitCodes = { keep: 3, erase: 4 } as const;
 
 /** The database for etcd clients in a cluster that is founded with several shards. They cannot use database 0. */
-export const shardedEtcdDatabase = 1;
+const shardedEtcdDatabase = 1;
 
 /** Returns the data directory of a machine's member of a shard. */
 export function shardDirectory(data: string, shard: number): string {
@@ -58,31 +59,20 @@ function homeConfig(machine: NodeConfig, { isNew, join: joining }: MemberRole): 
 function otherConfig(machine: NodeConfig, shard: number): NodeConfig {
   const { server, place } = machine;
   const offset = shard * machine.sharding!.portStep;
-  const shift = (address: Address): Address => ({ ...address, port: address.port + offset });
   const [id, data] = [memberIdOf(machine.id, shard), shardDirectory(machine.data, shard)];
-  const listen = shift({ host: machine.host, port: machine.port });
-  const addresses = {
-    peerListen: shift(machine.peerListen),
-    announce: machine.announce && shift(machine.announce),
-    peerAnnounce: machine.peerAnnounce && shift(machine.peerAnnounce),
-    httpListen: machine.httpListen && shift(machine.httpListen),
-    httpAnnounce: machine.httpAnnounce && shift(machine.httpAnnounce),
-    metricsListen: machine.metricsListen && shift(machine.metricsListen),
-    etcdListen: undefined,
-    etcdAnnounce: undefined,
-    sentinelListen: undefined,
-    sentinelAnnounce: undefined,
-  };
-  const asSettings = Object.fromEntries(
-    Object.entries(addresses).map(([key, address]) => [key, address ?? ""]),
+  // The top level of a configuration has the addresses with their defaults resolved.
+  const resolved: Readonly<Record<string, unknown>> = { ...server, ...machine };
+  const own = { ...shardValues((key) => resolved[key], offset), id, data, port: machine.port + offset };
+  const topLevel = Object.entries(own).filter(([key]) => key in machine);
+  const listed = new Map(
+    [...place.listed].map(([member, peer]) => [memberIdOf(member, shard), shifted(peer, offset)]),
   );
-  const listed = new Map([...place.listed].map(([member, peer]) => [memberIdOf(member, shard), shift(peer)]));
   return {
     ...machine,
-    ...{ id, data, port: listen.port, formerPeerPort: undefined },
-    ...addresses,
+    ...Object.fromEntries(topLevel.map(([key, value]) => [key, value || undefined])),
+    formerPeerPort: undefined,
     place: { ...place, listed, join: undefined },
-    server: { ...server, ...asSettings, id, data, listen, port: listen.port, unixSocket: "", aclFile: "" },
+    server: { ...server, ...own },
   };
 }
 

@@ -1,9 +1,24 @@
-import { KvorumError } from "../../base/errors.ts";
-import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import type { ShardOperation } from "../../protocol/shard-operation.ts";
-import { dial, type ServerConnection } from "../../remote/server-connection.ts";
-import type { Target } from "../../remote/target.ts";
-import type { ListedShard } from "./shard-list.ts";
+import { KvorumError } from "../base/errors.ts";
+import { type Reply, ReplyError } from "../protocol/reply.ts";
+import type { ShardOperation } from "../protocol/shard-operation.ts";
+import { dial, type ServerConnection } from "./server-connection.ts";
+import type { Target } from "./target.ts";
+
+/** A shard in the reply to SHARD LIST. */
+export interface ListedShard {
+  readonly shard: number;
+  readonly first: number;
+  readonly last: number;
+  readonly isReachable: boolean;
+  readonly leader: string;
+  readonly keys: number;
+  readonly bytes: number;
+  readonly members: readonly {
+    readonly id: string;
+    readonly kind: "voter" | "learner";
+    readonly client: string;
+  }[];
+}
 
 /** The timeout for one command. It exceeds that of a request between members. */
 const callMs = 15_000;

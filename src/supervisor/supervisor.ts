@@ -1,13 +1,12 @@
-import { formatAddress } from "../../base/address.ts";
-import { systemClock } from "../../platform/clock.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
+import { formatAddress } from "../base/address.ts";
+import { homeShard } from "../protocol/shard-map.ts";
 import {
   type Assignments,
   type Join,
   type MachineReport,
   type MemberReport,
   memberIdOf,
-} from "../../shards/control/reports.ts";
+} from "../shards/control/reports.ts";
 import { ControllerLink } from "./controller-link.ts";
 import { MachineFiles } from "./machine-files.ts";
 import { MachineMembers, type MachineOptions } from "./machine-members.ts";
@@ -42,8 +41,8 @@ export class MachineSupervisor {
   /** Throws KvorumError if the certificate cannot be used. */
   constructor(options: MachineOptions) {
     this.#options = options;
-    this.#files = new MachineFiles(options.config.data);
-    this.#link = new ControllerLink(options.config);
+    this.#files = new MachineFiles(options.platform.disk, options.config.data);
+    this.#link = new ControllerLink(options.config, options.platform);
     this.members = new MachineMembers(options, () => {
       this.refresh();
       options.onChange?.();
@@ -52,7 +51,7 @@ export class MachineSupervisor {
 
   /** Starts the members that the machine already has, or the first member of a new cluster. */
   async start(): Promise<void> {
-    const { config, isHomeReady } = this.#options;
+    const { config } = this.#options;
     const { members } = this;
     if (config.memory) {
       Object.assign(members, { isNew: true, expected: config.sharding!.shards });
@@ -71,7 +70,7 @@ export class MachineSupervisor {
     if (founds && !shards.includes(homeShard)) shards.unshift(homeShard);
     members.expected = members.isNew ? config.sharding!.shards : shards.length;
     members.seeds = this.#seedsWith(this.#storedSeeds, shards.includes(homeShard));
-    for (const shard of shards) if (shard !== homeShard || isHomeReady === undefined) members.start(shard);
+    for (const shard of shards) members.start(shard);
     this.#loop = this.#run();
   }
 
@@ -80,12 +79,12 @@ export class MachineSupervisor {
     this.#interrupt();
   }
 
-  /** Stops the members. Resolves with whether all of them have stopped cleanly. */
-  async stop(): Promise<boolean> {
+  /** Stops the members, except that of the shard `kept`. Resolves with whether all of them have stopped cleanly. */
+  async stop(kept?: number): Promise<boolean> {
     this.#isStopping = true;
     this.#link.close();
     this.#interrupt();
-    const [isClean] = await Promise.all([this.members.stopAll(), this.#loop]);
+    const [isClean] = await Promise.all([this.members.stopAll(kept), this.#loop]);
     return isClean;
   }
 
@@ -95,9 +94,10 @@ export class MachineSupervisor {
   }
 
   async #run(): Promise<void> {
-    const { logger, isHomeReady } = this.#options;
+    const { logger, homeRestart } = this.#options;
+    const { clock } = this.#options.platform;
     let known: Assignments | undefined;
-    let [answeredMs, hasLogged] = [systemClock.monotonicMs(), false];
+    let [answeredMs, hasLogged] = [clock.monotonicMs(), false];
     while (!this.#isStopping) {
       const interrupted = new Promise<undefined>((resolve) => {
         this.#interrupt = () => resolve(undefined);
@@ -115,11 +115,11 @@ export class MachineSupervisor {
         this.refusal = assignments.refusal;
         this.awaitsAssignments = false;
         this.#options.onChange?.();
-        [known, answeredMs, hasLogged] = [assignments, systemClock.monotonicMs(), false];
+        [known, answeredMs, hasLogged] = [assignments, clock.monotonicMs(), false];
       } catch (error) {
-        const isLasting = systemClock.monotonicMs() - answeredMs > quietMs;
+        const isLasting = clock.monotonicMs() - answeredMs > quietMs;
         // `kvorum cluster` reports the exits of its nodes, which are the only cause there.
-        if (isLasting && !hasLogged && !this.#isStopping && isHomeReady === undefined)
+        if (isLasting && !hasLogged && !this.#isStopping && homeRestart === "always")
           logger.error(
             `cannot report to the leader of shard 0, and keeps trying: ${(error as Error).message}`,
           );
@@ -131,19 +131,22 @@ export class MachineSupervisor {
 
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, this.#isStopping ? 0 : ms);
+      const timer = this.#options.platform.clock.after(this.#isStopping ? 0 : ms, resolve, true);
       this.#interrupt = () => {
-        clearTimeout(timer);
+        timer.cancel();
         resolve();
       };
     });
   }
 
   async #report(): Promise<MachineReport> {
-    const { config, isHomeReady } = this.#options;
+    const { config } = this.#options;
     const members: MemberReport[] = [];
-    if (isHomeReady) members.push({ shard: homeShard, state: isHomeReady() ? "ready" : "starting" });
-    for (const [shard, { isReady, problem }] of this.members.processes) {
+    for (const [shard, member] of this.members.processes) {
+      const { problem } = member;
+      // The user may have restarted a member that the supervisor does not restart.
+      const isReady =
+        shard === homeShard && this.#options.homeRestart === "never" ? member.wasReady : member.isReady;
       const stored = await this.#files.read(shard).catch(() => undefined);
       const isJoining = stored !== undefined && stored.cluster === undefined;
       this.#cluster ||= stored?.cluster ?? "";
@@ -162,7 +165,7 @@ export class MachineSupervisor {
 
   async #apply({ cluster, seeds, joins, canceled }: Assignments): Promise<void> {
     const { members } = this;
-    const hasHome = members.processes.has(homeShard) || this.#options.isHomeReady !== undefined;
+    const hasHome = members.processes.has(homeShard);
     members.seeds = this.#seedsWith(seeds, hasHome);
     // A machine with a member of shard 0 finds the others through it.
     if (!hasHome && seeds.join() !== this.#storedSeeds.join()) {
@@ -186,9 +189,7 @@ export class MachineSupervisor {
       )
         await this.#abandonJoin(shard, next !== undefined && next.split === current.split);
     }
-    for (const join of joins)
-      if (!members.processes.has(join.shard) && !(join.shard === homeShard && hasHome))
-        await this.#join(join);
+    for (const join of joins) if (!members.processes.has(join.shard)) await this.#join(join);
   }
 
   async #join(join: Join): Promise<void> {

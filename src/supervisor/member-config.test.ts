@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ConfigReading, readConfig } from "../../node/config.ts";
+import { type ConfigReading, readConfig } from "../node/config.ts";
 import { memberConfig } from "./member-config.ts";
 
 function read(flags: Readonly<Record<string, string>>): ConfigReading {

@@ -1,26 +1,23 @@
-import { limits } from "../../base/limits.ts";
-import type { NodeConfig } from "../../node/node-config.ts";
-import type { Logger } from "../../platform/logger.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
-import { type Join, memberIdOf } from "../../shards/control/reports.ts";
+import { limits } from "../base/limits.ts";
+import type { NodeConfig } from "../node/node-config.ts";
+import type { Logger } from "../platform/logger.ts";
+import type { Platform } from "../platform/platform.ts";
+import { homeShard } from "../protocol/shard-map.ts";
+import { type Join, memberIdOf } from "../shards/control/reports.ts";
+import type { Launcher } from "./launcher.ts";
 import type { MemberRole } from "./member-config.ts";
-import { MemberProcess } from "./member-process.ts";
+import { MemberProcess, type RestartPolicy } from "./member-process.ts";
 
 export interface MachineOptions {
   /** The settings of the machine. */
   readonly config: NodeConfig;
-  /** The arguments and environment with which `kvorum` reads those settings. */
-  readonly args: readonly string[];
-  readonly environment: NodeJS.ProcessEnv;
+  readonly platform: Platform;
+  readonly launcher: Launcher;
   /** The memory that the machine's members share; Infinity if there is no limit. */
   readonly containerBytes: number;
   readonly logger: Pick<Logger, "info" | "error">;
-  /** Called with each line of a member's output. */
-  readonly onOutput: (id: string, line: string) => void;
-  /** Whether log lines are passed on as JSON. */
-  readonly isRaw?: boolean;
-  /** Set if the caller runs the member of shard 0 itself. Returns whether that member is ready. */
-  readonly isHomeReady?: () => boolean;
+  /** The policy for the member of shard 0. The other members are always restarted. */
+  readonly homeRestart: RestartPolicy;
   /** Called when a member has become ready or has exited. */
   readonly onChange?: () => void;
 }
@@ -48,17 +45,17 @@ export class MachineMembers {
 
   start(shard: number, join?: Join): void {
     if (this.#isStopping) return;
-    const { config, environment, logger, onOutput, isRaw = false } = this.#options;
+    const { config, platform, launcher, logger, homeRestart } = this.#options;
     const id = memberIdOf(config.id, shard);
     if (join === undefined) this.joins.delete(shard);
     else this.joins.set(shard, join);
     const member = new MemberProcess({
-      ...{ id, environment, isRaw },
-      args: (isFirstStart) => this.#argumentsOf(shard, isFirstStart),
-      onOutput: (line) => onOutput(id, line),
+      clock: platform.clock,
+      restart: shard === homeShard ? homeRestart : "always",
+      launch: (isFirstStart, onReady) => launcher({ id, role: this.#roleOf(shard), isFirstStart, onReady }),
       onChange: this.#onChange,
-      onExit: (message, wasServing) => {
-        logger.error(message);
+      onRestart: (how, delayMs, wasServing) => {
+        logger.error(`${id} exited (${how}): restarting it in ${delayMs} ms`);
         // In memory, the users are lost with shard 0. The other shards would then serve their keys without them.
         if (config.memory && shard === homeShard && wasServing) this.killAll();
       },
@@ -72,12 +69,12 @@ export class MachineMembers {
     this.joins.delete(shard);
   }
 
-  /** Stops all members permanently. Resolves with whether all of them have stopped cleanly. */
-  async stopAll(): Promise<boolean> {
+  /** Permanently stops all members, except that of the shard `kept`. Resolves with whether all of them have stopped cleanly. */
+  async stopAll(kept?: number): Promise<boolean> {
     const { config, logger } = this.#options;
     this.#isStopping = true;
     const results = [...this.processes].map(async ([shard, member]) => {
-      const problem = await member.stop();
+      const problem = shard === kept ? undefined : await member.stop();
       if (problem !== undefined)
         logger.error(`${memberIdOf(config.id, shard)} did not stop cleanly (${problem})`);
       return problem === undefined;
@@ -99,23 +96,19 @@ export class MachineMembers {
 
   /** Returns undefined if there is no limit to share. */
   #shareOf(shard: number): number | undefined {
-    const { containerBytes, isHomeReady } = this.#options;
-    const shards = new Set([...this.processes.keys(), shard, ...(isHomeReady ? [homeShard] : [])]);
+    const { containerBytes } = this.#options;
+    const shards = new Set([...this.processes.keys(), shard]);
     const share = Math.floor(containerBytes / Math.max(this.expected, shards.size));
     return Number.isFinite(share) ? Math.max(share, limits.containerBytesMin) : undefined;
   }
 
-  #argumentsOf(shard: number, isFirstStart: boolean): string[] {
-    const { args } = this.#options;
-    const role: MemberRole = {
+  #roleOf(shard: number): MemberRole {
+    return {
       shard,
       join: this.joins.get(shard),
       seeds: this.seeds,
       containerBytes: this.#shareOf(shard),
       isNew: this.isNew,
     };
-    // A restart must not undo a change to the default user that was made since the supervisor started.
-    const own = args.filter((arg) => isFirstStart || arg !== "--reset-default-user");
-    return [...own, "--shard-member", JSON.stringify(role)];
   }
 }

@@ -1,0 +1,65 @@
+import { spawn } from "node:child_process";
+import { withSharedCores } from "../platform/gc-tuning.ts";
+import type { Launcher } from "./launcher.ts";
+
+export interface SystemLauncherOptions {
+  /** The arguments and environment with which `kvorum` reads the machine's settings. */
+  readonly args: readonly string[];
+  readonly environment: NodeJS.ProcessEnv;
+  /** Called with each line of a member's output, without the newline. */
+  readonly onOutput: (id: string, line: string) => void;
+}
+
+/** Runs members in child processes. They are detached from the terminal's Ctrl-C, so that they can be stopped in order. */
+export function systemLauncher({ args, environment, onOutput }: SystemLauncherOptions): Launcher {
+  return ({ id, role, isFirstStart, onReady }) => {
+    // A restart must not undo a change to the default user that was made since the supervisor started.
+    const own = args.filter((arg) => isFirstStart || arg !== "--reset-default-user");
+    const child = spawn(
+      process.execPath,
+      [process.argv[1]!, ...own, "--shard-member", JSON.stringify(role)],
+      {
+        stdio: ["ignore", "pipe", "pipe", "ipc"],
+        env: withSharedCores(environment),
+        detached: true,
+      },
+    );
+    let error: string | undefined;
+    child.on("message", onReady);
+    for (const stream of [child.stdout!, child.stderr!])
+      new Lines(stream, (line) => {
+        error = /^kvorum: (.*)/.exec(line)?.[1] ?? error;
+        onOutput(id, line);
+      });
+    return {
+      pid: child.pid ?? 0,
+      ended: new Promise((resolve) => {
+        child.once("error", ({ message }) => resolve({ problem: `cannot be started: ${message}` }));
+        // Use "close" rather than "exit", because it fires after all output has been read.
+        child.once("close", (code, signal) => {
+          const problem = code === 0 ? undefined : (signal ?? `exit code ${code}`);
+          resolve({ problem, code: code ?? undefined, error });
+        });
+      }),
+      signal: (name) => void child.kill(name),
+      resize: (containerBytes) => void child.send(containerBytes, () => {}),
+    };
+  };
+}
+
+/** Splits a stream into lines. */
+class Lines {
+  #rest = "";
+
+  constructor(stream: NodeJS.ReadableStream, take: (line: string) => void) {
+    stream.setEncoding("utf8");
+    stream.on("data", (text: string) => {
+      const lines = (this.#rest + text).split("\n");
+      this.#rest = lines.pop()!;
+      for (const line of lines) take(line);
+    });
+    stream.on("end", () => {
+      if (this.#rest !== "") take(this.#rest);
+    });
+  }
+}
