@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command, CommandGroup } from "../src/protocol/commands/definition.ts";
+import { maySpread } from "../src/protocol/commands/sharding.ts";
 import { commands } from "../src/protocol/commands/table.ts";
 import { configOnlySettings, type Setting, sections } from "../src/settings/table.ts";
 import { settingTypesPath, settingTypesSource } from "./setting-types.ts";
@@ -47,7 +48,42 @@ export const commandsPath: string = join(import.meta.dirname, "../../docs/refere
 /** The text of docs/reference/commands.md. */
 export function commandsPage(): string {
   const groups = Object.keys(titles) as CommandGroup[];
-  return [introduction, ...groups.map(section).filter((text) => text !== "")].join("\n");
+  return [introduction, ...groups.map(section).filter((text) => text !== ""), shardingSection()].join("\n");
+}
+
+/** Lists the commands that have a request policy. Those that behave alike share a row. */
+function shardingSection(): string {
+  const rows = new Map<string, string[]>();
+  for (const command of commands) {
+    const { request, response } = command.sharding;
+    if (request === undefined) continue;
+    const cells = `\`${request}\` | ${response ? `\`${response}\`` : "none"} | ${coverageOf(command)}`;
+    rows.set(cells, [...(rows.get(cells) ?? []), `\`${usageOf({ ...command, syntax: "" })}\``]);
+  }
+  return `## Commands across shards
+
+\`COMMAND INFO\` reports the request and response policies of Redis 8.8, which tell cluster clients where to send a command and how to merge
+the replies. The last column shows where a member of a [sharded cluster](../guides/sharding.md) executes it with \`redirect forward\`.
+Changes of [users](../operations/users.md) reach all shards from any member.
+
+| Commands | Request policy | Response policy | Executed by |
+| --- | --- | --- | --- |
+${[...rows].map(([cells, names]) => `| ${names.join(", ")} | ${cells} |\n`).join("")}`;
+}
+
+function coverageOf(command: Command): string {
+  switch (command.sharding.scope) {
+    case "keys":
+      return maySpread(command) ? "The shards of the keys" : "One shard, which must have all the keys";
+    case "database":
+      return "All shards; outside database 0, shard 0";
+    case "shards":
+      return "All shards";
+    case "written":
+      return "The connected shard, and those that the connection has written to";
+    default:
+      return "The connected member";
+  }
 }
 
 function section(group: CommandGroup): string {

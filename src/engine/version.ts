@@ -111,6 +111,8 @@ export const introducedIn = {
   isolatedLimits: 9,
   /** Limits on memory follow the smallest member (replicated-limits.ts). */
   memoryBudgets: 9,
+  /** A script gets an error for a command such as KEYS or FLUSHALL if its shard has only some of the keys. */
+  scriptsRejectPartialCommands: 9,
 } as const;
 
 /** The highest engine version that this release supports. */

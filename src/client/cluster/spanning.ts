@@ -1,3 +1,10 @@
+import {
+  type KeyedReply,
+  mergeByKeys,
+  mergeReplies,
+  type ReplyForm,
+} from "../../protocol/commands/merge-replies.ts";
+import { maySpread, type Sharding, shardScopeOf } from "../../protocol/commands/sharding.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { definitionOf, lower } from "../api/call.ts";
@@ -29,8 +36,9 @@ interface SpanningCall {
 
 /** Returns how to execute a command that has no keys and concerns all shards; undefined for other commands. */
 export function spanOfKeyless(words: readonly RequestArgument[], database: number): Span | undefined {
-  const name = definitionOf(words)?.fullName ?? "";
-  return forAllDatabases.get(name) ?? (database === 0 ? forDatabase0.get(name) : undefined);
+  const definition = definitionOf(words);
+  if (definition === undefined || shardScopeOf(definition, database) !== "shards") return undefined;
+  return definition.sharding.special === "cursor" ? scan : broadcast;
 }
 
 /**
@@ -48,46 +56,41 @@ export async function withoutMap({ command, shards, run, verify }: SpanningCall)
   };
   check();
   const { reply, node } = await run(command.words, homeSlot);
-  if (name !== "scan" || String(list(reply)[0]) === "0") await verify(node, homeSlot);
+  if (shardingOf(command).special !== "cursor" || String(list(reply)[0]) === "0")
+    await verify(node, homeSlot);
   check();
   return reply;
 }
 
 /** Whether a command has several keys, and can be executed separately for each of them. */
 export function isDivisible(words: readonly RequestArgument[]): boolean {
-  return words.length > 2 && divisible.has(lower(words[0]));
+  const definition = words.length > 2 ? definitionOf(words) : undefined;
+  return definition !== undefined && maySpread(definition);
 }
 
-const divisible: ReadonlySet<string> = new Set(["mget", "del", "unlink", "exists", "touch"]);
+function shardingOf({ words }: SpanningCall["command"]): Sharding {
+  return definitionOf(words)!.sharding;
+}
 
-const sum = (replies: readonly Reply[]): number => replies.reduce<number>((all, one) => all + whole(one), 0);
-const broadcast: Span = async (call) => (await everyShard(call))[0]!;
-
-const forDatabase0: ReadonlyMap<string, Span> = new Map<string, Span>([
-  ["scan", scan],
-  ["dbsize", async (call) => sum(await everyShard(call))],
-  ["keys", async (call) => (await everyShard(call)).flatMap(list)],
-  ["randomkey", randomKey],
-  ["flushdb", broadcast],
-]);
-
-const forAllDatabases: ReadonlyMap<string, Span> = new Map<string, Span>([
-  ["script|exists", scriptsExist],
-  ...["flushall", "script|load", "script|flush"].map((name) => [name, broadcast] as const),
-  ...["load", "delete", "flush", "restore"].map((name) => [`function|${name}`, broadcast] as const),
-]);
+const decodedReplies: ReplyForm<Reply> = {
+  isNull: (reply) => reply === null,
+  isArray: Array.isArray,
+  numberOf: whole,
+  elementsOf: list,
+  integer: (value) => value,
+  array: (elements) => elements,
+  concatenate: (arrays) => arrays.flatMap(list),
+};
 
 /** Executes MGET, DEL or a similar command with one part for each shard that has some of its keys. */
 export async function byKeys(call: SpanningCall): Promise<Reply> {
   const [name, ...keys] = call.command.words;
-  const values: Reply[] = [];
-  let count = 0;
+  const replies: KeyedReply<Reply>[] = [];
   const slots = keys.map(slotOfKey);
   const runGroup = async (positions: readonly number[]): Promise<void> => {
     try {
       const { reply } = await call.run([name!, ...positions.map((at) => keys[at]!)], slots[positions[0]!]!);
-      if (!Array.isArray(reply)) count += whole(reply);
-      else for (const [i, at] of positions.entries()) values[at] = reply[i]!;
+      replies.push({ indexes: positions, reply });
     } catch (error) {
       if (!isCrossSlot(error)) throw error;
       await runGroups(await regrouped(positions, error));
@@ -106,7 +109,7 @@ export async function byKeys(call: SpanningCall): Promise<Reply> {
     call.shards.redirects && call.shards.isSharded ? slot : call.shards.ownerOf(slot).first;
   const runGroups = (groups: readonly number[][]): Promise<unknown> => settled(groups, runGroup);
   await runGroups(grouped([...keys.keys()], (at) => groupOf(slots[at]!)));
-  return lower(name) === "mget" ? values : count;
+  return mergeByKeys(decodedReplies, shardingOf(call.command), replies);
 }
 
 /** Whether a command was rejected because its keys are in several shards, and no attempt can have been applied. */
@@ -128,7 +131,7 @@ function grouped(positions: readonly number[], groupOf: (at: number) => number):
  * Executes a command in every shard. The map is verified afterwards, so a split adds the new shard. A read
  * is repeated in its parent, whose reply may have included the moved keys.
  */
-async function everyShard(call: SpanningCall): Promise<Reply[]> {
+async function broadcast(call: SpanningCall): Promise<Reply> {
   const { command, shards } = call;
   const done = new Map<ClientShard, { readonly reply: Reply; readonly next: ClientShard | undefined }>();
   const isPending = (shard: ClientShard): boolean =>
@@ -140,18 +143,10 @@ async function everyShard(call: SpanningCall): Promise<Reply[]> {
       await call.verify(node, shard.first);
       done.set(shard, { reply, next });
     });
-  return shards.all.map((shard) => done.get(shard)!.reply);
-}
-
-async function randomKey(call: SpanningCall): Promise<Reply> {
-  const keys = (await everyShard(call)).filter((key) => key !== null);
-  return keys[Math.floor(call.random() * keys.length)] ?? null;
-}
-
-/** A script counts as cached only if every shard has it. */
-async function scriptsExist(call: SpanningCall): Promise<Reply> {
-  const replies = (await everyShard(call)).map(list);
-  return replies[0]!.map((_, i) => Number(replies.every((found) => found[i] === 1)));
+  const replies = shards.all.map((shard) => done.get(shard)!.reply);
+  return mergeReplies(decodedReplies, shardingOf(command), replies, () =>
+    Math.floor(call.random() * 2 ** 32),
+  );
 }
 
 /** A node's SCAN cursors are below this. The client adds the shard's first slot as a multiple of it. */

@@ -1,10 +1,12 @@
+import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { SlotSpan } from "../../protocol/commands/slot-span.ts";
+import { shardScopeOf } from "../../protocol/commands/sharding.ts";
+import { hasTagBefore, SlotSpan } from "../../protocol/commands/slot-span.ts";
 import { commandOf, commands } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { homeShard, ownerOf } from "../../protocol/shard-map.ts";
-import type { ShardState } from "../state/shard/shard-state.ts";
+import { redirectRecord, type ShardState } from "../state/shard/shard-state.ts";
 import type { State } from "../state/state.ts";
 import { forEachQueued } from "./transaction.ts";
 
@@ -34,6 +36,33 @@ export function slotRefusal(state: State, command: Command, args: Arguments, db:
 }
 
 /**
+ * Returns the error for a script's command that would silently miss the keys of other shards, or "". With
+ * `redirect moved`, a command on all keys concerns one shard by definition, as in Redis Cluster.
+ */
+export function partialRefusal(
+  { shard, rules }: State,
+  command: Command,
+  args: Arguments,
+  db: number,
+): string {
+  if (command.isPlain || !shard.isSharded || !rules.scriptsRejectPartialCommands) return "";
+  const scope = shardScopeOf(command, db);
+  if (scope === "home" && shard.ownership.shard !== homeShard)
+    return `ERR ${nameOf(command)} needs the databases 1 to 15, which are in shard 0: select one of them before you run the script`;
+  if (scope !== "shards" || shard.record(redirectRecord) === "moved") return "";
+  const at = command.sharding.patternAt?.(args) ?? 0;
+  const slot = at === 0 || args.lengthOf(at) > limits.keyBytesMax ? -1 : slotOfPattern(args.copyOf(at));
+  if (slot >= shard.ownership.first && slot <= shard.ownership.last) return "";
+  return `ERR ${nameOf(command)} needs all shards, but a script runs in only one: send the command outside the script`;
+}
+
+/** Returns the slot of all keys that match a glob pattern, or -1 if a wildcard or an escape precedes the end of its hash tag. */
+function slotOfPattern(pattern: Buffer): number {
+  const wildcard = pattern.toString("latin1").search(/[*?[\\]/);
+  return wildcard < 0 || hasTagBefore(pattern, wildcard) ? keySlot(pattern) : -1;
+}
+
+/**
  * Whether SESSION ID must answer a retry itself, which executes nothing. A write that was applied before a
  * split may span shards afterwards, and CROSSSLOT would claim that it was not applied.
  */
@@ -59,7 +88,7 @@ function collect(state: State, command: Command, args: Arguments, db: number): s
   if (isExemptById[command.id]) return "";
   const { shard } = state;
   const { split, parent } = shard.ownership;
-  if (needsWholeDatabase(state, command, args, db))
+  if (command.sharding.needsUnsplitDatabase?.(args, db, state.etcdDatabase))
     return shard.isSharded ? needsOneShard(command) : slotsMoving;
   // The new shard copies the state as of the freeze, and would undo such a change.
   if (changesWholeShardById[command.id] && (split?.founders ?? parent) !== undefined) return slotsMoving;
@@ -68,7 +97,7 @@ function collect(state: State, command: Command, args: Arguments, db: number): s
     return parent === undefined ? "" : slotsMoving;
   }
   const isAway = shard.ownership.shard !== homeShard;
-  const usesKeys = isAway && (isOrderedById[command.id] || !other.clear().addCommand(command, args).isEmpty);
+  const usesKeys = isAway && (command.sharding.isOrdered || !other.clear().addCommand(command, args).isEmpty);
   return usesKeys ? moved(shard, 0) : "";
 }
 
@@ -98,57 +127,30 @@ function moved({ locations }: ShardState, slot: number): string {
   return address === undefined ? "CLUSTERDOWN Hash slot not served" : `MOVED ${slot} ${address}`;
 }
 
-/** Whether a command needs all of database 0 in one shard: it orders its keys, leases them or moves them. */
-function needsWholeDatabase({ etcdDatabase }: State, command: Command, args: Arguments, db: number): boolean {
-  switch (command.fullName) {
-    case "swapdb":
-      return args.integer(1) === 0 || args.integer(2) === 0;
-    case "move":
-      return db === 0 || args.integer(2) === 0;
-    case "copy":
-      for (let at = 3; at + 1 < args.count; at++)
-        if (args.is(at, "db") && (args.integer(at + 1) === 0) !== (db === 0)) return true;
-      return false;
-    case "etcd|database":
-      return args.integer(2) === 0 || (etcdDatabase === 0 && args.count > 3 && args.is(3, "move"));
-    case "etcd|leases":
-    case "etcd|leasetimetolive":
-      return false;
-    case "etcd|keep":
-      return db === 0;
-    case "etcd|compact":
-      return (etcdDatabase || db) === 0;
-    default:
-      return isOrderedById[command.id]! && (command.fullName.startsWith("etcd|") ? etcdDatabase : db) === 0;
-  }
+function nameOf({ fullName }: Command): string {
+  return fullName.replace("|", " ").toUpperCase();
 }
 
-function needsOneShard({ fullName }: Command): string {
-  const name = fullName.replace("|", " ").toUpperCase();
-  return `ERR ${name} cannot use database 0 of a sharded cluster: use one of the databases 1 to 15, which are not split (for etcd clients, set etcd-database)`;
+function needsOneShard(command: Command): string {
+  return `ERR ${nameOf(command)} cannot use database 0 of a sharded cluster: use one of the databases 1 to 15, which are not split (for etcd clients, set etcd-database)`;
 }
 
 /** Commands that touch no client's keys in a way that ownership restricts: local and internal ones. */
 const isExemptById: readonly boolean[] = commands.map(
-  ({ route, isInternal, scriptAt, fullName }) =>
+  ({ route, isInternal, scriptAt, sharding }) =>
     route === "local" ||
     route === "transaction" ||
     (isInternal === true && scriptAt === undefined) ||
-    fullName === "etcd|stophistory",
-);
-
-/** Commands that depend on one order of all keys and revisions in a database. */
-const isOrderedById: readonly boolean[] = commands.map(({ fullName }) =>
-  /^(range$|(lease|lock|etcd)\|)/.test(fullName),
+    sharding.isUnchecked === true,
 );
 
 /** Commands that use one key in the selected database, and nothing else. */
 const isSimpleById: readonly boolean[] = commands.map(
-  ({ id, isPlain, name }) => isPlain && !isOrderedById[id] && name !== "move",
+  ({ isPlain, sharding }) => isPlain && sharding.needsUnsplitDatabase === undefined,
 );
 
 const changesWholeShardById: readonly boolean[] = commands.map(
-  ({ fullName, isWrite }) => isWrite && /^(flush(all|db)$|(function|script)\|)/.test(fullName),
+  (command) => command.isWrite && shardScopeOf(command, 0) === "shards",
 );
 
 const span = new SlotSpan();

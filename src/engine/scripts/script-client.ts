@@ -19,7 +19,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.ts";
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
-import { slotRefusal } from "../executor/slot-check.ts";
+import { partialRefusal, slotRefusal } from "../executor/slot-check.ts";
 import { requestWork } from "../executor/work.ts";
 import { addsData } from "../executor/write-memory.ts";
 import { overMaxmemory } from "../state/scripts/growth-limit.ts";
@@ -264,7 +264,8 @@ export class ScriptClient {
   /** Rejects keys of other shards. A client would follow MOVED or TRYAGAIN, and run the whole script again. */
   #refusalOfSlots(command: Command): string {
     const refusal = slotRefusal(this.state, command, this.args, this.db);
-    return refusal === "" || refusal.startsWith("ERR ") ? refusal : nonLocalKey;
+    if (refusal === "") return partialRefusal(this.state, command, this.args, this.db);
+    return refusal.startsWith("ERR ") ? refusal : nonLocalKey;
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { KeyUseByOptions } from "./key-use.ts";
+import type { Sharding } from "./sharding.ts";
 
 /**
  * Describes a command as data. Dispatch, COMMAND, ACL categories, the CLI's help and
@@ -129,6 +130,8 @@ export interface CommandDefinition {
    * `unknownKeys`.
    */
   readonly reaches?: KeyReach;
+  /** How the command behaves in a sharded cluster. Required for a read or write without keys. */
+  readonly sharding?: Sharding;
   /**
    * The option that makes a read or write command block on a key. If absent, a command with the "blocking"
    * flag can always block.
@@ -250,6 +253,8 @@ export interface Command extends CompleteDefinition {
   readonly id: number;
   /** The command name, including the parent for a subcommand: "get", "config|get". */
   readonly fullName: string;
+  /** The sharding of the definition, with the default scope if it states none. */
+  readonly sharding: Sharding;
   readonly isWrite: boolean;
   /** Whether the command is written to the log: writes, and EXEC. */
   readonly isLogged: boolean;

@@ -66,12 +66,17 @@ export class SlotSpan {
   #addPattern(pattern: Buffer): void {
     const wildcard = pattern.indexOf(star);
     if (wildcard < 0) return;
-    const open = pattern.indexOf(openBrace);
-    const close = open < 0 ? -1 : pattern.indexOf(closeBrace, open);
-    if (close > open + 1 && close < wildcard) this.add(keySlot(pattern));
+    if (hasTagBefore(pattern, wildcard)) this.add(keySlot(pattern));
     else {
       this.add(0);
       this.add(slotCount - 1);
     }
   }
+}
+
+/** Whether a pattern has a complete hash tag before the position of its first wildcard. */
+export function hasTagBefore(pattern: Buffer, wildcard: number): boolean {
+  const open = pattern.indexOf(openBrace);
+  const close = open < 0 ? -1 : pattern.indexOf(closeBrace, open);
+  return close > open + 1 && close < wildcard;
 }

@@ -32,9 +32,9 @@ export function findCommand(args: Arguments, at = 0): Command | undefined {
   }
 }
 
-/** Finds the subcommand named by the second argument, ignoring case. */
-export function findSubcommand(parent: Command, args: Arguments): Command | undefined {
-  for (const child of parent.children) if (args.is(1, child.name)) return child;
+/** Finds the subcommand named by the argument after `at`, ignoring case. */
+export function findSubcommand(parent: Command, args: Arguments, at = 0): Command | undefined {
+  for (const child of parent.children) if (args.is(at + 1, child.name)) return child;
   return undefined;
 }
 
@@ -42,10 +42,10 @@ export function findSubcommand(parent: Command, args: Arguments): Command | unde
  * Returns the command or subcommand for arguments that were already validated: queued by MULTI, or read from
  * the log.
  */
-export function commandOf(args: Arguments): Command {
-  const top = findCommand(args);
+export function commandOf(args: Arguments, at = 0): Command {
+  const top = findCommand(args, at);
   const command =
-    top !== undefined && top.children.length > 0 && args.count > 1 ? findSubcommand(top, args) : top;
+    top !== undefined && top.children.length > 0 && args.count > at + 1 ? findSubcommand(top, args, at) : top;
   assert(command !== undefined, "a command that was queued or logged is known");
   return command;
 }
@@ -133,8 +133,12 @@ function toCommand(row: CommandDefinition, id: number, fullName: string, childre
   const waits = isEngineCommand && row.flags.includes("blocking");
   const { wrappedCommandAt, storeOptions, unknownKeys } = row;
   const accessesData = isEngineCommand || row.flags.includes("readonly") || row.flags.includes("write");
-  const namesAllKeys =
-    (row.keys ?? row.keyCount ?? row.keysAfter) !== undefined && (storeOptions ?? unknownKeys) === undefined;
+  const hasKeys = (row.keys ?? row.keyCount ?? row.keysAfter) !== undefined;
+  const namesAllKeys = hasKeys && (storeOptions ?? unknownKeys) === undefined;
+  assert(
+    !isEngineCommand || hasKeys || row.isInternal === true || row.sharding?.scope !== undefined,
+    `${fullName} states which shards it needs`,
+  );
   assert(
     !accessesData || namesAllKeys || row.reaches !== undefined,
     `${fullName} states which keys it reaches`,
@@ -178,6 +182,7 @@ function toCommand(row: CommandDefinition, id: number, fullName: string, childre
     hasManyReplies: row.hasManyReplies,
     blocksConnection: row.blocksConnection,
     reaches: row.reaches,
+    sharding: { scope: isEngineCommand ? "keys" : "member", ...row.sharding },
     waitsWith: row.waitsWith,
     queuedSince: row.queuedSince,
     keys: row.keys,

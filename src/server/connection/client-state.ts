@@ -6,7 +6,7 @@ import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
+import { shardScopeOf } from "../../protocol/commands/sharding.ts";
 import type { Subscriptions } from "../../pubsub/subscriptions.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
 import type { EarlyLogin } from "../access/early-clients.ts";

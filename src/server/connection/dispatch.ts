@@ -1,7 +1,7 @@
 import { denialOf } from "../../engine/state/users/user.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
+import { shardScopeOf } from "../../protocol/commands/sharding.ts";
 import { arityFits, asRead, commandOf, execCommand, findCommand } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { ADMIT, HOLD, isQueued, isScript } from "../admission.ts";
@@ -103,7 +103,7 @@ function route(connection: Connection, command: Command, args: Arguments): boole
     return queueCommand(connection, state.transaction, command, args);
   server.leaseHolders.observe(state, command, args);
   if (command.route === "local") {
-    if (clusterClientCommands.has(command.fullName)) state.isClusterAware = true;
+    if (command.sharding.marksClusterClient) state.isClusterAware = true;
     if (connection.isWaiting && server.mayQueue(command)) return queueAfterWrites(connection, command, args);
     return connection.local.performInOrder(command, args);
   }
@@ -111,7 +111,7 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   // Over maxmemory, a script is still admitted, because it might only read or delete. Its commands that need
   // memory are rejected as it runs. With an eviction policy, keys are evicted for it now.
   const wrapped =
-    command.wrappedCommandAt === undefined ? command : findCommand(args, command.wrappedCommandAt)!;
+    command.wrappedCommandAt === undefined ? command : commandOf(args, command.wrappedCommandAt);
   const isMemoryFull = isScript(wrapped) && server.admission.isOverMemory(wrapped, args);
   const named = server.access.named(
     state.user,
@@ -126,14 +126,6 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   if (shardScopeOf(wrapped, state.db) === "shards") state.routing?.submittedForAllKeys?.();
   return true;
 }
-
-/** The commands by which a Redis Cluster client is recognized. */
-const clusterClientCommands: ReadonlySet<string> = new Set([
-  "cluster|slots",
-  "cluster|shards",
-  "cluster|nodes",
-  "readonly",
-]);
 
 /**
  * Queues a local command (PUBLISH) in the replication layer, which calls `Connection.perform` once the

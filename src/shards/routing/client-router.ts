@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { isSummedByClients, maySpread } from "../../protocol/commands/sharding.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ownerOf } from "../../protocol/shard-map.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
@@ -17,7 +18,6 @@ import { WaitJob } from "./jobs/broadcast.ts";
 import { bytesOf, createJob, describe } from "./jobs/create.ts";
 import type { Job } from "./jobs/job.ts";
 import type { Slots } from "./jobs/single.ts";
-import { maySpread } from "./jobs/spread.ts";
 import { boundCommandOf } from "./jobs/transaction.ts";
 import { isRetryable } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
@@ -116,7 +116,8 @@ export class ClientRouter implements Routing {
       if (refusal !== undefined) return this.#refuse(command, args, refusal);
     }
     const isQueued = state.transaction !== undefined && place.transaction === undefined;
-    if (place.isAnywhere) return isQueued ? EXECUTE : this.#routeKeyless(command, args);
+    if (place.isAnywhere && !this.#repeats(place))
+      return isQueued ? EXECUTE : this.#routeKeyless(command, args);
     if (!own.isCurrent) return this.#parts.gate.hold(this.#connection);
     const refusal = redirects ? clusterRefusal(this.#parts, place.span, place.isNumbered) : undefined;
     if (refusal !== undefined) return this.#refuse(command, args, refusal);
@@ -144,17 +145,19 @@ export class ClientRouter implements Routing {
       return transaction === undefined || !own.state.isSharded
         ? this.#forward(command, args, transaction && { min: first, max: last })
         : this.#refuse(command, args, crossSlot);
+    const repeats = this.#repeats(place);
+    if (repeats && bound !== undefined) return this.#refuse(command, args, crossSlot);
     const isOwn = min >= first && max <= last;
     const isMoving = split !== undefined && (max >= split.first || place.isShardWide);
     const isEarly = this.forwarding?.isBusy === true && command.route !== "local";
-    if (isOwn && (bound !== undefined || !(isMoving || isEarly))) return this.#direct(command, args);
+    if (isOwn && (bound !== undefined || !(isMoving || isEarly || repeats)))
+      return this.#direct(command, args);
     const spreads = maySpread(place.command) && !this.#isRedirected;
     const isDivided = !isOwn && !spreads && max > ownerOf(directory.map, min)!.last;
     if (isDivided && !place.isNumbered) return this.#refuse(command, args, crossSlot);
     if (bound !== undefined)
       return `ERR '${bound.fullName}' cannot be part of a transaction on the keys of another shard: send it on its own`;
-    // A link cannot carry push messages.
-    if (command.name === "watchkeys") return this.#refuse(command, args, movedError(directory.map, min));
+    if (command.sharding.pushes) return this.#refuse(command, args, movedError(directory.map, min));
     if (max < 0) return this.#forward(command, args, { min: first, max: first });
     // A numbered write may have been applied before a split separated its keys. Each of their shards then has its reply.
     return this.#forward(command, args, { min, max: place.isNumbered && !spreads ? min : max });
@@ -163,11 +166,10 @@ export class ClientRouter implements Routing {
   /** WAIT concerns the shards that the client has written to. All other commands without keys are executed here. */
   #routeKeyless(command: Command, args: Arguments): RoutingVerdict {
     const { own } = this.#parts;
-    const isWait = command.fullName === "wait" || command.fullName === "waitaof";
-    const written = isWait ? this.forwarding?.writtenShards : undefined;
+    const written = command.sharding.scope === "written" ? this.forwarding?.writtenShards : undefined;
     if (written === undefined || written.size === 0) return this.#direct(command, args);
     return this.#submit(command, args, () =>
-      describe(new WaitJob(bytesOf(args), [own.number, ...written]), this.#connection, placement),
+      describe(new WaitJob(command, bytesOf(args), [own.number, ...written]), this.#connection, placement),
     );
   }
 
@@ -210,8 +212,13 @@ export class ClientRouter implements Routing {
 
   /** Whether a command such as DBSIZE concerns all shards. Redis Cluster clients add up the replies of all shards. */
   #spansShards({ command }: Placement): boolean {
-    const isSummed = this.#connection.state.isClusterAware && summedCommands.has(command.fullName);
+    const isSummed = this.#connection.state.isClusterAware && isSummedByClients(command);
     return !this.#isRedirected && !isSummed;
+  }
+
+  /** Whether all shards must repeat a command of the transaction, such as SCRIPT LOAD. */
+  #repeats({ hasRepeats }: Placement): boolean {
+    return hasRepeats && !this.#isRedirected;
   }
 
   /** Whether the client gets MOVED for the keys of other shards, instead of having its commands forwarded. */
@@ -234,7 +241,6 @@ export class ClientRouter implements Routing {
 }
 
 const placement = new Placement();
-const summedCommands: ReadonlySet<string> = new Set(["dbsize", "scan", "keys"]);
 
 function isShardChannelCommand({ group, firstKey }: Command): boolean {
   return group === "pubsub" && firstKey > 0;

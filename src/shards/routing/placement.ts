@@ -1,7 +1,7 @@
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
-import { shardScopeOf } from "../../protocol/commands/shard-scope.ts";
+import { shardScopeOf } from "../../protocol/commands/sharding.ts";
 import { SlotSpan } from "../../protocol/commands/slot-span.ts";
 import { commandOf, execCommand, findCommand } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
@@ -20,6 +20,8 @@ export class Placement {
   readonly watched: SlotSpan = new SlotSpan();
   /** Whether the command, or one in the transaction, concerns all keys or scripts of a shard. */
   isShardWide = false;
+  /** Whether the transaction contains a command that all shards repeat after EXEC. */
+  hasRepeats = false;
   /** Whether the command has the prefix SESSION ID. */
   isNumbered = false;
   /** The command and its arguments without the prefix SESSION ID. */
@@ -46,6 +48,7 @@ export class Placement {
     this.span.clear();
     this.watched.clear();
     this.isShardWide = false;
+    this.hasRepeats = false;
     this.transaction = undefined;
     this.command = command;
     this.args = args;
@@ -86,8 +89,8 @@ export class Placement {
   #addTransaction(state: ClientState, transaction: Transaction): void {
     this.transaction = transaction;
     forEachCommand(transaction, (command, args, db) => {
-      // A script that is missing in another shard only causes NOSCRIPT, which clients handle.
-      if (!command.fullName.startsWith("script|")) this.#add(command, args, db);
+      if (command.sharding.repeatsAfterExec) this.hasRepeats = true;
+      else this.#add(command, args, db);
     });
     for (const { db, key } of state.watched.all) this.watched.add(db === 0 ? keySlot(key) : homeSlot);
   }

@@ -1,8 +1,10 @@
+import type { ReplyForm } from "../../protocol/commands/merge-replies.ts";
 import { refusalType } from "./link-protocol.ts";
 
 const REFUSAL = refusalType.charCodeAt(0);
 const LF = 10;
 const CR = 13;
+const STAR = 42;
 const MINUS = 45;
 const ZERO = 48;
 
@@ -126,7 +128,7 @@ export function errorReply(text: string): Buffer {
   return Buffer.from(`-${text}\r\n`, "latin1");
 }
 
-export function integerReply(value: number): Buffer {
+function integerReply(value: number): Buffer {
   return Buffer.from(`:${value}\r\n`, "latin1");
 }
 
@@ -134,3 +136,16 @@ export function integerReply(value: number): Buffer {
 export function arrayReply(parts: readonly Buffer[], count: number = parts.length): Buffer {
   return Buffer.concat([Buffer.from(`*${count}\r\n`, "latin1"), ...parts]);
 }
+
+export const encodedReplies: ReplyForm<Buffer> = {
+  isNull: (reply) => numberOf(reply) < 0,
+  isArray: (reply) => reply[0] === STAR,
+  numberOf,
+  elementsOf,
+  integer: integerReply,
+  array: arrayReply,
+  concatenate(arrays) {
+    const count = arrays.reduce((sum, array) => sum + numberOf(array), 0);
+    return arrayReply(arrays.map(bodyOf), count);
+  },
+};

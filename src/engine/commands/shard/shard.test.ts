@@ -141,6 +141,31 @@ test("a script cannot reach another shard's keys without declaring them", () => 
   );
 });
 
+test("a script may list keys only by a pattern that is confined to its shard", () => {
+  const parent = newestClient();
+  split(parent);
+  const run = (...words: Word[]): string =>
+    parent.run("EVAL", "return redis.call(unpack(ARGV))", 0, ...words);
+  for (const pattern of [kept, `{${kept}}*`, `x{${kept}}:[ab]?`]) {
+    assert.equal(run("KEYS", pattern), "[]");
+    assert.doesNotMatch(run("SCAN", 0, "COUNT", 5, "MATCH", pattern), /^-/);
+  }
+  for (const pattern of [moved, `{${moved}}*`, `*{${kept}}`, `?{${kept}}`, `[{${kept}}]`, `{}{${kept}}*`]) {
+    assert.match(run("KEYS", pattern), /^-ERR KEYS needs all shards/, pattern);
+    assert.match(run("SCAN", 0, "MATCH", kept, "MATCH", pattern), /^-ERR SCAN needs all shards/, pattern);
+  }
+});
+
+test("a script in a log entry of release 0.2.0 still flushes one shard", () => {
+  const parent = new EngineClient();
+  parent.engine.raiseVersion(8);
+  parent.run("SET", kept, 1);
+  const child = split(parent);
+  assert.equal(parent.run("EVAL", "return redis.call('FLUSHALL')", 0), "OK");
+  assert.equal(parent.run("EXISTS", kept), "0");
+  assert.equal(child.run("EVAL", "return redis.call('SWAPDB', 1, 2)", 0), "OK");
+});
+
 test("changes of a whole shard wait while slots are frozen, since the copy would undo them", () => {
   const parent = newestClient();
   freeze(parent);

@@ -6,6 +6,9 @@ import { TextRows } from "../tables/text-rows.ts";
 import { ForeignSize, slotOfRecord } from "./foreign-size.ts";
 import { type Ownership, phaseOf, type ShardPhase, type Split, unsplit } from "./ownership.ts";
 
+/** The name of the record that is "moved" while the shard's leader has `redirect moved`. */
+export const redirectRecord = "redirect";
+
 /** What the layers above the engine may read of a shard's state. */
 export type ShardView = Pick<
   ShardState,

@@ -1,8 +1,14 @@
 import type { CommandDefinition, CommandFlag } from "../definition.ts";
 import { container, type FamilyDefinition, family, help } from "../family.ts";
+import type { Sharding } from "../sharding.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
-const shared = { since: "kvorum", arity: 3, syntax: "request", reaches: "allKeys" } as const;
+const atHome: Sharding = { scope: "home", isOrdered: true };
+const sharding: Sharding = {
+  ...atHome,
+  needsUnsplitDatabase: (_args, _db, etcdDatabase) => etcdDatabase === 0,
+};
+const shared = { since: "kvorum", arity: 3, syntax: "request", reaches: "allKeys", sharding } as const;
 
 function read(name: string, summary: string, complexity: string): FamilyDefinition {
   return { ...shared, name, summary, complexity, flags: ["readonly", ...flags] };
@@ -47,10 +53,17 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
         "Executes a TxnRequest that puts no key",
         "O(M*log(N)) where M is the number of keys that it names",
       ),
-      maintenance("compact", "Executes a CompactionRequest", "O(1)"),
+      {
+        ...maintenance("compact", "Executes a CompactionRequest", "O(1)"),
+        sharding: { ...atHome, needsUnsplitDatabase: (_, db, etcdDatabase) => (etcdDatabase || db) === 0 },
+      },
       // Exempt from CLIENT PAUSE, because recording of the key history must start before any paused write is
       // applied.
-      { ...maintenance("keep", "Starts recording the history of keys", "O(1)"), ignoresPause: true },
+      {
+        ...maintenance("keep", "Starts recording the history of keys", "O(1)"),
+        ignoresPause: true,
+        sharding: { ...atHome, needsUnsplitDatabase: (_, db) => db === 0 },
+      },
       {
         ...maintenance(
           "stophistory",
@@ -59,6 +72,7 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
         ),
         arity: 2,
         syntax: "",
+        sharding: { scope: "home", isUnchecked: true },
       },
       write("leasegrant", "Executes a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
       write(
@@ -79,12 +93,18 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
         ),
         ignoresPause: true,
       },
-      read(
-        "leasetimetolive",
-        "Executes a LeaseTimeToLiveRequest",
-        "O(log(N)+M) where M is the number of its keys",
-      ),
-      read("leases", "Executes a LeaseLeasesRequest", "O(N) where N is the number of leases"),
+      {
+        ...read(
+          "leasetimetolive",
+          "Executes a LeaseTimeToLiveRequest",
+          "O(log(N)+M) where M is the number of its keys",
+        ),
+        sharding: atHome,
+      },
+      {
+        ...read("leases", "Executes a LeaseLeasesRequest", "O(N) where N is the number of leases"),
+        sharding: atHome,
+      },
       {
         ...maintenance("raise", "Raises the revision, and compacts the history up to it", "O(1)"),
         syntax: "revision",
@@ -97,6 +117,11 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
         ),
         arity: -3,
         syntax: "index [MOVE | LEAVE | INITIAL]",
+        sharding: {
+          ...atHome,
+          needsUnsplitDatabase: (args, _, etcdDatabase) =>
+            args.integer(2) === 0 || (etcdDatabase === 0 && args.count > 3 && args.is(3, "move")),
+        },
       },
       {
         ...read("roles", "Lists the roles with their key ranges", "O(N) where N is the number of users"),

@@ -1,3 +1,4 @@
+import type { Arguments } from "../../arguments.ts";
 import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
@@ -56,6 +57,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     keys: [1, -1, 1],
     keyUse: ["RM delete"],
     since: "1.0.0",
+    sharding: { request: "multi_shard", response: "agg_sum" },
     summary: "Deletes keys",
     complexity: "O(N) where N is the number of keys",
     syntax: "key [key ...]",
@@ -67,6 +69,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     keys: [1, -1, 1],
     keyUse: ["RM delete"],
     since: "4.0.0",
+    sharding: { request: "multi_shard", response: "agg_sum" },
     summary: "Deletes keys, as DEL does",
     complexity: "O(N) where N is the number of keys",
     syntax: "key [key ...]",
@@ -76,6 +79,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     name: "exists",
     isCacheable: true,
     since: "1.0.0",
+    sharding: { request: "multi_shard", response: "agg_sum" },
     summary: "Counts how many of the given keys exist",
   },
   {
@@ -93,6 +97,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     ...countsKeys,
     name: "touch",
     since: "3.2.1",
+    sharding: { request: "multi_shard", response: "agg_sum" },
     summary: "Counts how many of the given keys exist, as EXISTS does",
   },
   {
@@ -163,6 +168,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     flags: ["readonly"],
     since: "1.0.0",
     reaches: "nothing",
+    sharding: { request: "all_shards", scope: "database", patternAt: () => 1 },
     summary: "Lists the keys that match a pattern",
     complexity: "O(N) where N is the number of keys in the database",
     syntax: "pattern",
@@ -174,6 +180,13 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     flags: ["readonly"],
     since: "2.8.0",
     reaches: "nothing",
+    sharding: {
+      request: "special",
+      response: "special",
+      special: "cursor",
+      scope: "database",
+      patternAt: matchPatternAt,
+    },
     summary: "Lists keys incrementally with a cursor",
     complexity:
       "O(1) for each call, O(N) for a full iteration, where N is the number of keys in the database",
@@ -185,6 +198,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     flags: ["readonly"],
     since: "1.0.0",
     reaches: "nothing",
+    sharding: { request: "all_shards", response: "special", special: "random", scope: "database" },
     summary: "Returns a key chosen at random",
     complexity: "O(1)",
   },
@@ -217,6 +231,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     keys: [1, 2, 1],
     keyUse: ["RO access", "OW update"],
     since: "6.2.0",
+    sharding: { needsUnsplitDatabase: copiesAcrossDatabase0 },
     summary: "Copies the value and the time to live of a key to another key",
     complexity: "O(N) where N is the length of the value",
     syntax: "source destination [DB destination-db] [REPLACE]",
@@ -250,6 +265,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     keys: [1, 1, 1],
     keyUse: ["RW access update"],
     since: "1.0.0",
+    sharding: { needsUnsplitDatabase: (args, db) => db === 0 || args.integer(2) === 0 },
     summary: "Moves a key to another database",
     complexity: "O(1)",
     syntax: "key db",
@@ -290,6 +306,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     flags: ["noscript"],
     since: "3.0.0",
     blocksConnection: true,
+    sharding: { request: "all_shards", response: "agg_min", scope: "written" },
     summary: "Waits until the given number of other nodes have the last write of this connection",
     complexity: "O(1)",
     syntax: "numreplicas milliseconds",
@@ -301,6 +318,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     flags: ["noscript"],
     since: "7.2.0",
     blocksConnection: true,
+    sharding: { request: "all_shards", response: "agg_min", scope: "written" },
     summary:
       "Waits until this node and the given number of others have the last write of this connection on disk",
     complexity: "O(1)",
@@ -328,3 +346,17 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
       "key [BY by-pattern] [LIMIT offset count] [GET get-pattern [GET get-pattern ...]] [ASC | DESC] [ALPHA]",
   },
 ]);
+
+/** Returns the position of the pattern of SCAN, or 0. The last MATCH counts. */
+function matchPatternAt(args: Arguments): number {
+  let found = 0;
+  for (let at = 2; at + 1 < args.count; at += 2) if (args.is(at, "match")) found = at + 1;
+  return found;
+}
+
+/** Whether COPY copies a key into or out of database 0. */
+function copiesAcrossDatabase0(args: Arguments, db: number): boolean {
+  for (let at = 3; at + 1 < args.count; at++)
+    if (args.is(at, "db") && (args.integer(at + 1) === 0) !== (db === 0)) return true;
+  return false;
+}

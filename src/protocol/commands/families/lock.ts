@@ -1,5 +1,6 @@
 import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
+import { ordered } from "../sharding.ts";
 
 /**
  * The fields shared by the LOCK subcommands. The lock name counts as the key, for ACL checks and for clients
@@ -31,6 +32,7 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         flags: ["blocking", "noscript", "no_multi"],
         keyUse: ["RW update"],
         reaches: "joinsLockQueue",
+        sharding: { scope: "keys" },
         summary: "Waits until a lease holds a lock and returns the fencing token, or null on timeout",
         syntax: "key lease [TIMEOUT milliseconds]",
       },
@@ -39,6 +41,7 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         name: "try",
         flags: ["write", "denyoom"],
         reaches: "joinsLockQueue",
+        sharding: ordered,
         summary:
           "Acquires a lock for a lease and returns the fencing token, or null if another lease holds it",
       },
@@ -47,6 +50,7 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         name: "release",
         flags: ["write"],
         reaches: "writesLockQueue",
+        sharding: ordered,
         summary: "Releases a lock to the next waiting lease; returns 0 if this lease did not hold it",
       },
       {
@@ -55,6 +59,7 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         arity: 3,
         flags: ["readonly"],
         reaches: "readsLockQueue",
+        sharding: ordered,
         summary:
           "Returns the lease that holds a lock, its token and key, and the number of waiters, or null if the lock is free",
         syntax: "key",
@@ -64,6 +69,7 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         arity: -2,
         flags: ["readonly"],
         reaches: "allKeys",
+        sharding: ordered,
         summary: "Iterates over the holders and waiters of all locks in all databases",
         complexity: "O(log(N)) for each call, where N is the number of keys with a lease",
         syntax: "[cursor]",

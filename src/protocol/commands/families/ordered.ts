@@ -1,5 +1,6 @@
 import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
+import { ordered } from "../sharding.ts";
 
 const own = { since: "kvorum" } as const;
 
@@ -11,6 +12,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
     arity: -3,
     flags: ["readonly"],
     reaches: "range",
+    sharding: ordered,
     summary: "Reads keys in byte order, at the current or an earlier revision",
     complexity: "O(log(N)+M) where N is the number of keys and M the number of keys in the reply",
     syntax:
@@ -23,6 +25,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
     arity: -3,
     flags: ["blocking", "noscript", "no_multi"],
     reaches: "range",
+    sharding: { scope: "keys" },
     summary: "Waits for changes to keys after a revision and returns them in order",
     complexity: "O(M) where M is the number of changes after the revision",
     syntax: "<PREFIX prefix | FROM start-key [TO end-key]> [SINCE revision] [TIMEOUT milliseconds]",
@@ -35,6 +38,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
     flags: ["noscript", "no_multi"],
     reaches: "range",
     changesConnection: true,
+    sharding: { scope: "keys", pushes: true },
     summary:
       "Pushes changes to keys to this connection as they happen, and returns the watch id; requires RESP3",
     complexity: "O(log(N)) where N is the number of watches, then O(1) for each change",
@@ -64,6 +68,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         arity: 3,
         flags: ["write", "denyoom", "fast"],
         reaches: "nothing",
+        sharding: ordered,
         summary: "Creates a lease with the given time to live and returns its id",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "milliseconds",
@@ -74,6 +79,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         arity: 3,
         flags: ["write", "fast"],
         reaches: "writesLease",
+        sharding: ordered,
         summary: "Resets a lease to its full time to live and returns that time, or 0 if the lease has ended",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "lease",
@@ -83,6 +89,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         arity: 3,
         flags: ["write"],
         reaches: "writesLease",
+        sharding: ordered,
         summary: "Revokes a lease and deletes its keys",
         complexity: "O(M*log(N)) where M is the number of its keys",
         syntax: "lease",
@@ -94,6 +101,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         keys: [3, 3, 1],
         keyUse: ["OW update"],
         reaches: "writesLease",
+        sharding: ordered,
         summary: "Sets a key attached to a lease and returns the revision that created the key",
         complexity: "O(log(N)) where N is the number of keys with a lease",
         syntax: "lease key value [NX]",
@@ -103,6 +111,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         arity: 3,
         flags: ["readonly", "fast"],
         reaches: "nothing",
+        sharding: ordered,
         summary:
           "Returns the remaining time to live of a lease in milliseconds, or -2 if the lease has ended",
         complexity: "O(log(N)) where N is the number of leases",
@@ -113,6 +122,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         arity: 3,
         flags: ["readonly"],
         reaches: "readsLease",
+        sharding: ordered,
         summary: "Lists the keys of a lease in the selected database",
         complexity: "O(M) where M is the number of its keys",
         syntax: "lease",
@@ -123,6 +133,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         flags: ["readonly", "fast"],
         keys: [2, 2, 1],
         keyUse: ["RO"],
+        sharding: ordered,
         summary: "Returns the ID of the lease that a key is attached to, or null if it has none",
         complexity: "O(log(N)) where N is the number of keys with a lease",
         syntax: "key",
@@ -132,6 +143,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         arity: -2,
         flags: ["readonly"],
         reaches: "allKeys",
+        sharding: ordered,
         summary: "Iterates over all leases, with their TTLs and first keys",
         complexity: "O(log(N)) for each call, where N is the number of leases",
         syntax: "[cursor]",

@@ -27,6 +27,7 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
         arity: 3,
         flags: [...flags, "fast"],
         reaches: "nothing",
+        sharding: { scope: "member" },
         summary: "Opens a session that expires after the given idle time, and returns its id",
         syntax: "milliseconds",
         session: "opens",
@@ -37,6 +38,7 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
         arity: -6,
         flags: [...flags, "movablekeys"],
         reaches: "nothing",
+        sharding: { scope: "member" },
         summary:
           "Executes a write or EXEC under a session's sequence number; a retry returns the original reply",
         complexity: "Depends on the write",
@@ -50,6 +52,7 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
         arity: 3,
         flags: [...flags, "fast"],
         reaches: "nothing",
+        sharding: { scope: "member" },
         summary: "Closes a session and discards its stored replies",
         syntax: "session-id",
         session: "names",

@@ -1,6 +1,7 @@
 import { categoriesOf } from "../../../protocol/commands/categories.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { type KeySpec, keySpecsOf } from "../../../protocol/commands/keys.ts";
+import { tipsOf } from "../../../protocol/commands/sharding.ts";
 import { parseSyntax, type SyntaxArgument } from "../../../protocol/commands/syntax.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 
@@ -9,7 +10,7 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
  *
  *     name · arity · flags · first key · last key · step · ACL categories · tips · key specs · subcommands
  *
- * The list of tips is empty: they tell proxies how to spread a command over shards, and there is only one shard.
+ * The only tips are the request and response policies.
  */
 export function writeInfo(out: ReplyWriter, command: Command): void {
   out.array(10);
@@ -23,7 +24,9 @@ export function writeInfo(out: ReplyWriter, command: Command): void {
     out,
     categoriesOf(command).map((category) => `@${category}`),
   );
-  out.set(0);
+  const tips = tipsOf(command);
+  out.set(tips.length);
+  for (const tip of tips) out.bulkText(tip);
   const specs = keySpecsOf(command);
   out.set(specs.length);
   for (const spec of specs) writeKeySpec(out, spec);

@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { after, before, describe, test } from "node:test";
-import { type RedisServer, redis, startRedis } from "../../../../test/support/redis-server.ts";
+import { requireRight } from "../../../../test/support/programs.ts";
+import {
+  type RedisServer,
+  redis,
+  startRedis,
+  startRedisFrom,
+} from "../../../../test/support/redis-server.ts";
 import { limits } from "../../../base/limits.ts";
 import { commandNamed, commands, topLevelCommands } from "../../../protocol/commands/table.ts";
 import type { Reply } from "../../../protocol/reply.ts";
@@ -198,7 +205,29 @@ describe("compared with redis-server", redis, () => {
   }
 });
 
-/** A description without its tips, of which kvorum has none; subcommands are compared on their own. */
+const program8 = process.env.KVORUM_TESTS_REDIS_8 ?? "";
+const redis8 = requireRight(
+  existsSync(program8),
+  "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
+  "test/shards/spanning.slow.test.ts tests the effects of the policies",
+);
+
+test("every command has the request and response policies of Redis 8.8", redis8, async () => {
+  await using server = await startRedisFrom(program8);
+  const line = `command info ${commands.map(({ fullName }) => fullName).join(" ")}`;
+  for (const protocol of [2, 3]) {
+    const theirs = decode(await ask(server.port, protocol, line)) as (Reply[] | null)[];
+    const mine = decode(ours(protocol, line)) as Reply[][];
+    for (const [i, { fullName }] of commands.entries()) {
+      const policies = [...((theirs[i]?.[7] ?? []) as Iterable<Reply>)].filter((tip) =>
+        String(tip).includes("_policy:"),
+      );
+      assert.deepEqual(mine[i]![7], protocol === 2 ? policies : new Set(policies), fullName);
+    }
+  }
+});
+
+/** A description without its tips, which have changed since Redis 7.0. Subcommands are compared on their own. */
 function comparable(entry: Reply[]): Reply[] {
   return [...entry.slice(0, 7), ...entry.slice(8, 9).map(withoutNotes)];
 }

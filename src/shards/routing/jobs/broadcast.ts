@@ -1,12 +1,10 @@
 import type { Random } from "../../../platform/random.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
+import { mergeReplies } from "../../../protocol/commands/merge-replies.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
 import type { ShardInfo } from "../../../protocol/shard-map.ts";
-import { arrayReply, bodyOf, elementsOf, integerReply, numberOf } from "../reply-frames.ts";
+import { encodedReplies } from "../reply-frames.ts";
 import { Job, type Part } from "./job.ts";
-
-/** Combines the replies of several shards. */
-type Merge = (replies: readonly Buffer[]) => Buffer;
 
 /**
  * A command that every shard executes. Each also reports its last slot, so a shard that is missing from the map
@@ -14,14 +12,16 @@ type Merge = (replies: readonly Buffer[]) => Buffer;
  */
 export class BroadcastJob extends Job {
   readonly #request: Buffer;
-  readonly #merge: Merge;
+  readonly #command: Command;
+  readonly #random: Random;
   /** The results by the first slot of their shard. */
   readonly #results = new Map<number, { readonly reply: Buffer; readonly last: number }>();
 
   constructor(command: Command, request: Buffer, random: Random) {
     super();
     this.#request = request;
-    this.#merge = mergeOf(command, random);
+    this.#command = command;
+    this.#random = random;
     this.requestBytes = request.length;
     this.isExclusive = true;
   }
@@ -40,7 +40,7 @@ export class BroadcastJob extends Job {
       }));
   }
 
-  protected result(): Buffer | undefined {
+  result(): Buffer | undefined {
     const replies: Buffer[] = [];
     for (let slot = 0; slot < slotCount; ) {
       const result = this.#results.get(slot);
@@ -48,18 +48,20 @@ export class BroadcastJob extends Job {
       replies.push(result.reply);
       slot = result.last + 1;
     }
-    return this.#merge(replies);
+    return mergeReplies(encodedReplies, this.#command.sharding, replies, () => this.#random.uint32());
   }
 }
 
 /** WAIT or WAITAOF, at each shard that the client has written to. The reply has the lowest counts. */
 export class WaitJob extends Job {
   readonly #request: Buffer;
+  readonly #command: Command;
   readonly #missing: Set<number>;
   readonly #replies: Buffer[] = [];
 
-  constructor(request: Buffer, shards: Iterable<number>) {
+  constructor(command: Command, request: Buffer, shards: Iterable<number>) {
     super();
+    this.#command = command;
     this.#request = request;
     this.#missing = new Set(shards);
     this.mayBlock = true;
@@ -78,35 +80,8 @@ export class WaitJob extends Job {
   }
 
   protected result(): Buffer | undefined {
-    return this.#missing.size > 0 ? undefined : minimum(this.#replies);
+    return this.#missing.size > 0
+      ? undefined
+      : mergeReplies(encodedReplies, this.#command.sharding, this.#replies);
   }
-}
-
-function mergeOf({ fullName }: Command, random: Random): Merge {
-  switch (fullName) {
-    case "dbsize":
-      return (replies) => integerReply(sum(replies));
-    case "keys":
-      return (replies) => arrayReply(replies.map(bodyOf), sum(replies));
-    case "randomkey":
-      return (replies) => {
-        const keys = replies.filter((reply) => numberOf(reply) >= 0);
-        return keys[random.uint32() % keys.length] ?? replies[0]!;
-      };
-    case "script|exists":
-      return minimum;
-    default:
-      return (replies) => replies[0]!;
-  }
-}
-
-function sum(replies: readonly Buffer[]): number {
-  return replies.reduce((total, reply) => total + numberOf(reply), 0);
-}
-
-/** Returns the lowest of integer replies, or for arrays of integers the lowest at each position. */
-function minimum(replies: readonly Buffer[]): Buffer {
-  if (bodyOf(replies[0]!).length === 0) return integerReply(Math.min(...replies.map(numberOf)));
-  const arrays = replies.map(elementsOf);
-  return arrayReply(arrays[0]!.map((_, at) => minimum(arrays.map((elements) => elements[at]!))));
 }

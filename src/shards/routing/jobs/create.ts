@@ -2,6 +2,7 @@ import { allocatePooled } from "../../../base/memory/allocations.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
+import { maySpread } from "../../../protocol/commands/sharding.ts";
 import { mayWait } from "../../../protocol/commands/table.ts";
 import type { ClientContext } from "../../../server/context.ts";
 import type { ShardParts } from "../../parts.ts";
@@ -12,7 +13,7 @@ import { BroadcastJob } from "./broadcast.ts";
 import type { Job } from "./job.ts";
 import { ScanJob } from "./scan.ts";
 import { SingleJob, type Slots } from "./single.ts";
-import { maySpread, SpreadJob } from "./spread.ts";
+import { SpreadJob } from "./spread.ts";
 import { TransactionJob, WatchJob } from "./transaction.ts";
 
 /**
@@ -30,13 +31,16 @@ export function createJob(
   let job: Job;
   if (slots === undefined)
     job =
-      command.name === "scan" ? new ScanJob(args) : new BroadcastJob(command, bytesOf(args), parts.random);
-  else if (transaction !== undefined) job = new TransactionJob(slots, args, client.state, transaction);
-  else if (command.name === "watch") job = new WatchJob(slots, args.copy(), client.state);
+      command.sharding.special === "cursor"
+        ? new ScanJob(args)
+        : new BroadcastJob(command, bytesOf(args), parts.random);
+  else if (transaction !== undefined)
+    job = new TransactionJob(slots, args, client.state, transaction, parts.random);
+  else if (command.route === "transaction") job = new WatchJob(slots, args.copy(), client.state);
   else if (command.route === "local" || mayWait(command, place.args))
     job = new BlockingJob(slots, args.copy(), parts.server.clock);
   else if (slots.min < slots.max && maySpread(command))
-    job = new SpreadJob(args, place.args.count - 1, command.name === "mget");
+    job = new SpreadJob(command, args, place.args.count - 1);
   else job = new SingleJob(slots, bytesOf(args));
   return describe(job, client, place);
 }
@@ -45,7 +49,7 @@ export function createJob(
 export function describe(job: Job, client: ClientContext, { command, args, transaction }: Placement): Job {
   const { db, tracker } = client.state;
   job.settings = settingsOf(client, db);
-  job.isWrite = command.isLogged || command.fullName === "lock|acquire";
+  job.isWrite = command.isLogged || command.reaches === "joinsLockQueue";
   if (!tracker?.isOn) return job;
   const keys: string[] = [];
   if (transaction === undefined) addReadKeys(keys, command, args);

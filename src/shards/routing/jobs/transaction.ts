@@ -1,9 +1,13 @@
+import type { Random } from "../../../platform/random.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
+import type { ShardInfo } from "../../../protocol/shard-map.ts";
 import type { ClientState, Transaction } from "../../../server/connection/client-state.ts";
 import { multiRequest, watchedRequest } from "../link-protocol.ts";
 import { forEachCommand } from "../placement.ts";
-import { elementsOf, errorReply, numberOf } from "../reply-frames.ts";
+import { elementsOf, errorReply, isError, numberOf } from "../reply-frames.ts";
+import { BroadcastJob } from "./broadcast.ts";
+import type { Part } from "./job.ts";
 import { SingleJob, type Slots } from "./single.ts";
 
 const okReply = Buffer.from("+OK\r\n");
@@ -35,22 +39,49 @@ export class TransactionJob extends SingleJob {
   readonly #state: ClientState;
   /** The database that is selected after the transaction, if it contains SELECT or another local command. */
   readonly #db: number | undefined;
+  /** The commands that all shards repeat after EXEC, with their positions in the transaction. */
+  #repeats: { readonly at: number; readonly job: BroadcastJob }[];
 
-  constructor(slots: Slots, exec: Arguments, state: ClientState, transaction: Transaction) {
+  constructor(slots: Slots, exec: Arguments, state: ClientState, transaction: Transaction, random: Random) {
     const requests = [...state.watched.all.map(watchedRequest), multiRequest(slots.max)];
-    forEachCommand(transaction, (_, { bytes, from, to }) => requests.push(bytes.subarray(from, to)));
+    const repeats: { at: number; job: BroadcastJob }[] = [];
+    const firstAt = requests.length;
+    forEachCommand(transaction, (command, { bytes, from, to }) => {
+      const request = bytes.subarray(from, to);
+      if (command.sharding.repeatsAfterExec)
+        repeats.push({
+          at: requests.length - firstAt,
+          job: new BroadcastJob(command, Buffer.from(request), random),
+        });
+      requests.push(request);
+    });
     requests.push(exec.bytes.subarray(exec.from, exec.to));
     super(slots, Buffer.concat(requests));
     this.#state = state;
     this.#db = transaction.hasLocalCommands ? transaction.db : undefined;
     this.skipped = transaction.count;
-    this.isExclusive = transaction.hasLocalCommands;
+    this.#repeats = repeats;
+    this.isExclusive = transaction.hasLocalCommands || repeats.length > 0;
     this.changesSettings = transaction.hasLocalCommands;
   }
 
   override accept(reply: Buffer): void {
     if (this.#db !== undefined && numberOf(reply) >= 0) this.#state.db = this.#db;
     super.accept(reply);
+    if (this.#repeats.length === 0) return;
+    // Only commands that have succeeded are repeated. One that IF has skipped has a null reply.
+    const replies = elementsOf(reply);
+    this.#repeats = this.#repeats.filter(
+      ({ at }) => at < replies.length && !isError(replies[at]!) && numberOf(replies[at]!) !== -1,
+    );
+  }
+
+  override plan(map: readonly ShardInfo[]): Part[] {
+    return super.result() === undefined ? super.plan(map) : this.#repeats.flatMap(({ job }) => job.plan(map));
+  }
+
+  protected override result(): Buffer | undefined {
+    return this.#repeats.every(({ job }) => job.result() !== undefined) ? super.result() : undefined;
   }
 }
 
@@ -59,10 +90,7 @@ export function boundCommandOf(transaction: Transaction): Command | undefined {
   let bound: Command | undefined;
   if (transaction.hasLocalCommands)
     forEachCommand(transaction, (command) => {
-      if (command.route === "local" && !portable.has(command.fullName)) bound ??= command;
+      if (command.route === "local" && command.sharding.scope !== "any") bound ??= command;
     });
   return bound;
 }
-
-/** The local commands that have the same effect at any member. */
-const portable: ReadonlySet<string> = new Set(["select", "ping", "echo", "time", "publish", "spublish"]);
