@@ -1,9 +1,5 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import net from "node:net";
 import { test } from "node:test";
-import { REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
-import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Crc64 } from "../../src/rdb/crc64.ts";
 import { dumpFooterBytes } from "../../src/rdb/dump.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
@@ -26,9 +22,9 @@ test("streams with groups round-trip between kvorum and Redis", redis, async () 
       shown.push(await client.call(...words));
     return JSON.stringify(shown);
   };
-  for (const [from, port, to] of [
-    [ours, live.port, theirs],
-    [theirs, reference.port, ours],
+  for (const [from, to] of [
+    [ours, theirs],
+    [theirs, ours],
   ] as const) {
     await from.call("FLUSHALL");
     await to.call("FLUSHALL");
@@ -41,7 +37,7 @@ test("streams with groups round-trip between kvorum and Redis", redis, async () 
     for (const name of ["ann", "bob"])
       await from.call("XREADGROUP", "GROUP", "g", name, "COUNT", "30", "STREAMS", "s", ">");
     await from.call("XACK", "s", "g", "2-2");
-    const payload = await dump(port, "s");
+    const payload = await from.callForBytes("DUMP", "s");
     assert.equal(String(await to.call("RESTORE", "s", "0", payload)), "OK");
     assert.equal(await show(to, "s"), await show(from, "s"));
     if (to === ours) await refuseDamaged(ours, payload);
@@ -65,15 +61,4 @@ async function refuseDamaged(client: RawClient, payload: Buffer): Promise<void> 
     if (reply !== "OK") refused++;
   }
   assert.ok(refused > 0);
-}
-
-/** Asks for a payload as bytes. */
-async function dump(port: number, key: string): Promise<Buffer> {
-  const socket = net.connect({ port, host: "127.0.0.1" });
-  socket.write(encodeRequest(["DUMP", key]));
-  const decoder = new ReplyDecoder("bytes");
-  do decoder.push((await once(socket, "data"))[0] as Buffer);
-  while (decoder.next() !== REPLY);
-  socket.destroy();
-  return decoder.value as Buffer;
 }

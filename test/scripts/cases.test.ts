@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient, show } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import {
   type Conversation,
   caseFiles,
@@ -11,7 +12,6 @@ import {
   wordsOf,
   writeCases,
 } from "./cases.ts";
-import { ReplyClient } from "./reply-client.ts";
 
 /** Set this after adding cases, to record the replies of the installed Redis in them. */
 const writesCases = process.env.KVORUM_WRITE_SCRIPT_CASES === "1";
@@ -44,7 +44,7 @@ for (const file of conversationFiles) {
 
 test("the expected replies are those of a real Redis", redis, async () => {
   await using server = await startRedis();
-  const client = await ReplyClient.connect(server.port);
+  using client = await RawClient.connectForBytes(server.port);
   const different: string[] = [];
   for (const file of caseFiles) {
     const answered: ScriptCase[] = [];
@@ -68,6 +68,5 @@ test("the expected replies are those of a real Redis", redis, async () => {
     }
     if (writesCases) writeCases(file, answered);
   }
-  client.close();
   if (!writesCases) assert.equal(different.join("\n"), "");
 });

@@ -3,19 +3,18 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { show } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { type Extreme, extremes, heapExtremes } from "./extremes.ts";
-import { ReplyClient } from "./reply-client.ts";
 
 async function repliesAt(port: number, scripts: readonly Extreme[], limitMs = 100): Promise<string[]> {
-  const client = await ReplyClient.connect(port);
+  using client = await RawClient.connectForBytes(port);
   const replies: string[] = [];
   for (const { script } of scripts) {
     // Setting the limit also ends the reduction that follows an aborted script.
     await client.call("CONFIG", "SET", "busy-reply-threshold", String(limitMs));
     replies.push(show(await client.call("EVAL", script, "0")));
   }
-  client.close();
   return replies;
 }
 

@@ -4,7 +4,7 @@ import { limits } from "../../src/base/limits.ts";
 import { introducedIn } from "../../src/engine/version.ts";
 import { clientWithTimeLimit, EngineClient, newestClient } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
-import { ReplyClient } from "./reply-client.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 const library = `#!lua name=counting
 local calls = 0
@@ -69,7 +69,7 @@ test("from engine version 8, FUNCTION RESTORE does not count replaced libraries 
 
 test("libraries round-trip through a real Redis", redis, async () => {
   await using server = await startRedis();
-  const other = await ReplyClient.connect(server.port);
+  using other = await RawClient.connectForBytes(server.port);
   const client = newestClient();
   client.run("FUNCTION", "LOAD", library);
   assert.equal(await other.call("FUNCTION", "RESTORE", client.reply("FUNCTION", "DUMP") as Buffer), "OK");
@@ -79,5 +79,4 @@ test("libraries round-trip through a real Redis", redis, async () => {
   client.run("FUNCTION", "FLUSH");
   assert.equal(client.run("FUNCTION", "RESTORE", payload), "OK");
   assert.match(client.run("FUNCTION", "LIST"), /"description", "reads a key", "flags", \[no-writes\]/);
-  other.close();
 });

@@ -6,11 +6,11 @@ import { Engine } from "../../src/engine/engine.ts";
 import { introducedIn } from "../../src/engine/version.ts";
 import { EngineClient, show } from "../support/engine/harness.ts";
 import { oldRelease, secondRelease as release, requireRelease } from "../support/old-release.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
 import { extremes, list } from "./extremes.ts";
-import { ReplyClient } from "./reply-client.ts";
 
 const needsRelease = requireRelease(
   release,
@@ -73,15 +73,13 @@ for (const name of crashes) {
     using folder = new TemporaryFolder();
     const { script } = extremes.find((each) => each.name === name)!;
     await using old = await SpawnedNode.startWith({ program: oldRelease(release) }, "--data", folder.path);
-    const writer = await ReplyClient.connect(old.port);
+    using writer = await RawClient.connectForBytes(old.port);
     assert.equal(show(await writer.call("SET", "before", "kept")), "OK");
     writer.call("EVAL", script, "0").catch(() => {});
     assert.match((await old.running.ended).stderr, /RangeError/);
-    writer.close();
 
     await using node = await SpawnedNode.startIn(folder.path);
-    const reader = await ReplyClient.connect(node.port);
+    using reader = await RawClient.connectForBytes(node.port);
     assert.equal(show(await reader.call("GET", "before")), '"kept"');
-    reader.close();
   });
 }

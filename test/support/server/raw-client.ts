@@ -39,6 +39,13 @@ export class RawClient {
     return new RawClient(socket);
   }
 
+  /** Like `connect`, for a client that returns all bulk strings as buffers. */
+  static async connectForBytes(port: number): Promise<RawClient> {
+    const client = await RawClient.connect(port);
+    client.#decoder.bulkForm = "bytes";
+    return client;
+  }
+
   get bytesReceived(): number {
     return this.#bytesReceived;
   }
