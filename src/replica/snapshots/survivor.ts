@@ -3,6 +3,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { Engine } from "../../engine/engine.ts";
 import { SnapshotImage } from "../../engine/snapshot/image.ts";
+import { phaseOf } from "../../engine/state/shard/ownership.ts";
 import { replaceWithBackup } from "../../log/check/restore.ts";
 import { isPartial, ownershipOf } from "../../log/check/shard-set.ts";
 import { corruptionFile } from "../../log/directory/corruption-mark.ts";
@@ -263,8 +264,9 @@ async function survivorInfoOf(
   const { clusterId, index, term, configuration } = meta;
   const timeMs = writtenMsOf(meta);
   const keys = meta.keys.reduce((sum, count) => sum + count, 0);
-  const { shard: number, first, last, split } = ownershipOf(meta);
-  const isFrozen = split?.founders !== undefined;
+  const ownership = ownershipOf(meta);
+  const { shard: number, first, last, split } = ownership;
+  const isFrozen = split !== undefined && phaseOf(ownership) === "frozen";
   const shard = { number, first, last, ...(isFrozen && { pendingChild: split.shard }) };
   const members = configuration?.members ?? [];
   return {

@@ -19,6 +19,8 @@ const retryStepMs = 5;
 const retryMsMax = 100;
 /** A retry waits at most this long for a new map, because the members that are asked may not respond. */
 const refreshMsMax = 400;
+/** A blocking command that a shard returns later than this is assumed to have been blocked there. */
+const refusalMsMax = 500;
 /** A held client's commands within this time after a failure have been waiting in the same pipeline. */
 const pipelineGapMs = 200;
 
@@ -50,6 +52,8 @@ export class Forwarder implements Forwarding, LaneOwner {
   readonly #doubted = new Set<number | undefined>();
   /** The number of retries since the last reply. */
   #retries = 0;
+  /** When the last retry was sent, in monotonic ms. */
+  #retriedMs = 0;
   /** When the client's next command first had to wait, and when an earlier one last failed since then (or 0). */
   #held: { readonly sinceMs: number; failedMs: number } | undefined;
   #hasLeft = false;
@@ -135,7 +139,7 @@ export class Forwarder implements Forwarding, LaneOwner {
   finished(job: Job, shard: number, isRefused: boolean): void {
     if (--job.outstanding === 0) this.#settle(job);
     if (isRefused || (job.outstanding === 0 && job.reply === undefined)) {
-      if (job.mayBlock && this.#retries === 0) job.startMs = this.#parts.server.clock.monotonicMs();
+      if (job.mayBlock) this.#excludeBlockedTime(job);
       this.#mustRetry = true;
       this.#doubted.add(isRefused ? shard : undefined);
       // The retry waits for all outstanding parts, including those on a paused link.
@@ -155,6 +159,13 @@ export class Forwarder implements Forwarding, LaneOwner {
     return (
       this.#replyBytes <= limits.outputHighWaterBytes || this.#mustRetry || lane.oldest === this.#jobs.peek()
     );
+  }
+
+  /** The time for which a command was blocked at a shard does not count toward the timeout for finding one. */
+  #excludeBlockedTime(job: Job): void {
+    const nowMs = this.#parts.server.clock.monotonicMs();
+    if (nowMs - this.#retriedMs > refusalMsMax) this.#retries = 0;
+    if (this.#retries === 0) job.startMs = nowMs;
   }
 
   #updateMap(): void {
@@ -244,6 +255,7 @@ export class Forwarder implements Forwarding, LaneOwner {
     const mayTimeOut = this.#retries > 1;
     this.#updateMap();
     this.#mustRetry = false;
+    this.#retriedMs = server.clock.monotonicMs();
     for (const job of [...this.#jobs]) {
       if (job.reply !== undefined) continue;
       if (this.#hasLeft || (mayTimeOut && job.startMs < lateMs))

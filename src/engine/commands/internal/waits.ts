@@ -4,7 +4,7 @@ import { commandOf } from "../../../protocol/commands/table.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { waitPrefixLength } from "../../executor/item-words.ts";
-import { slotRefusal } from "../../executor/slot-check.ts";
+import { crossSlot, slotRefusal, streamsMoving } from "../../executor/slot-check.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
 import { awaitedKey } from "../../state/waiters/waiter.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
@@ -49,10 +49,23 @@ function wait(x: Execution): void {
   const command = commandOf(inner);
   const refusal = state.shard.isActive ? slotRefusal(state, command, inner, x.db) : "";
   if (refusal === "") x.executor.executeWithin(command, inner, out);
-  else state.waiters.refusal = refusal;
+  else state.waiters.refusal = withStreamIds(refusal, inner);
   state.waiters.caller = undefined;
   inner.clear();
 }
+
+/** Adds the IDs of an XREAD to its refusal. If the command has blocked before, they have replaced the client's `$`. */
+function withStreamIds(refusal: string, args: Arguments): string {
+  if (refusal === crossSlot || !args.is(0, "xread")) return refusal;
+  let at = 1;
+  while (at < args.count && !args.is(at, "streams")) at++;
+  const ids = args.copiesOf().slice(Math.ceil((at + 1 + args.count) / 2));
+  const isId = (id: Buffer): boolean => id.length <= streamIdBytesMax && /^\d+-\d+$/.test(String(id));
+  return ids.length > 0 && ids.every(isId) ? streamsMoving + ids.join(" ") : refusal;
+}
+
+/** The length of two 64-bit numbers and a hyphen. */
+const streamIdBytesMax = 41;
 
 function confirm({ state, args, out }: Execution): void {
   for (let i = 2; i + 1 < args.count; i += 2) state.waiters.confirm(numberAt(args, i), numberAt(args, i + 1));
