@@ -10,7 +10,7 @@ export const shards: readonly Mutant[] = [
     rule: "The parent applies no write to the moved slots after the entry at which the learners fork.",
     ...inShards,
     file: "engine/executor/slot-check.js",
-    right: `split?.founders !== undefined && max >= split.first ? slotsMoving : ""`,
+    right: `shard.phase === "frozen" && max >= split.first ? slotsMoving : ""`,
     wrong: `""`,
   },
   {

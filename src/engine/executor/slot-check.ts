@@ -87,14 +87,15 @@ function collect(state: State, command: Command, args: Arguments, db: number): s
   }
   if (isExemptById[command.id]) return "";
   const { shard } = state;
-  const { split, parent } = shard.ownership;
+  const { phase } = shard;
   if (command.sharding.needsUnsplitDatabase?.(args, db, state.etcdDatabase))
     return shard.isSharded ? needsOneShard(command) : slotsMoving;
   // The new shard copies the state as of the freeze, and would undo such a change.
-  if (changesWholeShardById[command.id] && (split?.founders ?? parent) !== undefined) return slotsMoving;
+  if (changesWholeShardById[command.id] && (phase === "frozen" || phase === "awaitingRelease"))
+    return slotsMoving;
   if (db === 0) {
     span.addCommand(command, args);
-    return parent === undefined ? "" : slotsMoving;
+    return phase === "awaitingRelease" ? slotsMoving : "";
   }
   const isAway = shard.ownership.shard !== homeShard;
   const usesKeys = isAway && (command.sharding.isOrdered || !other.clear().addCommand(command, args).isEmpty);
@@ -115,10 +116,9 @@ function collectTransaction(state: State, item: Arguments): string {
 }
 
 function refusalOfSlots(shard: ShardState, min: number, max: number): string {
-  const { first, last, split, parent } = shard.ownership;
-  if (parent !== undefined) return slotsMoving;
-  if (min >= first && max <= last)
-    return split?.founders !== undefined && max >= split.first ? slotsMoving : "";
+  const { first, last, split } = shard.ownership;
+  if (shard.phase === "awaitingRelease") return slotsMoving;
+  if (min >= first && max <= last) return shard.phase === "frozen" && max >= split!.first ? slotsMoving : "";
   return ownerOf(shard.locations, min) === ownerOf(shard.locations, max) ? moved(shard, min) : crossSlot;
 }
 
