@@ -10,16 +10,28 @@ import { shardScopeOf } from "../../protocol/commands/sharding.ts";
 import type { Subscriptions } from "../../pubsub/subscriptions.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
 import type { EarlyLogin } from "../access/early-clients.ts";
-import type { Port } from "./connection.ts";
 import type { KeyWatches } from "./key-watches.ts";
 import { slotOf } from "./redirect.ts";
 import type { Routing } from "./routing.ts";
 import { Watches } from "./watches.ts";
 
+/** How the connections of a port differ from those of ordinary Redis clients. */
+export interface PortRules {
+  /** Whether another member has authenticated the client, possibly as a user that this one does not know yet. */
+  readonly isPreauthenticated?: boolean;
+  /** Whether a follower passes commands to its leader even with `redirect moved`. */
+  readonly neverRedirects?: boolean;
+  readonly ignoresIdleTimeout?: boolean;
+  /** Whether WATCH replies with the revisions of its keys, instead of storing them. */
+  readonly returnsWatchedRevisions?: boolean;
+  /** Encodes the error of a command that was not executed. Returns undefined for an ordinary error reply. */
+  encodeRefusal?(error: string): Buffer | undefined;
+}
+
 /** The per-connection state (database, name, user, MULTI queue …), including what CLIENT LIST shows. */
 export class ClientState {
   readonly id: number;
-  readonly port: Port;
+  readonly port: PortRules;
   readonly remoteAddress: string;
   readonly localAddress: string;
   /** The path of the Unix domain socket through which the client is connected, if any. */
@@ -69,7 +81,7 @@ export class ClientState {
   /** The client's CLIENT TRACKING options; undefined until it sends that command. */
   tracker: Tracker | undefined;
 
-  constructor(id: number, port: Port, stream: Stream, nowMs: number) {
+  constructor(id: number, port: PortRules, stream: Stream, nowMs: number) {
     this.id = id;
     this.port = port;
     this.remoteAddress = stream.remoteAddress;

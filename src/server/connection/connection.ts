@@ -18,7 +18,7 @@ import {
 } from "../../replica/contract.ts";
 import type { ClientContext } from "../context.ts";
 import type { Server } from "../server.ts";
-import { ClientState } from "./client-state.ts";
+import { ClientState, type PortRules } from "./client-state.ts";
 import { DeferredReply } from "./deferred-reply.ts";
 import { refreshFastPath } from "./dispatch.ts";
 import { HeldMemory } from "./held-memory.ts";
@@ -43,18 +43,9 @@ import { TextProtocol } from "./text-protocol.ts";
 type Wait = "nothing" | "replies" | "replica" | "client" | "turn";
 
 /** The behavior that differs between the RESP ports (Redis, Sentinel, and the links between members). */
-export interface Port {
+export interface Port extends PortRules {
   /** The protocol of inline commands. Defaults to the setting `inline-protocol`. */
   readonly inlineProtocol?: "redis";
-  /** Whether another member has authenticated the client, possibly as a user that this one does not know yet. */
-  readonly isPreauthenticated?: boolean;
-  /** Whether a follower passes commands to its leader even with `redirect moved`. */
-  readonly neverRedirects?: boolean;
-  readonly ignoresIdleTimeout?: boolean;
-  /** Whether WATCH replies with the revisions of its keys, instead of storing them. */
-  readonly returnsWatchedRevisions?: boolean;
-  /** Encodes the error of a command that was not executed. Returns undefined for an ordinary error reply. */
-  encodeRefusal?(error: string): Buffer | undefined;
   /** Handles one command. Returns false if it has to wait; it is then decoded again later. */
   dispatch(connection: Connection, args: Arguments): boolean;
   /** Called when input has arrived, even if it is not decoded yet. */
