@@ -40,8 +40,10 @@ export const introducedIn = {
   exactRestoredIntegers: 8,
   /** A constant BY pattern disables sorting even if another BY follows. */
   constantSortPattern: 8,
-  /** Commands that multiply their input, such as SORT with GET, are limited and charged for that work. */
+  /** Commands that multiply their input, such as SORT with GET, are limited. */
   boundedAmplification: 8,
+  /** Commands such as SWAPDB, XPENDING and FUNCTION LIST are charged for the data that they visit (`addWork`). */
+  completeCommandCosts: 8,
   /** Function metadata and restored libraries count toward the size limit, and replaced libraries do not. */
   boundedLibraries: 8,
   /** The stack and memory of scripts are limited (lua/rules.ts). */

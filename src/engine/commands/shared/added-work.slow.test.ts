@@ -69,7 +69,7 @@ for (const [line, prepare, count] of cases) {
     client.engine.raiseVersion(introducedIn.applications);
     prepare(client);
     assert.ok(fits(client, words, count), "old log entries keep their result");
-    client.engine.raiseVersion(introducedIn.boundedAmplification);
+    client.engine.raiseVersion(introducedIn.completeCommandCosts);
     assert.ok(fits(client, words, 3));
     assert.ok(!fits(client, words, count));
   });

@@ -72,7 +72,7 @@ export function readOptions(
         source.weight = weight;
       }
     } else if (isWeighed && left > 1 && args.is(i, "aggregate")) {
-      const counts = args.is(++i, "count") && x.state.rules.generalLimits;
+      const counts = args.is(++i, "count") && x.state.rules.redis8Arguments;
       aggregate = aggregates.get(counts ? "sum" : args.text(i).toLowerCase());
       ignoresScores = counts;
     } else if (!x.command.isWrite && args.is(i, "withscores")) hasScores = true;
