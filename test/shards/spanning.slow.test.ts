@@ -199,6 +199,12 @@ test("SCRIPT LOAD has no effect in a transaction that is not executed", async ()
   assert.deepEqual(await stateOf(sharded), unchanged);
 });
 
+test("a transaction with SCRIPT LOAD names the command that cannot be forwarded", async () => {
+  using client = await sharded.client("n1");
+  const reply = await transact(client, ["SCRIPT", "LOAD", "return 2"], ["INFO"]);
+  assert.match(String(reply), /'info' cannot be part of a transaction that needs all shards/);
+});
+
 test("a script covers its own shard only while redirect is moved", async () => {
   await reset(redirecting);
   const keysAt = async (id: string): Promise<unknown> => {

@@ -146,7 +146,8 @@ export class ClientRouter implements Routing {
         ? this.#forward(command, args, transaction && { min: first, max: last })
         : this.#refuse(command, args, crossSlot);
     const repeats = this.#repeats(place);
-    if (repeats && bound !== undefined) return this.#refuse(command, args, crossSlot);
+    if (repeats && bound !== undefined)
+      return `ERR '${bound.fullName}' cannot be part of a transaction that needs all shards: send it on its own`;
     const isOwn = min >= first && max <= last;
     const isMoving = split !== undefined && (max >= split.first || place.isShardWide);
     const isEarly = this.forwarding?.isBusy === true && command.route !== "local";

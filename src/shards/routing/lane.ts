@@ -80,7 +80,7 @@ export class Lane implements LinkUser {
     const lost = `the connection to shard ${this.shard} was lost`;
     this.#owner.emptied(this);
     for (const [at, job] of jobs.entries()) {
-      if (job.isWrite) job.fail(`UNKNOWN_OUTCOME ${lost}: the write may be applied, or not`);
+      if (job.isWrite) job.fail(`UNKNOWN_OUTCOME ${lost}: the write may or may not be applied`);
       else if (at < lastWrite) job.fail(`CLUSTERDOWN ${lost}: nothing was read, try again`);
       this.#owner.finished(job, this.shard, at > lastWrite);
     }

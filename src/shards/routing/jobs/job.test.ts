@@ -17,3 +17,9 @@ test("the error of one shard does not hide that another may have applied the wri
   assert.equal(errorOfWrite("UNDER_REPLICATED a", "UNDER_REPLICATED b"), "UNDER_REPLICATED a");
   assert.match(errorOfWrite("OOM a", "UNDER_REPLICATED b"), /^UNKNOWN_OUTCOME only some shards .*: OOM a$/);
 });
+
+test("the error of a partial write does not say that it was not applied", () => {
+  const unreachable = "CLUSTERDOWN a: this was not applied, try again";
+  assert.equal(errorOfWrite(unreachable), unreachable);
+  assert.match(errorOfWrite(unreachable, "UNDER_REPLICATED b"), /^UNKNOWN_OUTCOME .*: CLUSTERDOWN a$/);
+});

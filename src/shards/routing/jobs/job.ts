@@ -77,6 +77,8 @@ export abstract class Job {
     const failures = errors.filter((error) => !error.startsWith("UNDER_REPLICATED "));
     const isPartial = this.#hasSucceeded || (failures.length > 0 && failures.length < errors.length);
     const error = failures[0] ?? errors[0]!;
-    return isPartial ? `UNKNOWN_OUTCOME only some shards have executed the command: ${error}` : error;
+    if (!isPartial) return error;
+    const cause = error.replace(/: this was not applied.*/, "");
+    return `UNKNOWN_OUTCOME only some shards have executed the command: ${cause}`;
   }
 }
