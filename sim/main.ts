@@ -48,6 +48,11 @@ program
     "check readiness and timeouts under this many long faults; 10 has all kinds",
     whole,
   )
+  .option(
+    "--operations <number>",
+    "let the real controller and supervisors execute this many operations; 6 has all kinds",
+    whole,
+  )
   .option("--voters <number>", "override the number that the seed draws", whole)
   .option("--learners <number>", "override the number that the seed draws", whole)
   .option("--clients <number>", "override the number that the seed draws", whole)
@@ -98,6 +103,7 @@ interface SeedOptions {
   readonly seconds?: number;
   readonly shards?: number;
   readonly stalls?: number;
+  readonly operations?: number;
   readonly aims?: readonly string[];
   readonly voters?: number;
   readonly learners?: number;
@@ -122,6 +128,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
       ...(seconds !== undefined && { seconds }),
       ...(shards !== undefined && { shards }),
       ...(options.stalls !== undefined && { stalls: options.stalls }),
+      ...(options.operations !== undefined && { operations: options.operations }),
       ...(aims !== undefined && { aims }),
       ...(voters !== undefined && { voters }),
       ...(learners !== undefined && { learners }),

@@ -17,8 +17,12 @@ export type DiskFaultKind = (typeof diskFaults)[number];
 const roomBytesMax = 300_000;
 
 /** Makes a disk fail, immediately or soon, and either once or permanently. */
-export function injectDiskFault(kind: DiskFaultKind, machine: SimMachine, random: Prng): void {
-  const { disk } = machine;
+export function injectDiskFault(
+  kind: DiskFaultKind,
+  machine: SimMachine,
+  random: Prng,
+  disk: SimDisk = machine.disk,
+): void {
   // A transient error needs neither a repair nor a restart.
   machine.hasDiskFault = kind !== "passing error";
   const nth = 1 + random.below(6);

@@ -46,6 +46,8 @@ export class SimDisk implements Disk {
   readonly #turns: Turns;
   readonly #random: Prng;
   readonly #locked = new Set<Folder>();
+  /** The disks of all live processes that use the volume, including this one. */
+  #users = new Set<SimDisk>([this]);
 
   constructor(options: SimDiskOptions = {}, volume: Volume = new Volume()) {
     this.#turns = options.turns ?? microtasks;
@@ -80,17 +82,37 @@ export class SimDisk implements Disk {
     return new SimDisk({ seed: this.#random.uint32(), turns }, this.#volume.copy());
   }
 
+  /** Returns the same volume as another process sees it. It has its own calls, faults and locks, and `crash` kills both. */
+  share(turns: Turns): SimDisk {
+    const disk = new SimDisk({ seed: this.#random.uint32(), turns }, this.#volume);
+    disk.#users = this.#users.add(disk);
+    return disk;
+  }
+
+  /** Ends the process of a shared disk. Its calls in flight have no effect, and its locks are released. */
+  detach(): void {
+    this.#calls.kill();
+    this.#users.delete(this);
+  }
+
+  /** Returns the visible contents of a file without a call; undefined if it does not exist. */
+  peek(path: string): Buffer | undefined {
+    const node = this.#volume.names.at(path);
+    return node instanceof FileState ? node.current.toBuffer() : undefined;
+  }
+
   /** Simulates a crash of the process and returns the disk that the next process finds. */
   crash(kind: CrashKind, options: CrashOptions = {}): SimDisk {
     const next = this.afterCrash(kind, options);
-    this.#calls.kill();
+    for (const user of this.#users) user.#calls.kill();
     return next;
   }
 
   /** Returns what `crash` would return, without disabling this disk. */
   afterCrash(kind: CrashKind, { seed, tornAt }: CrashOptions = {}): SimDisk {
     const random = new Prng(seed ?? this.#random.uint32());
-    const volume = this.#volume.afterCrash({ kind, random, tornAt }, this.#calls.inFlight);
+    const inFlight = [...this.#users].flatMap((user) => user.#calls.inFlight);
+    const volume = this.#volume.afterCrash({ kind, random, tornAt }, inFlight);
     return this.#next(volume, random.uint32());
   }
 
@@ -277,7 +299,7 @@ export class SimDisk implements Disk {
         throw new KvorumError("ERR", `cannot lock ${directory}: ${error.code}`, { cause: error });
       },
     );
-    if (this.#locked.has(folder)) {
+    if ([...this.#users].some((user) => user.#locked.has(folder))) {
       const reason = `${directory} is in use by process 1 (remove nothing: stop that process first)`;
       throw new KvorumError("ERR", reason);
     }

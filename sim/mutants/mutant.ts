@@ -38,5 +38,8 @@ export interface Mutant extends Patch {
   /**
    * The shards, programs and faults that runs need in order to reach the bug, if ordinary runs rarely do.
    */
-  readonly run?: Pick<RunOptions, "shards" | "stalls" | "programs" | "applications" | "faults">;
+  readonly run?: Pick<
+    RunOptions,
+    "shards" | "stalls" | "operations" | "programs" | "applications" | "faults"
+  >;
 }

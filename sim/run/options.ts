@@ -12,6 +12,8 @@ export interface RunOptions {
   readonly aims?: readonly string[];
   /** Selects a run of whole nodes that ends with this many long faults: see sim/health. */
   readonly stalls?: number;
+  /** Selects a run in which the controller and the supervisors execute this many operations: see sim/shards/control. */
+  readonly operations?: number;
   readonly voters?: number;
   readonly learners?: number;
   readonly clients?: number;
@@ -60,6 +62,7 @@ export function argumentsOf(options: RunOptions): string {
   const { seconds, shards, voters, learners, clients, programs, applications, faults, isCalm } = options;
   const words = [
     shards === undefined ? "" : `--shards ${shards}`,
+    options.operations ? `--operations ${options.operations}` : "",
     options.stalls ? `--stalls ${options.stalls}` : "",
     seconds === undefined ? "" : `--seconds ${seconds}`,
     options.aims?.length ? `--aims "${options.aims.join(",")}"` : "",

@@ -1,3 +1,4 @@
+import { controlEvents } from "../shards/control/run.ts";
 import { aimedFaultNames } from "../shards/faults.ts";
 import { argumentsOf, isSharded, type RunOptions } from "./options.ts";
 import { SeedPool } from "./pool.ts";
@@ -28,7 +29,15 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
   const startMs = performance.now();
   const untilMs = startMs + minutes * 60_000;
   const pool = new SeedPool(threads, { timeoutMs });
-  const totals = new Totals(options.run.stalls ? [] : isSharded(options.run) ? aimedFaultNames : undefined);
+  const totals = new Totals(
+    options.run.operations
+      ? controlEvents
+      : options.run.stalls
+        ? []
+        : isSharded(options.run)
+          ? aimedFaultNames
+          : undefined,
+  );
   const failures: RunResult[] = [];
   let next = first;
   let reportedMs = startMs;

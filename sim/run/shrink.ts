@@ -12,6 +12,7 @@ const ways: readonly ((size: Size) => Partial<Size>[])[] = [
   ({ seconds }) => (seconds > 1 ? [{ seconds: Math.floor(seconds / 2) }] : []),
   ({ isCalm }) => (isCalm ? [] : [{ isCalm: true }]),
   ({ shards }) => below(shards).flatMap((count) => (count > 1 ? [{ shards: count }] : [])),
+  ({ operations }) => below(operations).flatMap((count) => (count > 0 ? [{ operations: count }] : [])),
   ({ learners }) => below(learners).map((count) => ({ learners: count })),
   ({ voters }) => below(voters).flatMap((count) => (count > 0 ? [{ voters: count }] : [])),
   ({ programs }) => below(programs).map((count) => ({ programs: count })),

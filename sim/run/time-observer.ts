@@ -7,7 +7,7 @@ import type { SimWorld } from "../world/world.ts";
 const sampleIntervalMs = 20;
 
 export interface TimedNode {
-  readonly machine: SimMachine;
+  readonly machine: Pick<SimMachine, "id" | "isUp" | "process" | "resumedMs">;
   readonly member: Member | undefined;
 }
 
@@ -40,7 +40,7 @@ export class TimeObserver {
     }
   }
 
-  #sample(machine: SimMachine, member: Member, trueMs: number): void {
+  #sample(machine: TimedNode["machine"], member: Member, trueMs: number): void {
     const { consensus, deadlines, appliedIndex: index } = member;
     const { term, lastIndex, successor } = member.status;
     const before = this.#serving.get(member);

@@ -8,6 +8,7 @@ import type { CrashKind } from "../disk/crash.ts";
 import type { Platform, SimMachine } from "../machine/machine.ts";
 import type { SimSockets } from "../network/sockets.ts";
 import { simulatedHost } from "../run/node-server.ts";
+import type { TimedNode } from "../run/time-observer.ts";
 import type { SimWorld } from "../world/world.ts";
 
 /** Settings by name, as on the command line. */
@@ -26,6 +27,10 @@ export interface NodeParts {
 
 /** How a node with an empty directory enters the cluster. */
 export type Entry = { readonly cluster: string } | { readonly join: string; readonly split?: number };
+
+/** What clients and observers know of a node, whether the simulator or a supervisor starts it. */
+export type NodeView = TimedNode &
+  Readonly<Pick<ShardNode, "id" | "shard" | "client" | "running" | "isReady" | "ownership" | "isInCluster">>;
 
 /** A whole production node on a simulated machine. Member `m` of shard `s` has the ID `nm.s`, and in shard 0 `nm`. */
 export class ShardNode {
@@ -51,6 +56,11 @@ export class ShardNode {
     this.peer = `n${member}:${17_000 + shard}`;
     this.#parts = parts;
     this.machine = parts.world.add(this.id, (platform) => this.#run(platform));
+  }
+
+  /** Whether the node is part of the cluster or is joining it. It may be down. */
+  get isInCluster(): boolean {
+    return this.entry !== undefined;
   }
 
   /** The running member; undefined while the node recovers or forks. */

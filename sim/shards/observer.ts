@@ -3,17 +3,16 @@ import { type Violation, Violations } from "../checkers/checker.ts";
 import { Owners } from "../checkers/shards/owners.ts";
 import { TimeObserver } from "../run/time-observer.ts";
 import type { SimWorld } from "../world/world.ts";
-import type { ShardNode } from "./node.ts";
-import type { Steps } from "./steps.ts";
+import type { NodeView } from "./node.ts";
 
 /** The number of entries between two hashes of a node's whole state. */
 const hashEvery = 16;
 
 /** Checks the nodes' state after each event, and at the end of a run. */
-export class ShardObserver {
+export class ShardObserver<Node extends NodeView = NodeView> {
   readonly #world: SimWorld;
-  readonly #nodes: readonly ShardNode[];
-  readonly #steps: Steps;
+  readonly #nodes: readonly Node[];
+  readonly #onStep: (node: Node) => void;
   readonly #time: TimeObserver;
   readonly #owners = new Owners();
   readonly #states = new Violations("states");
@@ -23,11 +22,11 @@ export class ShardObserver {
   /** The first state hash of each shard at each index, and the node that had it. */
   readonly #hashes: Map<string, { readonly hash: string; readonly id: string }> = new Map();
 
-  constructor(world: SimWorld, nodes: readonly ShardNode[], steps: Steps) {
+  constructor(world: SimWorld, nodes: readonly Node[], onStep: (node: Node) => void) {
     this.#world = world;
     this.#nodes = nodes;
     this.#time = new TimeObserver(world, nodes);
-    this.#steps = steps;
+    this.#onStep = onStep;
     this.#seen = nodes.map(() => ({ steps: 0, index: 0 }));
   }
 
@@ -39,7 +38,7 @@ export class ShardObserver {
       const steps = node.machine.process?.steps ?? 0;
       if (steps === seen.steps) continue;
       seen.steps = steps;
-      this.#steps.look(node);
+      this.#onStep(node);
       const { member } = node;
       if (member === undefined || member.appliedIndex === seen.index || !member.isBetweenEntries) continue;
       if (node.running!.replica.unavailability?.everything !== undefined) continue;
@@ -58,7 +57,7 @@ export class ShardObserver {
   settled(firstSlots: readonly number[], permanent: readonly string[], others: readonly string[]): void {
     this.#owners.settled();
     const required = new Set(permanent);
-    for (const node of this.#nodes) {
+    for (const node of this.#nodes.filter(({ isInCluster }) => isInCluster)) {
       this.#hash(node);
       const { store } = node.running!.replica;
       for (const key of [...permanent, ...others]) {
@@ -75,7 +74,7 @@ export class ShardObserver {
     return [...this.#owners.finish(), ...this.#time.finish(), ...this.#states.all, ...this.#keys.all];
   }
 
-  #hash({ id, member, ownership, running }: ShardNode): void {
+  #hash({ id, member, ownership, running }: NodeView): void {
     const hash = running!.replica.store.stateHash();
     const place = `index ${member!.appliedIndex} of shard ${ownership!.shard} (split ${ownership!.ticket})`;
     const first = this.#hashes.get(place) ?? { hash, id };
@@ -86,9 +85,9 @@ export class ShardObserver {
 }
 
 /** Whether the members of a shard have finished all splits, are its only members, and have applied its whole log. */
-export function isSettled(members: readonly ShardNode[]): boolean {
+export function isSettled(members: readonly NodeView[]): boolean {
   const leader = members.find(({ running }) => running?.replica.leads)?.member;
-  const isDone = ({ shard, isReady, member, ownership }: ShardNode): boolean =>
+  const isDone = ({ shard, isReady, member, ownership }: NodeView): boolean =>
     isReady &&
     member !== undefined &&
     member.appliedIndex === leader?.status.lastIndex &&
@@ -100,7 +99,7 @@ export function isSettled(members: readonly ShardNode[]): boolean {
   return areVoters && members.every(isDone);
 }
 
-export function describeNode({ id, isReady, member, ownership, machine }: ShardNode): string {
+export function describeNode({ id, isReady, member, ownership, machine }: NodeView): string {
   if (member === undefined || !isReady) return `${id} is ${machine.isUp ? "starting" : "down"}`;
   const { role, term, lastIndex, configuration } = member.status;
   const members = configuration.members.map((one) => (one.isVoter ? one.id : `(${one.id})`)).join(" ");

@@ -13,6 +13,8 @@ export interface Plan {
   readonly clients: number;
   /** The number of long faults after the shards have settled. */
   readonly stalls: number;
+  /** The number of operations that the controller executes; 0 if the simulator takes its place. */
+  readonly operations: number;
   /** The simulated time after which faults end, even if splits remain. */
   readonly seconds: number;
   /** Whether connections break only when a process dies. */
@@ -23,12 +25,14 @@ export interface Plan {
 
 export function drawPlan(random: Prng, options: RunOptions): Plan {
   const drawn = { members: random.pick([1, 3, 3, 3]), isCalm: random.chance(0.5) };
-  const { stalls = 0, shards = stalls > 0 ? 1 : 2, voters: members = drawn.members } = options;
+  const { stalls = 0, operations = 0 } = options;
+  const { shards = operations > 0 ? 4 : stalls > 0 ? 1 : 2, voters: members = drawn.members } = options;
   const allowed: readonly string[] = options.faults ?? (stalls > 0 ? [] : splitFaults);
   return {
     shards,
     members,
     stalls,
+    operations,
     clients: options.clients ?? (stalls > 0 ? 0 : 8),
     seconds: options.seconds ?? usualSeconds,
     isCalm: options.isCalm ?? (drawn.isCalm || stalls > 0),
@@ -50,13 +54,14 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
 }
 
 /** Draws the machines' parameters. Their disks sync fast enough for a learner to catch up with small segments. */
-export function drawMachines(random: Prng, { stalls }: RunOptions): Knobs {
+export function drawMachines(random: Prng, { stalls, operations }: RunOptions): Knobs {
   const knobs = drawKnobs(random);
   // Deadlines are checked against simulated time, and no member may stall by chance.
   const quick = { minMs: 0.05, meanMs: 0.2 };
   if (stalls) return { ...knobs, driftMax: 0, skewMsMax: 0, disk: { call: quick, sync: quick } };
   const sync = { ...knobs.disk.sync, meanMs: Math.min(knobs.disk.sync.meanMs, 5) };
-  return { ...knobs, disk: { ...knobs.disk, sync } };
+  // Clients check TTLs against simulated time.
+  return { ...knobs, ...(operations && { driftMax: 0, skewMsMax: 10 }), disk: { ...knobs.disk, sync } };
 }
 
 export function describePlan({ shards, members, clients, isCalm, faults, flags }: Plan): string {

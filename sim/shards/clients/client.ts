@@ -8,13 +8,13 @@ import { SimProcess } from "../../machine/process.ts";
 import type { SimSockets } from "../../network/sockets.ts";
 import type { Prng } from "../../prng.ts";
 import type { SimWorld } from "../../world/world.ts";
-import type { ShardNode } from "../node.ts";
+import type { NodeView } from "../node.ts";
 import type { Workload } from "./workload.ts";
 
 export interface ClientParts {
   readonly world: SimWorld;
   readonly sockets: SimSockets;
-  readonly nodes: readonly ShardNode[];
+  readonly nodes: readonly NodeView[];
   readonly workload: Workload;
   readonly history: Operation[];
   readonly sessionIds: SessionIds;
@@ -77,8 +77,8 @@ export abstract class Client {
   }
 
   /** Returns a node that is part of the cluster or is joining it. It may be down. */
-  protected pickNode(): ShardNode {
-    return this.random.pick(this.parts.nodes.filter(({ entry }) => entry !== undefined));
+  protected pickNode(): NodeView {
+    return this.random.pick(this.parts.nodes.filter(({ isInCluster }) => isInCluster));
   }
 
   /** Records an operation that has just been sent. `answer` resolves with undefined if no reply arrives. */

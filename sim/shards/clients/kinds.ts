@@ -1,20 +1,16 @@
 import type { Client, ClientParts } from "./client.ts";
 import { DirectClient } from "./direct-client.ts";
 import { LibraryClient } from "./library-client.ts";
-import { LeavingClient, QueueClient } from "./queue-client.ts";
+import { QueueClient } from "./queue-client.ts";
 import { PipelineClient } from "./redis-client.ts";
 import { Scanner } from "./scanner.ts";
 import { SessionClient } from "./session-client.ts";
 
-/** Creates `count` clients of all kinds in turn, and one that checks delivery. `forwards` says whether the nodes forward commands between shards. */
+/** Creates `count` clients of all kinds in turn. `forwards` says whether the nodes forward commands between shards. */
 export function createClients(count: number, forwards: boolean, parts: ClientParts): Client[] {
   const kinds = [
     ...[PipelineClient, SessionClient, DirectClient, LibraryClient],
     ...[forwards ? Scanner : PipelineClient, QueueClient, QueueClient, SessionClient],
   ];
-  const clients = Array.from(
-    { length: count },
-    (_, at) => new kinds[at % kinds.length]!(`c${at + 1}`, parts),
-  );
-  return [...clients, new LeavingClient("leaving", parts)];
+  return Array.from({ length: count }, (_, at) => new kinds[at % kinds.length]!(`c${at + 1}`, parts));
 }

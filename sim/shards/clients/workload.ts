@@ -46,7 +46,7 @@ export class Workload {
     return { type: "exec", argument };
   }
 
-  increment(random: Prng, tag: string = random.pick(tags)): KeyAction {
+  increment(random: Prng, tag: string = random.pick(tags)): KeyAction & { readonly type: "incr" } {
     return { type: "incr", key: `${tag}counter`, argument: ++this.#last };
   }
 

@@ -1,0 +1,113 @@
+import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
+import type { ShardOperation } from "../../../src/protocol/shard-operation.ts";
+import type { FaultCounts } from "../../world/fault-counts.ts";
+import type { ClientParts } from "../clients/client.ts";
+import { RedisClient } from "../clients/redis-client.ts";
+import type { Plan } from "../plan.ts";
+import type { Host } from "./host.ts";
+import type { HostedNode } from "./hosted-node.ts";
+
+/** An operation to start, and whether to cancel it at a random point, which may be too late. */
+export interface Order {
+  readonly kind: "split" | "rebalance" | "drain";
+  readonly cancels: boolean;
+}
+
+type Status = Pick<ShardOperation, "id" | "state" | "phase" | "error" | "moves" | "drained" | "kind">;
+
+/** Every kind of order, in a sequence in which each has something to do. Further ones are random. */
+const firstOrders: readonly Order[] = [
+  { kind: "split", cancels: false },
+  { kind: "split", cancels: true },
+  { kind: "rebalance", cancels: true },
+  { kind: "rebalance", cancels: false },
+  { kind: "drain", cancels: true },
+  { kind: "drain", cancels: false },
+];
+const pollMs = 40;
+
+export interface AdministratorParts extends ClientParts {
+  readonly nodes: readonly HostedNode[];
+  /** The hosts that are started before the first rebalance. */
+  readonly spares: readonly Host[];
+  readonly plan: Plan;
+  readonly reached: FaultCounts;
+}
+
+/** Starts, follows and cancels operations with the SHARD command, as an operator does. */
+export class Administrator extends RedisClient {
+  /** The last reply, for reports. */
+  lastReply = "";
+  readonly #parts: AdministratorParts;
+  readonly #spares: Host[];
+  #executed = 0;
+
+  constructor(parts: AdministratorParts) {
+    super("administrator", parts);
+    this.#parts = parts;
+    this.#spares = [...parts.spares];
+  }
+
+  protected async work(): Promise<void> {
+    await this.execute(firstOrders[this.#executed] ?? this.random.pick(firstOrders));
+    if (++this.#executed >= this.#parts.plan.operations) this.leave();
+  }
+
+  /** Resolves with the final status of an operation. Repeats the request until one has started. */
+  async execute(order: Order): Promise<Status> {
+    const { random } = this;
+    const { world, reached } = this.#parts;
+    const before = await this.#until((status) => status?.state !== "running");
+    if (order.kind !== "split" && this.#spares.length > 0) {
+      const spares = this.#spares.splice(0);
+      for (const { machine } of spares) machine.start();
+      while (spares.some(({ machine }) => !machine.disk.peek("/data/machine.json"))) await this.pause(pollMs);
+    }
+    do {
+      const words = this.#wordsOf(order);
+      await this.#send(words);
+      world.trace.note(`SHARD ${words.join(" ")}: ${this.lastReply}`);
+      await this.pause(pollMs);
+    } while ((await this.#until(() => true))?.id === before?.id);
+    if (order.cancels) {
+      const phases = ["joining", "copying", "switching"].slice(random.below(3));
+      await this.#until((status) => status?.state !== "running" || phases.includes(status.phase));
+      await this.pause(random.below(random.pick([20, 500])));
+      await this.#send(["CANCEL"]);
+      world.trace.note(`SHARD CANCEL: ${this.lastReply}`);
+    }
+    const status = (await this.#until(
+      (one) => one !== undefined && one.id !== before?.id && one.state !== "running",
+    ))!;
+    const { kind, state, moves, drained } = status;
+    if (kind === "split" || state !== "done" || moves > 0)
+      reached.count(`${drained ? "drain" : kind} ${state}`);
+    return status;
+  }
+
+  #wordsOf({ kind }: Order): string[] {
+    const { nodes, plan } = this.#parts;
+    const movable = nodes.filter(({ shard, identity }) => shard > 0 && identity?.group !== undefined);
+    if (kind === "split" && movable.every(({ shard }) => shard < plan.shards - 1)) return ["SPLIT"];
+    if (kind === "drain" && movable.length > 0)
+      return ["REBALANCE", "DRAIN", this.random.pick(movable).host.id];
+    return ["REBALANCE"];
+  }
+
+  /** Polls the status, which is undefined before the first operation. */
+  async #until(isWanted: (status: Status | undefined) => boolean): Promise<Status | undefined> {
+    for (; ; await this.pause(pollMs)) {
+      const reply = await this.#send(["STATUS"]);
+      if (reply === null && isWanted(undefined)) return undefined;
+      if (!Array.isArray(reply)) continue;
+      const status = Object.fromEntries(reply.flatMap((name, at) => (at % 2 ? [] : [[name, reply[at + 1]]])));
+      if (isWanted(status)) return status;
+    }
+  }
+
+  async #send(words: readonly string[]): Promise<Reply | undefined> {
+    const reply = await this.connected("", (connection) => this.call(connection, "", ["SHARD", ...words]));
+    this.lastReply = reply instanceof ReplyError ? reply.message : String(reply);
+    return reply;
+  }
+}

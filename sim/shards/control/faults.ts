@@ -1,0 +1,126 @@
+import type { DiskCall } from "../../../src/platform/disk/disk.ts";
+import { type Delay, drawMs } from "../../chance.ts";
+import { stopKinds } from "../../disk/crash.ts";
+import { type DiskFaultKind, diskFaults, injectDiskFault, repairDisk } from "../../disk/disk-faults.ts";
+import { cutsOf, partitionShapes } from "../../network/partition.ts";
+import type { SimSockets } from "../../network/sockets.ts";
+import type { Prng } from "../../prng.ts";
+import type { StormFault } from "../../world/knobs.ts";
+import type { SimWorld } from "../../world/world.ts";
+import type { Host } from "./host.ts";
+
+export const hostFaults: readonly StormFault[] = [
+  "crash",
+  "machine off",
+  "clean restart",
+  "pause",
+  "partition",
+  ...diskFaults,
+];
+
+/** Durations below and above the election timeout, and above the time after which a machine counts as down. */
+const durationsMs = [5, 50, 300, 300, 1_200, 1_200, 4_000, 9_000];
+
+/** Injects faults into hosts, at random times and at the steps of operations. Each ends on its own. */
+export class HostFaults {
+  readonly #world: SimWorld;
+  readonly #sockets: SimSockets;
+  readonly #hosts: readonly Host[];
+  readonly #kinds: readonly StormFault[];
+  readonly #random: Prng;
+  /** The functions that end the current faults. */
+  readonly #repairs = new Set<() => void>();
+  #isActive = false;
+
+  constructor(world: SimWorld, sockets: SimSockets, hosts: readonly Host[], kinds: readonly StormFault[]) {
+    this.#world = world;
+    this.#sockets = sockets;
+    this.#hosts = hosts;
+    this.#kinds = kinds;
+    this.#random = world.fork();
+  }
+
+  begin(every: Delay): void {
+    this.#isActive = this.#kinds.length > 0;
+    this.#world.scheduler.after(drawMs(this.#random, every), () => {
+      if (!this.#isActive) return;
+      this.aim(this.#random.pick(this.#hosts), 1);
+      this.begin(every);
+    });
+  }
+
+  /** Ends all faults, and injects no more. */
+  end(): void {
+    this.#isActive = false;
+    this.#sockets.isCalm = true;
+    for (const repair of [...this.#repairs]) repair();
+  }
+
+  /** With this probability, injects a fault into a host after the current event. A few hit all hosts. */
+  aim(host: Host, chance: number): void {
+    const random = this.#random;
+    if (!this.#isActive || !random.chance(chance)) return;
+    this.#world.scheduler.after(0, () => {
+      const processFaults = this.#kinds.filter((kind) => !isDiskFault(kind));
+      const kind = random.pick(processFaults.length > 0 && random.chance(0.5) ? processFaults : this.#kinds);
+      for (const victim of random.chance(0.1) ? this.#hosts : [host])
+        if (this.#isActive) this.#inject(kind, victim);
+    });
+  }
+
+  /** With this probability, fails the disk call that a supervisor is beginning. It must recover without a restart. */
+  failCall(host: Host, call: DiskCall, path: string, chance: number): void {
+    if (!this.#isActive || !this.#kinds.includes("passing error") || !this.#random.chance(chance)) return;
+    if (call === "sync") return;
+    this.#world.trace.note(`the supervisor of ${host.id} fails to ${call} ${path}`);
+    this.#world.faults.count("supervisor disk error");
+    host.service!.process.platform.disk.inject({ call, code: "ENFILE", times: this.#random.pick([1, 1, 3]) });
+  }
+
+  #inject(kind: StormFault, host: Host): void {
+    const random = this.#random;
+    const { machine, processes } = host;
+    // A failed disk is remounted before anything restarts: see `SimMachine.crash`.
+    if (processes.length === 0 || machine.hasDiskFault) return;
+    const process = random.pick(processes);
+    const child = host.children.find((one) => one.process === process);
+    this.#world.faults.count(kind);
+    this.#world.trace.note(`${kind} at ${host.id}, ${child ? `shard ${child.shard}` : "supervisor"}`);
+    if (isDiskFault(kind)) {
+      injectDiskFault(kind, machine, random, process.platform.disk);
+      this.#repairLater(() => repairDisk(machine));
+    } else if (kind === "machine off") {
+      machine.crash(random.pick(stopKinds), { isMachineOn: false });
+      this.#repairLater(() => machine.start());
+    } else if (kind === "pause") {
+      process.pause();
+      this.#repairLater(() => {
+        machine.resumedMs = this.#world.scheduler.nowMs;
+        process.resume();
+      });
+    } else if (kind === "partition") {
+      const cuts = cutsOf(
+        random.pick(partitionShapes),
+        this.#hosts.map(({ id }) => id),
+        random,
+        host.id,
+      );
+      this.#sockets.cut(cuts);
+      this.#repairLater(() => this.#sockets.heal(cuts));
+    } else if (kind === "clean restart") host.restartService();
+    else if (child === undefined) host.killSupervisor();
+    else child.signal("SIGKILL");
+  }
+
+  #repairLater(task: () => void): void {
+    const repair = (): void => {
+      if (this.#repairs.delete(repair)) task();
+    };
+    this.#repairs.add(repair);
+    this.#world.scheduler.after(this.#random.pick(durationsMs), repair);
+  }
+}
+
+function isDiskFault(kind: StormFault): kind is DiskFaultKind {
+  return (diskFaults as readonly string[]).includes(kind);
+}

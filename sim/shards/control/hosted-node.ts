@@ -1,0 +1,64 @@
+import type { Ownership } from "../../../src/engine/state/shard/ownership.ts";
+import type { Identity } from "../../../src/log/directory/identity.ts";
+import type { RunningNode } from "../../../src/node/node.ts";
+import type { DurableReplica } from "../../../src/replica/durable-replica.ts";
+import type { Member } from "../../../src/replica/member.ts";
+import { memberIdOf } from "../../../src/shards/control/reports.ts";
+import { shardDirectory } from "../../../src/supervisor/member-config.ts";
+import type { NodeView } from "../node.ts";
+import type { Host } from "./host.ts";
+
+/** The member of one shard on one host, whether or not the controller has placed one there. */
+export class HostedNode implements NodeView {
+  readonly id: string;
+  readonly host: Host;
+  readonly shard: number;
+  readonly client: string;
+  readonly directory: string;
+
+  constructor(host: Host, shard: number) {
+    this.id = memberIdOf(host.id, shard);
+    this.host = host;
+    this.shard = shard;
+    this.client = `${host.id}:${host.config.port + shard}`;
+    this.directory = shardDirectory(host.config.data, shard);
+  }
+
+  get machine(): NodeView["machine"] {
+    const process = this.host.childOf(this.shard)?.process;
+    return { id: this.id, process, isUp: process !== undefined, resumedMs: this.host.machine.resumedMs };
+  }
+
+  get running(): RunningNode | undefined {
+    return this.host.childOf(this.shard)?.running;
+  }
+
+  get isReady(): boolean {
+    return this.host.childOf(this.shard)?.isReady === true;
+  }
+
+  get member(): Member | undefined {
+    return (this.running?.replica as DurableReplica | undefined)?.member;
+  }
+
+  get ownership(): Ownership | undefined {
+    return this.running?.replica.store.shard.ownership;
+  }
+
+  get isInCluster(): boolean {
+    const { config, service } = this.host;
+    return config.place.listed.has(this.id) || service?.supervisor.members.processes.has(this.shard) === true;
+  }
+
+  /** The identity in the directory; undefined unless it belongs to a cluster. */
+  get identity(): Identity | undefined {
+    const text = this.host.machine.disk.peek(`${this.directory}/identity.json`)?.toString("latin1") ?? "";
+    // A full disk may leave a damaged copy beside the valid one.
+    for (const copy of text.match(/\{\n {2}"format".*?\n\}\n/gs)?.reverse() ?? [])
+      try {
+        const identity: Identity = JSON.parse(copy);
+        return identity.isUnbound ? undefined : identity;
+      } catch {}
+    return undefined;
+  }
+}

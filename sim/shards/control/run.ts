@@ -1,0 +1,211 @@
+import { limits } from "../../../src/base/limits.ts";
+import type { DiskCall } from "../../../src/platform/disk/disk.ts";
+import type { RunOptions } from "../../run/options.ts";
+import type { Progress } from "../../run/progress.ts";
+import type { RunResult } from "../../run/run.ts";
+import { FaultCounts } from "../../world/fault-counts.ts";
+import type { StormFault } from "../../world/knobs.ts";
+import { Auditor } from "../clients/auditor.ts";
+import type { Client } from "../clients/client.ts";
+import { createClients } from "../clients/kinds.ts";
+import { ScriptClient } from "../clients/script-client.ts";
+import { TtlClient } from "../clients/ttl-client.ts";
+import { permanentKeys, queueKeys, workloadKeys } from "../clients/workload.ts";
+import { NodesRun } from "../nodes-run.ts";
+import { isSettled, ShardObserver } from "../observer.ts";
+import { Administrator } from "./administrator.ts";
+import { Directories } from "./directories.ts";
+import { HostFaults, hostFaults } from "./faults.ts";
+import { Host } from "./host.ts";
+import { HostedNode } from "./hosted-node.ts";
+
+/** What a series of runs must reach. */
+export const controlEvents: readonly string[] = [
+  ...["split", "rebalance", "drain"].flatMap((kind) => [`${kind} done`, `${kind} canceled`]),
+  ...["canceled copy erased", "removed member erased"],
+];
+
+/** The time for the operations that remain after the faults. The first may wait for `newMemberStalledMsMax`. */
+const operationsMsMax = 120_000;
+
+/**
+ * One run in which the production controller and supervisors change a cluster, derived from a seed.
+ *
+ *     first keys ──► operations, faults and clients ──► faults end ──► a last drain ──► last reads ──► checkers
+ */
+export class ControlRun extends NodesRun {
+  readonly description: string;
+  protected readonly nodes: readonly HostedNode[];
+  protected readonly clients: readonly Client[];
+  protected readonly observer: ShardObserver<HostedNode>;
+  readonly #hosts: readonly Host[];
+  readonly #kinds: readonly StormFault[];
+  readonly #faults: HostFaults;
+  readonly #administrator: Administrator;
+  readonly #auditor: Auditor;
+  readonly #directories = new Directories();
+  readonly #reached = new FaultCounts();
+  /** The steps of splits and moves that some member has applied. */
+  readonly #steps = new Set<string>();
+
+  constructor(seed: number, options: RunOptions, progress?: Progress) {
+    super(seed, options, progress);
+    const { world, plan, sockets } = this;
+    const random = world.fork();
+    // A drain needs one machine more than a shard has voters, and a rebalance raises those to three.
+    const ids = Array.from({ length: Math.max(3, plan.members) + 1 }, (_, at) => `n${at + 1}`);
+    const cluster = ids
+      .slice(0, plan.members)
+      .map((id) => `${id}=${id}:17000`)
+      .join();
+    const flags = { ...plan.flags, shards: String(Math.min(plan.shards - 1, random.pick([1, 1, 2])) || 1) };
+    const hostParts = { world, sockets, onDiskCall: this.#onDiskCall.bind(this) };
+    this.#hosts = ids.map(
+      (id, at) =>
+        new Host(id, { ...flags, ...(at < plan.members ? { cluster } : { join: "n1:17000" }) }, hostParts),
+    );
+    // A delayed request may start one split more than the administrator has planned.
+    this.nodes = this.#hosts.flatMap((host) =>
+      Array.from({ length: plan.shards + 1 }, (_, shard) => new HostedNode(host, shard)),
+    );
+    this.#kinds = hostFaults.filter((kind) => options.faults?.includes(kind) ?? true);
+    this.#faults = new HostFaults(world, sockets, this.#hosts, this.#kinds);
+    this.observer = new ShardObserver(world, this.nodes, (node) => this.#look(node));
+    const parts = { ...this.clientParts(), nodes: this.nodes };
+    this.#auditor = new Auditor("auditor", parts);
+    this.#administrator = new Administrator({
+      ...parts,
+      plan,
+      spares: this.#hosts.slice(plan.members),
+      reached: this.#reached,
+    });
+    this.clients = [
+      ...createClients(plan.clients, plan.flags.redirect === "forward", parts),
+      new ScriptClient("script", parts),
+      new TtlClient("ttl", parts),
+    ];
+    this.description = [
+      `${plan.operations} operations on ${ids.length} machines, ${plan.members} of them founders`,
+      ...Object.entries(flags).map(([name, value]) => `${name} ${value}`),
+      `faults ${this.#kinds.join(", ")}`,
+    ].join("; ");
+  }
+
+  override get size(): Required<RunOptions> {
+    return { ...super.size, faults: this.#kinds };
+  }
+
+  protected async runPhases(): Promise<void> {
+    const isFounded = await this.#complete("the first shard accepts no writes", () => {
+      for (const { machine } of this.#hosts.slice(0, this.plan.members)) machine.start();
+      return this.#auditor.fill();
+    });
+    if (isFounded && (await this.#operate()) && (await this.#drain())) await this.#audit();
+  }
+
+  protected findings(): Pick<RunResult, "violations" | "reached"> {
+    return { violations: this.#directories.finish(), reached: this.#reached.all };
+  }
+
+  async #operate(): Promise<boolean> {
+    const { plan, clients } = this;
+    const { scheduler, trace } = this.world;
+    const administrator = this.#administrator;
+    for (const client of [...clients, administrator]) client.begin();
+    this.#faults.begin(plan.faults.every);
+    await this.until(() => administrator.isDone, scheduler.nowMs + plan.seconds * 1000);
+    scheduler.after(0, () => {
+      trace.note("the faults end");
+      this.#faults.end();
+    });
+    for (const client of clients) client.leave();
+    const unfinished = (): string =>
+      administrator.isDone ? "" : `an operation does not end: ${administrator.lastReply}`;
+    return (
+      (await this.expect(unfinished, operationsMsMax)) &&
+      this.expect(() => (clients.every(({ isDone }) => isDone) ? "" : "a client still waits"))
+    );
+  }
+
+  /** Checks that the faults have left nothing that obstructs a later operation. */
+  async #drain(): Promise<boolean> {
+    const { scheduler } = this.world;
+    let drained = "";
+    if (!(await this.#settle())) return false;
+    // A supervisor may still be waiting for a leader that has died.
+    await this.until(() => false, scheduler.nowMs + limits.machineSilenceMsMax);
+    const hasEnded = await this.#complete("the last drain does not end", async () => {
+      const status = await this.#administrator.execute({ kind: "drain", cancels: false });
+      if (status.state === "done") drained = status.drained;
+      else this.violations.add(`Without faults, the last drain has ${status.state}: ${status.error}`);
+    });
+    if (!hasEnded || !(await this.#settle())) return false;
+    for (const { id, host, shard, isInCluster } of this.nodes)
+      if (host.id === drained && shard > 0 && isInCluster)
+        this.violations.add(`${id} is left after the drain.`);
+    return true;
+  }
+
+  async #audit(): Promise<void> {
+    const shards = this.#shards;
+    for (const members of shards)
+      if (members.length < Math.max(3, this.plan.members))
+        this.violations.add(`Shard ${members[0]!.shard} has only ${members.length} voters.`);
+    this.observer.settled(
+      shards.map(([node]) => node!.ownership!.first),
+      permanentKeys,
+      [...workloadKeys, ...queueKeys],
+    );
+    this.#auditor.begin();
+    await this.expect(() => (this.#auditor.isDone ? "" : "a key cannot be read"));
+  }
+
+  /** The members that the supervisors run, by shard. */
+  get #shards(): HostedNode[][] {
+    const shards: HostedNode[][] = [];
+    for (const node of this.nodes)
+      if (node.isInCluster) shards[node.shard] = [...(shards[node.shard] ?? []), node];
+    return shards;
+  }
+
+  /** Waits until exactly the voters of each shard have a process and data. */
+  #settle(): Promise<boolean> {
+    return this.expect(() => {
+      const unsettled = this.#shards.findIndex((members = []) => !isSettled(members));
+      if (unsettled >= 0) return `shard ${unsettled} does not settle`;
+      const left = this.nodes.find((node) => !node.isInCluster && node.identity !== undefined);
+      return left === undefined ? "" : `the directory of ${left.id} is not erased`;
+    });
+  }
+
+  #complete(problem: string, task: () => Promise<void>): Promise<boolean> {
+    let isDone = false;
+    this.world.scheduler.after(0, async () => {
+      await task();
+      isDone = true;
+    });
+    return this.expect(() => (isDone ? "" : `${problem} (${this.#administrator.lastReply})`));
+  }
+
+  /** Aims faults at the first member that applies a step of a split or a change of members. */
+  #look(node: HostedNode): void {
+    this.#directories.look(node);
+    const { member } = node;
+    if (member === undefined) return;
+    const { ticket, split, parent } = member.store.shard.ownership;
+    const step = `${ticket} ${member.placed.index} ${split?.ticket} ${split?.founders?.length} ${parent}`;
+    if (!this.#steps.has(step)) this.#faults.aim(node.host, this.plan.faults.aimChance / 3);
+    this.#steps.add(step);
+  }
+
+  #onDiskCall(host: Host, call: DiskCall, path: string): void {
+    const { aimChance } = this.plan.faults;
+    const changes = call === "remove" || call === "rename";
+    this.#faults.failCall(host, call, path, aimChance / (changes ? 10 : 50));
+    if (changes) this.#faults.aim(host, aimChance / 30);
+    const directory = call === "remove" && /^(.*)\/(?:hard-state|identity\.json|wal\/.*)$/.exec(path)?.[1];
+    const node = this.nodes.find((one) => one.host === host && one.directory === directory);
+    const reason = node && this.#directories.erasing(node);
+    if (reason !== undefined && path.endsWith("identity.json")) this.#reached.count(`${reason} erased`);
+  }
+}
