@@ -1,6 +1,7 @@
 import type { Mutant } from "./mutant.ts";
 
 const inShards = { foundBy: ["simulator"], run: { shards: 4 } } as const;
+const inOperations = { foundBy: ["simulator"], run: { operations: 6 } } as const;
 
 /** Bugs in splits. docs/internals/sharding.md has the rules that they break. */
 export const shards: readonly Mutant[] = [
@@ -109,5 +110,33 @@ export const shards: readonly Mutant[] = [
     file: "engine/commands/shard/split.js",
     right: "last: split.first - 1, split: undefined, sweepAt: 0",
     wrong: "last: split.first - 1, split: undefined",
+  },
+  {
+    name: "erase-before-cancel",
+    bug: "The controller reports a split as canceled as soon as an operator asks for that.",
+    rule: "The copies for a split are erased only after the parent has committed CANCEL.",
+    ...inOperations,
+    file: "shards/control/machines.js",
+    right: "const { canceled } = this.#record.read();",
+    wrong: `const { canceled: ended, operation } = this.#record.read();
+        const canceled = operation?.ending ? [...ended, operation.ticket] : ended;`,
+  },
+  {
+    name: "erase-after-crash",
+    bug: "A supervisor takes a member that was killed for one that was removed.",
+    rule: "A member is erased only after its shard has committed its removal.",
+    ...inOperations,
+    file: "supervisor/member-process.js",
+    right: "code === removedExitCodes.erase",
+    wrong: "(code ?? removedExitCodes.erase) === removedExitCodes.erase",
+  },
+  {
+    name: "erasure-not-repeated",
+    bug: "A supervisor forgets a member whose directory it has failed to erase.",
+    rule: "An erasure is repeated until it succeeds.",
+    ...inOperations,
+    file: "supervisor/supervisor.js",
+    right: "await this.#files.erase(shard);",
+    wrong: "await this.#files.erase(shard).catch(() => {});",
   },
 ];

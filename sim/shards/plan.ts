@@ -78,10 +78,11 @@ export function describePlan({ shards, members, clients, isCalm, faults, flags }
 
 /**
  * Lowers limits until the result is disposed, so that with little data a sweep takes several entries and a
- * snapshot compacts the log.
+ * snapshot compacts the log, and so that the longest faults make an operation fail.
  */
 export function lowerLimits(): Disposable {
   const lowered = {
+    newMemberStalledMsMax: 7_000,
     sweptKeysPerCommand: 16,
     logSegmentBytesMin: 16_384,
     logSegmentBytesMax: 16_384,

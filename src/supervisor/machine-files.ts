@@ -3,7 +3,7 @@ import { KvorumError } from "../base/errors.ts";
 import { filesOfNode, readIdentity } from "../log/directory/identity.ts";
 import { readSmallFile, replaceSmallFile } from "../log/directory/small-file.ts";
 import { listIfExists, removeIfExists } from "../log/file-helpers.ts";
-import type { Disk } from "../platform/disk/disk.ts";
+import { type Disk, DiskError } from "../platform/disk/disk.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import { eraseNode, resumeErasure, touch } from "./erase.ts";
 import { shardDirectory } from "./member-config.ts";
@@ -46,19 +46,25 @@ export class MachineFiles {
       await resumeErasure(this.#disk, shardDirectory(this.#data, shard));
   }
 
-  /** Whether a shard's directory belongs to a member. If it is damaged, the member's process reports that. */
-  hasData(shard: number): Promise<boolean> {
-    return this.read(shard).then(
-      ({ cluster }) => cluster !== undefined,
-      () => true,
-    );
+  /** Whether a shard's directory belongs to a member, or is damaged. Rejects if a disk error leaves that unknown. */
+  async hasData(shard: number): Promise<boolean> {
+    const stored = await this.readIfIntact(shard);
+    return stored === undefined || stored.cluster !== undefined;
+  }
+
+  /** Resolves with undefined if a file is damaged, which the member's process reports. Rejects after other errors. */
+  readIfIntact(shard: number): Promise<StoredMember | undefined> {
+    return this.read(shard).catch((error: unknown) => {
+      if (error instanceof DiskError && (error.isPassing || error.call === "list")) throw error;
+      return undefined;
+    });
   }
 
   /** Rejects if the directory is damaged. */
   async read(shard: number): Promise<StoredMember> {
     const directory = shardDirectory(this.#data, shard);
     const names = await listIfExists(this.#disk, directory);
-    const identity = names.length === 0 ? undefined : await readIdentity(this.#disk, directory);
+    const identity = names.includes("identity.json") ? await readIdentity(this.#disk, directory) : undefined;
     if (identity === undefined && names.length > 0 && (await filesOfNode(this.#disk, directory)).length > 0)
       throw new KvorumError("ERR", `${directory} has the files of a node, but no identity.json`);
     const marker = names.includes(splitFile)

@@ -3,8 +3,10 @@ import { readIdentity } from "../log/directory/identity.ts";
 import type { Removal } from "../node/membership.ts";
 import { type RunningNode, startNode } from "../node/node.ts";
 import type { NodeConfig } from "../node/node-config.ts";
+import { DiskError } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Platform } from "../platform/platform.ts";
+import { type Backoff, retry } from "../platform/retry.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import { MachineFiles } from "./machine-files.ts";
 import { unmarkWhenAdopted, unmarkWhenPromoted } from "./markers.ts";
@@ -25,6 +27,7 @@ export interface NodeRunnerOptions {
 }
 
 const failedExitCode = 1;
+const markerBackoff: Backoff = { minMs: 100, maxMs: 60_000 };
 
 /** Runs the node of this process, and replaces it when it has to start again. */
 export class NodeRunner {
@@ -47,6 +50,7 @@ export class NodeRunner {
 
   /** Resolves when the node listens. */
   async start(): Promise<void> {
+    await this.#rejectEmptyDirectory();
     await this.#rejoin?.prepare();
     await this.#startNode(this.#isHome && this.#options.resetsDefaultUser === true);
   }
@@ -75,6 +79,21 @@ export class NodeRunner {
     return this.node.stop();
   }
 
+  /** Only a split creates a shard, so a member with neither data nor a peer to join must not found a cluster. */
+  async #rejectEmptyDirectory(): Promise<void> {
+    const { config, platform, member } = this.#options;
+    if (member === undefined || this.#isHome || config.memory || config.place.join !== undefined) return;
+    const { cluster } = await new MachineFiles(platform.disk, member.machineData)
+      .read(member.shard)
+      .catch((error: unknown) => {
+        if (error instanceof DiskError) throw error;
+        // The node explains a damaged file.
+        return { cluster: "" };
+      });
+    if (cluster === undefined)
+      throw new RemovedError(`${config.data} has no data of shard ${member.shard}`, removedExitCodes.erase);
+  }
+
   async #startNode(resetsDefaultUser: boolean): Promise<void> {
     const { config, platform, logger, member } = this.#options;
     const node = await startNode({ ...config, resetsDefaultUser }, logger, platform).catch(
@@ -86,12 +105,15 @@ export class NodeRunner {
     this.node = node;
     this.#rejoin?.mark(node).catch((error: unknown) => logger.error(`--rejoin-marker: ${String(error)}`));
     if (member === undefined || config.memory) return;
-    const unmarked = this.#isHome
-      ? unmarkWhenPromoted(platform, node, config.data, config.id)
-      : unmarkWhenAdopted(platform, node, member.machineData, member.shard);
-    unmarked.catch((error: unknown) =>
-      logger.error(`cannot remove the marker of a new member: ${String(error)}`),
-    );
+    const unmark = (): Promise<void> =>
+      this.#isHome
+        ? unmarkWhenPromoted(platform, node, config.data, config.id)
+        : unmarkWhenAdopted(platform, node, member.machineData, member.shard);
+    const retriesAfter = (error: unknown): boolean => {
+      logger.error(`cannot remove the marker of a new member: ${String(error)}`);
+      return error instanceof DiskError;
+    };
+    retry(platform.clock, { backoff: markerBackoff, retriesAfter }, unmark).catch(() => {});
   }
 
   /** Returns the exit code of a removed node, which tells a supervisor what to do with its data. */

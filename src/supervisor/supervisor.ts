@@ -8,7 +8,7 @@ import {
   memberIdOf,
 } from "../shards/control/reports.ts";
 import { ControllerLink } from "./controller-link.ts";
-import { MachineFiles } from "./machine-files.ts";
+import { MachineFiles, type StoredMember } from "./machine-files.ts";
 import { MachineMembers, type MachineOptions } from "./machine-members.ts";
 
 /** The delay before a failed report is repeated: at first, and after `quietMs`. */
@@ -16,6 +16,16 @@ const retryMs = 250;
 const slowRetryMs = 1_000;
 /** Reports fail during every start and election, so a failure is logged only after it has lasted this long. */
 const quietMs = 10_000;
+
+/** The plan to stop a member and erase its directory. */
+interface Erasure {
+  /** What the log says about the member; undefined for a member that has no data. */
+  readonly reason: string | undefined;
+  /** Checks the directory once the member has stopped. If it returns true, the member is started again instead. */
+  isNeeded: ((stored: StoredMember) => boolean) | undefined;
+  /** Why the last attempt has failed. */
+  problem?: string;
+}
 
 /**
  * Runs the members of one machine. It starts those that have a data directory on its own, and learns from the
@@ -30,6 +40,8 @@ export class MachineSupervisor {
   readonly #options: MachineOptions;
   readonly #files: MachineFiles;
   readonly #link: ControllerLink;
+  /** By shard. An erasure that fails is repeated before each report. */
+  readonly #erasures = new Map<number, Erasure>();
   /** The cluster ID in the data directories; "" if they have none. */
   #cluster = "";
   #storedSeeds: readonly string[] = [];
@@ -103,7 +115,7 @@ export class MachineSupervisor {
         this.#interrupt = () => resolve(undefined);
       });
       try {
-        if (await this.#eraseRemoved()) known = undefined;
+        if (await this.#executeErasures()) known = undefined;
         const report = await this.#report();
         // A parent still has all its keys during a split, so a lower maxmemory would reject its writes.
         if (report.members.every(({ split }) => split === undefined)) this.members.shareMemory();
@@ -143,24 +155,21 @@ export class MachineSupervisor {
     const { config } = this.#options;
     const members: MemberReport[] = [];
     for (const [shard, member] of this.members.processes) {
-      const { problem } = member;
+      const erasure = this.#erasures.get(shard);
+      const problem = erasure?.problem ?? member.problem;
       // The user may have restarted a member that the supervisor does not restart.
       const isReady =
         shard === homeShard && this.#options.homeRestart === "never" ? member.wasReady : member.isReady;
       const stored = await this.#files.read(shard).catch(() => undefined);
-      const isJoining = stored !== undefined && stored.cluster === undefined;
+      const isUnbound = stored
+        ? stored.cluster === undefined
+        : this.members.joins.has(shard) && !member.wasReady;
+      const isJoining = isUnbound && erasure === undefined;
       this.#cluster ||= stored?.cluster ?? "";
       const state = isJoining ? "joining" : isReady ? "ready" : "starting";
       members.push({ shard, state, split: stored?.split, problem });
     }
     return { id: config.id, peer: this.#link.announcedPeer, shards: config.sharding!.shards, members };
-  }
-
-  /** Erases the members whose removal their shard has confirmed. Returns whether there were any. */
-  async #eraseRemoved(): Promise<boolean> {
-    const removed = [...this.members.processes].filter(([, { removal }]) => removal === "erase");
-    for (const [shard] of removed) await this.#erase(shard, "is no longer a member");
-    return removed.length > 0;
   }
 
   async #apply({ cluster, seeds, joins, canceled }: Assignments): Promise<void> {
@@ -174,21 +183,21 @@ export class MachineSupervisor {
     }
     for (const shard of [...members.processes.keys()]) {
       const stored = await this.#files.read(shard).catch(() => undefined);
+      if (stored === undefined || this.#erasures.has(shard)) continue;
       const [current, next] = [members.joins.get(shard), joins.find((join) => join.shard === shard)];
-      if (
-        stored?.split !== undefined &&
-        canceled.includes(stored.split) &&
-        (stored.cluster ?? cluster) === cluster
-      )
-        await this.#eraseCopy(shard);
-      else if (
-        stored &&
-        stored.cluster === undefined &&
-        current &&
-        JSON.stringify(current) !== JSON.stringify(next)
-      )
-        await this.#abandonJoin(shard, next !== undefined && next.split === current.split);
+      const isCanceled = stored.split !== undefined && canceled.includes(stored.split);
+      // Until it has stopped, a member may still adopt its slots or complete its join.
+      if (isCanceled && (stored.cluster ?? cluster) === cluster)
+        this.#erasures.set(shard, {
+          reason: "was started for a split that is canceled",
+          isNeeded: ({ split }) => split === undefined,
+        });
+      else if (stored.cluster === undefined && current && JSON.stringify(current) !== JSON.stringify(next)) {
+        if (next !== undefined && next.split === current.split) await this.#redirect(next);
+        else this.#erasures.set(shard, { reason: undefined, isNeeded: (now) => now.cluster !== undefined });
+      }
     }
+    await this.#executeErasures();
     for (const join of joins) if (!members.processes.has(join.shard)) await this.#join(join);
   }
 
@@ -201,34 +210,47 @@ export class MachineSupervisor {
     this.members.start(shard, join);
   }
 
-  /**
-   * Stops a member that is no longer wanted or must join elsewhere, unless it has joined at the last moment. An
-   * unwanted one is erased now, because a member without a process is not reported and gets no later cancellation.
-   */
-  async #abandonJoin(shard: number, isWanted: boolean): Promise<void> {
-    await this.members.processes.get(shard)?.stop();
-    if (await this.#files.hasData(shard)) return this.members.start(shard);
-    try {
-      if (!isWanted) await this.#files.erase(shard);
-    } finally {
-      await this.members.stop(shard);
-    }
+  /** Restarts a member that must ask another peer to add it. */
+  async #redirect(join: Join): Promise<void> {
+    await this.members.processes.get(join.shard)!.stop();
+    this.members.start(join.shard, join);
   }
 
-  /** Erases the copy for a canceled split, unless its member has adopted the slots at the last moment. */
-  async #eraseCopy(shard: number): Promise<void> {
-    await this.members.processes.get(shard)?.stop();
-    const stored = await this.#files.read(shard).catch(() => undefined);
-    if (stored?.split === undefined) this.members.start(shard);
-    else await this.#erase(shard, "was started for a split that is canceled");
+  /** Executes the planned erasures, and those of members whose shard has confirmed their removal. Returns whether any has ended. */
+  async #executeErasures(): Promise<boolean> {
+    const { config, logger, onChange } = this.#options;
+    for (const [shard, { removal }] of this.members.processes)
+      if (removal === "erase" && !this.#erasures.has(shard))
+        this.#erasures.set(shard, { reason: "is no longer a member", isNeeded: undefined });
+    const count = this.#erasures.size;
+    for (const [shard, erasure] of this.#erasures)
+      try {
+        await this.#erase(shard, erasure);
+        this.#erasures.delete(shard);
+        onChange?.();
+      } catch (error) {
+        const problem = `its old directory cannot be erased: ${(error as Error).message}`;
+        if (erasure.problem === undefined)
+          logger.error(`${memberIdOf(config.id, shard)}: ${problem}; retrying`);
+        erasure.problem = problem;
+      }
+    return this.#erasures.size < count;
   }
 
-  async #erase(shard: number, reason: string): Promise<void> {
+  async #erase(shard: number, erasure: Erasure): Promise<void> {
     const { config, logger } = this.#options;
-    await this.members.processes.get(shard)?.stop();
+    const { members } = this;
+    await members.processes.get(shard)?.stop();
+    if (erasure.isNeeded !== undefined) {
+      const stored = await this.#files.readIfIntact(shard);
+      if (stored === undefined || erasure.isNeeded(stored))
+        return members.start(shard, members.joins.get(shard));
+      // A directory that is partly erased must never be opened again.
+      erasure.isNeeded = undefined;
+    }
     await this.#files.erase(shard);
-    await this.members.stop(shard);
-    logger.info(`${memberIdOf(config.id, shard)} ${reason}: its data was erased`);
-    this.#options.onChange?.();
+    await members.stop(shard);
+    if (erasure.reason !== undefined)
+      logger.info(`${memberIdOf(config.id, shard)} ${erasure.reason}: its data was erased`);
   }
 }

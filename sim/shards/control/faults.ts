@@ -71,10 +71,12 @@ export class HostFaults {
   /** With this probability, fails the disk call that a supervisor is beginning. It must recover without a restart. */
   failCall(host: Host, call: DiskCall, path: string, chance: number): void {
     if (!this.#isActive || !this.#kinds.includes("passing error") || !this.#random.chance(chance)) return;
+    // A failed sync needs a remount. ENFILE comes from opening the directory.
     if (call === "sync") return;
+    const code = call === "syncDirectory" ? "ENFILE" : this.#random.pick(["ENFILE", "EIO"]);
     this.#world.trace.note(`the supervisor of ${host.id} fails to ${call} ${path}`);
     this.#world.faults.count("supervisor disk error");
-    host.service!.process.platform.disk.inject({ call, code: "ENFILE", times: this.#random.pick([1, 1, 3]) });
+    host.service!.process.platform.disk.inject({ call, code, times: this.#random.pick([1, 1, 3]) });
   }
 
   #inject(kind: StormFault, host: Host): void {

@@ -25,7 +25,7 @@ export const controlEvents: readonly string[] = [
   ...["canceled copy erased", "removed member erased"],
 ];
 
-/** The time for the operations that remain after the faults. The first may wait for `newMemberStalledMsMax`. */
+/** The time for the operations that remain after the faults. */
 const operationsMsMax = 120_000;
 
 /**

@@ -99,7 +99,7 @@ async function warnOfShards(data: string, logger: Logger): Promise<void> {
   const files = new (await import("../../supervisor/machine-files.ts")).MachineFiles(systemDisk, data);
   // The node itself explains a directory that cannot be read.
   for (const shard of await files.shards().catch(() => []))
-    if (await files.hasData(shard))
+    if (await files.hasData(shard).catch(() => true))
       logger.error(`${data} has a member of shard ${shard}, which this process does not run: add --shards 1`);
 }
 

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { testSize } from "../../../test/support/test-size.ts";
+import { SeedPool } from "../../run/pool.ts";
+import { describeFailure } from "../../run/seeds.ts";
+import { Totals } from "../../run/totals.ts";
+import { controlEvents } from "./run.ts";
+
+const pool = new SeedPool(1);
+after(() => pool.close());
+
+test("a seed with supervisors always has the same trace", async () => {
+  const options = { operations: 1, voters: 1, clients: 0 };
+  assert.deepEqual(await pool.run(1, options), await pool.run(1, options));
+});
+
+test("the controller and the supervisors complete and cancel every kind of operation under faults", async () => {
+  const runs = testSize(4, 100);
+  const totals = new Totals(controlEvents);
+  for (let seed = 1; seed <= runs || totals.neverReached.length > 0; seed++) {
+    assert.ok(seed <= runs + 20, `never reached: ${totals.neverReached.join(", ")}`);
+    const options = { operations: 6, clients: seed % 4 === 1 ? 8 : 1 };
+    const result = await pool.run(seed, options);
+    assert.equal(result.violations.length, 0, describeFailure(result, options));
+    totals.add(result);
+  }
+  assert.ok(totals.median >= 100, `a median of ${totals.median} acknowledged operations`);
+});
