@@ -139,4 +139,13 @@ export const shards: readonly Mutant[] = [
     right: "await this.#files.erase(shard);",
     wrong: "await this.#files.erase(shard).catch(() => {});",
   },
+  {
+    name: "late-learner-stays",
+    bug: "The controller forgets a move once it is undone, although its new member may still join.",
+    rule: "A canceled move leaves no learner.",
+    ...inOperations,
+    file: "shards/control/runner.js",
+    right: "[...(state.undone ?? []), ...added]",
+    wrong: "[]",
+  },
 ];

@@ -13,7 +13,10 @@ export interface Order {
   readonly cancels: boolean;
 }
 
-type Status = Pick<ShardOperation, "id" | "state" | "phase" | "error" | "moves" | "drained" | "kind">;
+type Status = Pick<
+  ShardOperation,
+  "id" | "shard" | "state" | "phase" | "error" | "moves" | "drained" | "kind"
+>;
 
 /** Every kind of order, in a sequence in which each has something to do. Further ones are random. */
 const firstOrders: readonly Order[] = [
@@ -71,7 +74,9 @@ export class Administrator extends RedisClient {
     } while ((await this.#until(() => true))?.id === before?.id);
     if (order.cancels) {
       const phases = ["joining", "copying", "switching"].slice(random.below(3));
-      await this.#until((status) => status?.state !== "running" || phases.includes(status.phase));
+      await this.#until(
+        (status) => status?.state !== "running" || (status.shard >= 0 && phases.includes(status.phase)),
+      );
       await this.pause(random.below(random.pick([20, 500])));
       await this.#send(["CANCEL"]);
       world.trace.note(`SHARD CANCEL: ${this.lastReply}`);

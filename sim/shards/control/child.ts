@@ -94,4 +94,4 @@ export class SimChild implements Child {
 }
 
 /** The longest time that a process takes to load its code. */
-const loadMsMax = 100;
+const loadMsMax = 400;

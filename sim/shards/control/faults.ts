@@ -8,6 +8,7 @@ import type { Prng } from "../../prng.ts";
 import type { StormFault } from "../../world/knobs.ts";
 import type { SimWorld } from "../../world/world.ts";
 import type { Host } from "./host.ts";
+import type { HostProcess } from "./host-process.ts";
 
 export const hostFaults: readonly StormFault[] = [
   "crash",
@@ -63,9 +64,16 @@ export class HostFaults {
     this.#world.scheduler.after(0, () => {
       const processFaults = this.#kinds.filter((kind) => !isDiskFault(kind));
       const kind = random.pick(processFaults.length > 0 && random.chance(0.5) ? processFaults : this.#kinds);
-      for (const victim of random.chance(0.1) ? this.#hosts : [host])
-        if (this.#isActive) this.#inject(kind, victim);
+      for (const victim of random.chance(0.1) ? this.#hosts : [host]) this.#inject(kind, victim);
     });
+  }
+
+  /** Like `aim`, but often pauses the supervisor, so that its new member joins without the controller's knowledge. */
+  aimAtJoin(host: Host, chance: number): void {
+    this.aim(host, chance / 3);
+    if (!this.#kinds.includes("pause") || !this.#random.chance(chance)) return;
+    const { process } = host.service!;
+    process.after(0, () => this.#inject("pause", host, process));
   }
 
   /** With this probability, fails the disk call that a supervisor is beginning. It must recover without a restart. */
@@ -79,12 +87,12 @@ export class HostFaults {
     host.service!.process.platform.disk.inject({ call, code, times: this.#random.pick([1, 1, 3]) });
   }
 
-  #inject(kind: StormFault, host: Host): void {
+  #inject(kind: StormFault, host: Host, victim?: HostProcess): void {
     const random = this.#random;
     const { machine, processes } = host;
     // A failed disk is remounted before anything restarts: see `SimMachine.crash`.
-    if (processes.length === 0 || machine.hasDiskFault) return;
-    const process = random.pick(processes);
+    if (!this.#isActive || processes.length === 0 || machine.hasDiskFault) return;
+    const process = victim ?? random.pick(processes);
     const child = host.children.find((one) => one.process === process);
     this.#world.faults.count(kind);
     this.#world.trace.note(`${kind} at ${host.id}, ${child ? `shard ${child.shard}` : "supervisor"}`);

@@ -14,6 +14,8 @@ import { HostProcess } from "./host-process.ts";
 export interface HostParts {
   readonly world: SimWorld;
   readonly sockets: SimSockets;
+  /** Called when a supervisor starts a member that must join its shard. */
+  readonly onJoin: (host: Host) => void;
   /** Called when a supervisor begins a disk call. */
   readonly onDiskCall: (host: Host, call: DiskCall, path: string) => void;
 }
@@ -77,7 +79,7 @@ export class Host {
   }
 
   #startSupervisor(): void {
-    const { world, sockets, onDiskCall } = this.#parts;
+    const { world, sockets, onDiskCall, onJoin } = this.#parts;
     const { config, machine } = this;
     const parent = new HostProcess(machine, world, sockets);
     parent.platform.disk.onCall = (_, call, path) => onDiskCall(this, call, path);
@@ -89,6 +91,7 @@ export class Host {
         logger.info(`is launched: ${JSON.stringify(launch.role.join ?? "with its data")}`);
         const child = new SimChild(launch, { process, parent, config, logger });
         this.#children = [...this.children, child];
+        if (launch.role.join !== undefined) onJoin(this);
         return child;
       },
       homeRestart: "always",

@@ -7,6 +7,7 @@ import { memberIdOf } from "../../../src/shards/control/reports.ts";
 import { shardDirectory } from "../../../src/supervisor/member-config.ts";
 import type { NodeView } from "../node.ts";
 import type { Host } from "./host.ts";
+import type { HostProcess } from "./host-process.ts";
 
 /** The member of one shard on one host, whether or not the controller has placed one there. */
 export class HostedNode implements NodeView {
@@ -15,6 +16,7 @@ export class HostedNode implements NodeView {
   readonly shard: number;
   readonly client: string;
   readonly directory: string;
+  readonly machine: NodeView["machine"];
 
   constructor(host: Host, shard: number) {
     this.id = memberIdOf(host.id, shard);
@@ -22,11 +24,7 @@ export class HostedNode implements NodeView {
     this.shard = shard;
     this.client = `${host.id}:${host.config.port + shard}`;
     this.directory = shardDirectory(host.config.data, shard);
-  }
-
-  get machine(): NodeView["machine"] {
-    const process = this.host.childOf(this.shard)?.process;
-    return { id: this.id, process, isUp: process !== undefined, resumedMs: this.host.machine.resumedMs };
+    this.machine = new MemberMachine(this);
   }
 
   get running(): RunningNode | undefined {
@@ -60,5 +58,28 @@ export class HostedNode implements NodeView {
         return identity.isUnbound ? undefined : identity;
       } catch {}
     return undefined;
+  }
+}
+
+/** Presents a host as a machine whose only process is that of one member. */
+class MemberMachine {
+  readonly id: string;
+  readonly #node: HostedNode;
+
+  constructor(node: HostedNode) {
+    this.id = node.id;
+    this.#node = node;
+  }
+
+  get process(): HostProcess | undefined {
+    return this.#node.host.childOf(this.#node.shard)?.process;
+  }
+
+  get isUp(): boolean {
+    return this.process !== undefined;
+  }
+
+  get resumedMs(): number {
+    return this.#node.host.machine.resumedMs;
   }
 }

@@ -59,7 +59,8 @@ export class ControlRun extends NodesRun {
       .map((id) => `${id}=${id}:17000`)
       .join();
     const flags = { ...plan.flags, shards: String(Math.min(plan.shards - 1, random.pick([1, 1, 2])) || 1) };
-    const hostParts = { world, sockets, onDiskCall: this.#onDiskCall.bind(this) };
+    const onJoin = (host: Host): void => this.#faults.aimAtJoin(host, plan.faults.aimChance);
+    const hostParts = { world, sockets, onJoin, onDiskCall: this.#onDiskCall.bind(this) };
     this.#hosts = ids.map(
       (id, at) =>
         new Host(id, { ...flags, ...(at < plan.members ? { cluster } : { join: "n1:17000" }) }, hostParts),

@@ -110,7 +110,7 @@ export class Controller {
     const operation = runningOf(state);
     if (operation?.kind === "rebalance" && !this.#knowsMachines) return;
     if (operation !== undefined) return this.#runner.step(state, operation);
-    if (this.#machines.isEmpty) return;
+    if (this.#machines.isEmpty || (await this.#runner.removeLateLearner(state))) return;
     if (!(await this.#grow(state))) await this.#leaders.step();
   }
 

@@ -160,6 +160,8 @@ export class Machines {
     const member = members.find(({ id }) => id === memberIdOf(machine, shard));
     const leader = members[0];
     if (member === undefined || member === leader) return undefined;
+    const isUndone = this.#record.read().undone?.some((move) => move.shard === shard && move.to === machine);
+    if (isUndone && !member.isVoter) return undefined;
     // Only shard 0 has read replicas. A learner of another shard was on its way to becoming a voter.
     return { shard, peer: leader!.peer, wantsVote: member.isVoter || shard !== homeShard };
   }

@@ -4,7 +4,7 @@ import type { ShardParts } from "../parts.ts";
 import type { SplitPlan, SplitProgress } from "../split-parent.ts";
 import type { Machines } from "./machines.ts";
 import type { MoveProgress, MoveRequest } from "./member-actions.ts";
-import { nextMove } from "./placement.ts";
+import { hasMember, nextMove } from "./placement.ts";
 import { memberIdOf } from "./reports.ts";
 import type {
   ControlRecord,
@@ -19,6 +19,8 @@ type Progress = Pick<ShardOperation, "phase" | "percent" | "error">;
 
 /** The number of canceled tickets in the record. A machine that is down for more of them keeps its copy. */
 const canceledKept = 100;
+/** The number of undone moves in the record. A member that joins after more of them stays a learner. */
+const undoneKept = 16;
 
 /** Executes the running operation in idempotent steps, so that any leader can continue it. */
 export class OperationRunner {
@@ -72,6 +74,25 @@ export class OperationRunner {
       this.#progress = { ...this.#progress, error: (error as Error).message };
       throw error;
     }
+  }
+
+  /** Removes a learner that has joined after its move was undone. Returns whether the map listed one. */
+  async removeLateLearner(state: ControlState): Promise<boolean> {
+    const { directory } = this.#parts;
+    // Without a supervisor, a member with that ID is a read replica that an operator has added.
+    const late = state.undone?.find(
+      ({ shard, to }) =>
+        this.#machines.get(to) &&
+        directory.map.some((info) => info.shard === shard && info.isReachable && hasMember(info, to)),
+    );
+    if (late === undefined) return false;
+    const request: MoveRequest = { add: memberIdOf(late.to, late.shard), remove: undefined, undo: true };
+    const { phase } = (await directory.ask(late.shard, "move-member", request)) as MoveProgress;
+    // A member that has become a voter stays.
+    if (phase === "moved")
+      await this.#record.update(state, { undone: state.undone!.filter((one) => one !== late) });
+    await directory.refresh(late.shard);
+    return true;
   }
 
   get #nowMs(): number {
@@ -135,7 +156,9 @@ export class OperationRunner {
     const { phase, percent = phase === "joining" ? 0 : 100 } = progress;
     if (phase === "moved" || phase === "undone") {
       const next = { ...operation, move: undefined, moves: moves + Number(phase === "moved") };
-      return this.#record.update(state, { operation: next });
+      const added = phase === "undone" && to !== undefined ? [{ shard, to }] : [];
+      const undone = [...(state.undone ?? []), ...added].slice(-undoneKept);
+      return this.#record.update(state, { operation: next, undone });
     }
     this.#progress = { phase, percent, error: "" };
     await this.#failIfStalled(state, operation, shard, targets);
@@ -146,6 +169,7 @@ export class OperationRunner {
     if (operation.ending) return this.#finish(state, { ...operation, state: operation.ending });
     // The members come from the leaders, because a follower may not know of the last move yet.
     await directory.refresh();
+    if (await this.removeLateLearner(state)) return;
     const map = await Promise.all(
       directory.map.map(async (info) => ({ ...info, ...(await directory.ask(info.shard, "members")) })),
     );
@@ -155,8 +179,9 @@ export class OperationRunner {
     } catch (error) {
       return this.#finish(state, { ...operation, state: "failed", error: (error as Error).message });
     }
-    if (move === undefined) await this.#finish(state, { ...operation, state: "done" });
-    else await this.#record.update(state, { operation: { ...operation, move } });
+    if (move === undefined) return this.#finish(state, { ...operation, state: "done" });
+    const undone = state.undone?.filter(({ shard, to }) => shard !== move.shard || to !== move.to);
+    await this.#record.update(state, { operation: { ...operation, move }, undone });
   }
 
   /** Begins to undo an operation whose new members cannot start, or have not worked for too long. */

@@ -9,6 +9,8 @@ export interface ControlState {
   readonly lastShard: number;
   /** The tickets of the most recent canceled splits. */
   readonly canceled: readonly number[];
+  /** The most recent moves that were undone. Their new members may still join, since a request can be delayed. */
+  readonly undone?: readonly { readonly shard: number; readonly to: string }[] | undefined;
   /** The value of the `shards` setting whose automatic splits an operator has canceled. */
   readonly declinedShards?: number | undefined;
   /** The running operation, or else the last one. */
