@@ -1,6 +1,6 @@
 import { parseAddress } from "../../../src/base/address.ts";
 import type { ConnectHandler, Dialer, DialledStream } from "../../../src/platform/net/net-connect.ts";
-import type { Reply } from "../../../src/protocol/reply.ts";
+import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { PARTIAL, REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 
@@ -45,6 +45,11 @@ export class Connection implements ConnectHandler {
     const decoder = this.#decoder;
     decoder.push(buffer, length);
     for (let found = decoder.next(); found !== PARTIAL; found = decoder.next()) {
+      // A node that is stopping refuses a new connection with this error, which answers no command.
+      if (decoder.value instanceof ReplyError && decoder.value.message.includes("max number of clients")) {
+        this.close();
+        break;
+      }
       const resolve = this.#waiting.shift();
       if (found !== REPLY || resolve === undefined)
         throw new Error(`${this.address} has sent an unexpected reply: ${decoder.error || decoder.value}`);
