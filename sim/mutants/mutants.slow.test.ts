@@ -53,7 +53,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "write-after-freeze": oneSplit,
   "stale-read-at-parent": oneSplit,
   "session-id-reused": oneSplit,
-  "erase-before-cancel": { operations: 2, voters: 1, clients: 0 },
+  "erase-before-cancel": { operations: 2, voters: 1, clients: 0, faults: ["pause"] },
 };
 
 /** Seeds that are known to find a bug in its small run. If a change has moved the bug, all seeds are tried. */

@@ -34,6 +34,8 @@ export interface AdministratorParts extends ClientParts {
   /** The hosts that are started before the first rebalance. */
   readonly spares: readonly Host[];
   readonly plan: Plan;
+  /** Called just before an operation on a shard is canceled. */
+  readonly onCancel: (shard: number | undefined) => void;
   readonly reached: FaultCounts;
 }
 
@@ -74,10 +76,11 @@ export class Administrator extends RedisClient {
     } while ((await this.#until(() => true))?.id === before?.id);
     if (order.cancels) {
       const phases = ["joining", "copying", "switching"].slice(random.below(3));
-      await this.#until(
+      const seen = await this.#until(
         (status) => status?.state !== "running" || (status.shard >= 0 && phases.includes(status.phase)),
       );
       await this.pause(random.below(random.pick([20, 500])));
+      this.#parts.onCancel(seen?.shard);
       await this.#send(["CANCEL"]);
       world.trace.note(`SHARD CANCEL: ${this.lastReply}`);
     }

@@ -71,8 +71,12 @@ export class HostFaults {
   /** Like `aim`, but often pauses the supervisor, so that its new member joins without the controller's knowledge. */
   aimAtJoin(host: Host, chance: number): void {
     this.aim(host, chance / 3);
+    this.pause(host, host.service!.process, chance);
+  }
+
+  /** With this probability, pauses one process. */
+  pause(host: Host, process: HostProcess, chance: number): void {
     if (!this.#kinds.includes("pause") || !this.#random.chance(chance)) return;
-    const { process } = host.service!;
     process.after(0, () => this.#inject("pause", host, process));
   }
 

@@ -79,6 +79,7 @@ export class ControlRun extends NodesRun {
       plan,
       spares: this.#hosts.slice(plan.members),
       reached: this.#reached,
+      onCancel: (shard) => this.#delayCancel(shard),
     });
     this.clients = [
       ...createClients(plan.clients, plan.flags.redirect === "forward", parts),
@@ -197,6 +198,13 @@ export class ControlRun extends NodesRun {
     const step = `${ticket} ${member.placed.index} ${split?.ticket} ${split?.founders?.length} ${parent}`;
     if (!this.#steps.has(step)) this.#faults.aim(node.host, this.plan.faults.aimChance / 3);
     this.#steps.add(step);
+  }
+
+  /** Often pauses the leader of a shard, so that the supervisors learn of a cancellation before it does. */
+  #delayCancel(shard: number | undefined): void {
+    for (const node of this.nodes)
+      if (node.shard === shard && node.member?.leads)
+        this.#faults.pause(node.host, node.host.childOf(shard)!.process, 0.5);
   }
 
   #onDiskCall(host: Host, call: DiskCall, path: string): void {

@@ -86,11 +86,13 @@ async function control(
   return operation as ShardOperation | undefined;
 }
 
-let requests = 0;
+/** The number of requests of each server. Simulated runs share a process, and must not influence each other. */
+const requests = new WeakMap<object, number>();
 
 /** Returns a unique name for a request, which may reach the controller more than once. */
 function tokenOf({ server }: ClientContext): string {
-  return `${server.parts.runId}-${++requests}`;
+  requests.set(server, (requests.get(server) ?? 0) + 1);
+  return `${server.parts.runId}-${requests.get(server)}`;
 }
 
 function reply({ out, server, late }: ClientContext, work: (shards: Shards) => Promise<Value>): void {
