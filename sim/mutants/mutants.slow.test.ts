@@ -63,6 +63,7 @@ const knownSeeds: Readonly<Record<string, number>> = {
   "log-not-synced": 3,
   "keys-survive-lease": 2,
   "time-behind-log": 5,
+  "erase-before-cancel": 11,
 };
 
 for (const [name, small] of Object.entries(smallRuns)) {

@@ -244,6 +244,7 @@ export class MembershipManager {
     // A node that is removed before it receives the log knows no members.
     if (index < joinedAt && addresses.length === 0) addresses.push(...(await findContacts()));
     if (index < joinedAt && addedBy !== undefined) addresses.unshift(addedBy);
+    let newestIndex = 0;
     for (const address of addresses) {
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
       // During a split, a former member of this shard reports the members of its new one.
@@ -253,6 +254,11 @@ export class MembershipManager {
       const fate = this.#fateIn(who, ownFate === undefined ? from : from - 1);
       if (fate !== undefined) return this.#stop(fate, fate === "removed" ? "confirmed" : "unconfirmed");
       if (this.#isJoinLost(who, answered.from)) return;
+      const { members = [], membersIndex = 0 } = who;
+      if (membersIndex > Math.max(member.status.configurationIndex, newestIndex)) {
+        newestIndex = membersIndex;
+        network.acceptLaterVoters(members);
+      }
     }
     if (ownFate !== undefined) this.#stop(ownFate, "unconfirmed");
   }

@@ -215,6 +215,18 @@ for (const [what, options, reason] of [
   });
 }
 
+test("a member with another data directory is accepted once a later membership has it as a voter", async () => {
+  await using one = await Peer.start("n1");
+  await using two = await Peer.start("n2", { incarnation: "f".repeat(16) });
+  const later = { id: "n2", about: encodeAbout(two.network.self) };
+  one.knows(two, { id: "n2", incarnation });
+  one.network.acceptLaterVoters([{ ...later, isVoter: false }]);
+  two.knows(one);
+  await until(() => one.says(/has another data directory/));
+  one.network.acceptLaterVoters([{ ...later, isVoter: true }]);
+  await until(() => one.network.isUp("n2") && two.network.isUp("n1"));
+});
+
 test("the previous secret is needed until every member is connected and has the current one", async () => {
   await using one = await Peer.start("n1", { secret: "new", previousSecret: "old" });
   const two = await Peer.start("n2", { secret: "old" });

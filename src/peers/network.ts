@@ -106,6 +106,7 @@ export class PeerNetwork implements Peers, Relay {
   #knowsMembers = false;
   /** Whether the configuration is from before this node joined, so that its members may have been replaced since. */
   #predatesJoin = false;
+  #laterVoters: Configuration["members"] = [];
   readonly #held = new HeldMessages();
   /** The traffic with each node in `#links`. */
   readonly #traffic = new Map<NodeId, PeerTraffic>();
@@ -159,9 +160,18 @@ export class PeerNetwork implements Peers, Relay {
     this.#predatesJoin =
       !own?.isVoter && decodeAbout(own?.about ?? "")?.incarnation !== this.self.incarnation;
     this.#members.clear();
+    this.#laterVoters = [];
     for (const { id, about } of members) if (id !== this.self.id) this.#members.set(id, decodeAbout(about));
     for (const id of this.#links.keys()) this.#unlinkNonMember(id);
     for (const id of this.#members.keys()) if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
+  }
+
+  /**
+   * Also accepts the voters of a committed membership that this node has not received yet. One of them may have a new
+   * data directory and lead. It was promoted only after catching up, so its votes are safe to count.
+   */
+  acceptLaterVoters(members: Configuration["members"]): void {
+    this.#laterVoters = members.filter(({ isVoter }) => isVoter);
   }
 
   /** Starts measuring round-trip times, and returns a live view of the traffic with each member. */
@@ -412,7 +422,10 @@ export class PeerNetwork implements Peers, Relay {
     this.#group = this.self.group ?? 0;
     if ((theirs.group ?? 0) !== this.#group) return `${theirs.id} and ${id} ${otherShard}`;
     if (theirs.id === id) return `two nodes have the id ${id}: give one of them another --id`;
-    const known = this.#predatesJoin ? undefined : this.#members.get(theirs.id);
+    const isLaterVoter = this.#laterVoters.some(
+      (voter) => voter.id === theirs.id && decodeAbout(voter.about)?.incarnation === theirs.incarnation,
+    );
+    const known = this.#predatesJoin || isLaterVoter ? undefined : this.#members.get(theirs.id);
     if (known !== undefined && known.incarnation !== "" && known.incarnation !== theirs.incarnation)
       return `${theirs.id} has another data directory than the ${theirs.id} that the members know`;
     return this.#parts.boots.checkAndRecord(theirs);

@@ -48,7 +48,8 @@ export class Administrator extends RedisClient {
   #executed = 0;
 
   constructor(parts: AdministratorParts) {
-    super("administrator", parts);
+    // A request through a paused member of another shard would not reach the controller.
+    super("administrator", { ...parts, nodes: parts.nodes.filter(({ shard }) => shard === 0) });
     this.#parts = parts;
     this.#spares = [...parts.spares];
   }

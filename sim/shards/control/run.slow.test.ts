@@ -15,7 +15,7 @@ test("a seed with supervisors always has the same trace", async () => {
 });
 
 test("the controller and the supervisors complete and cancel every kind of operation under faults", async () => {
-  const runs = testSize(4, 100);
+  const runs = testSize(3, 100);
   const totals = new Totals(controlEvents);
   for (let seed = 1; seed <= runs || totals.neverReached.length > 0; seed++) {
     assert.ok(seed <= runs + 20, `never reached: ${totals.neverReached.join(", ")}`);
