@@ -34,7 +34,7 @@ export class Directories implements Checker {
   }
 
   /** Checks a directory whose files a supervisor is deleting. Returns why that is allowed. */
-  erasing({ id, identity }: HostedNode): "canceled copy" | "removed member" | undefined {
+  erasing({ id, identity, host, directory }: HostedNode): "canceled copy" | "removed member" | undefined {
     if (identity === undefined) return undefined;
     const { group = 0, joinedAt = 0, incarnation } = identity;
     const { index = -1, configuration } = this.#memberships.get(group) ?? {};
@@ -42,7 +42,10 @@ export class Directories implements Checker {
       .map(({ about }) => decodeAbout(about))
       .find((about) => about?.incarnation === incarnation);
     if (this.#canceled.has(own?.split ?? group)) return "canceled copy";
-    if (own === undefined && index >= joinedAt) return "removed member";
+    // The parent usually removes the learners of a canceled split before their supervisors erase them.
+    const ticket = /"ticket": (\d+)/.exec(String(host.machine.disk.peek(`${directory}/split.json`)))?.[1];
+    if (own === undefined && index >= joinedAt)
+      return this.#canceled.has(Number(ticket)) ? "canceled copy" : "removed member";
     this.#violations.add(
       `${id} is erased although it is a member of Raft group ${group} as of index ${index}.`,
     );
