@@ -73,16 +73,17 @@ export class Lane implements LinkUser {
     return this.#owner.wantsMore(this);
   }
 
-  /** A write may have been executed. A read is sent again, unless it could then see a later write. */
+  /** A write may have been executed. A read is sent again, unless it could then see a later write or skip data. */
   broken(): void {
     const jobs = [...this.#sent].map(({ job }) => job);
     const lastWrite = jobs.findLastIndex(({ isWrite }) => isWrite);
     const lost = `the connection to shard ${this.shard} was lost`;
     this.#owner.emptied(this);
     for (const [at, job] of jobs.entries()) {
+      const isRepeated = at > lastWrite && !job.startsAtArrival;
       if (job.isWrite) job.fail(`UNKNOWN_OUTCOME ${lost}: the write may or may not be applied`);
-      else if (at < lastWrite) job.fail(`CLUSTERDOWN ${lost}: nothing was read, try again`);
-      this.#owner.finished(job, this.shard, at > lastWrite);
+      else if (!isRepeated) job.fail(`CLUSTERDOWN ${lost}: nothing was read, try again`);
+      this.#owner.finished(job, this.shard, isRepeated);
     }
   }
 

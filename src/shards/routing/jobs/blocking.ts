@@ -23,6 +23,7 @@ export class BlockingJob extends SingleJob {
     this.#sinceMs = sinceMs;
     this.mayBlock = true;
     this.isExclusive = true;
+    for (let i = 1; i < args.count; i++) this.startsAtArrival ||= args.is(i, "$");
   }
 
   override plan(map: readonly ShardInfo[]): Part[] {
@@ -46,6 +47,7 @@ export class BlockingJob extends SingleJob {
       ...ids.map((id) => Buffer.from(id)),
     ];
     this.#args = encodeArguments(words);
+    this.startsAtArrival = false;
     this.request = encodeAll(words);
   }
 

@@ -28,6 +28,8 @@ export abstract class Job {
   reply: Buffer | undefined;
   /** Whether the command may change data, so that it must not be executed twice. */
   isWrite = false;
+  /** Whether sending this read again after a lost link could skip data, as with XREAD and the ID `$`. */
+  startsAtArrival = false;
   /** Whether the command may wait indefinitely. */
   mayBlock = false;
   /** Whether the command must be the client's only outstanding one. */
