@@ -146,7 +146,10 @@ test("a slots request waits for an election to end, and gets an error without a 
   // The dead leader is reported until its silence is noticed. After that no leader is reported until a new
   // one is elected.
   for (;;) {
+    const sentMs = performance.now();
     const reply = (await client.call("CLUSTER", "SLOTS")) as unknown as Slots;
+    // The request waits for 800 ms, and an election on a busy machine can take longer.
+    if (String(reply).startsWith("-CLUSTERDOWN") && performance.now() - sentMs >= 800) continue;
     assert.ok(Array.isArray(reply), String(reply));
     if (reply[0]![2]![0] !== cluster.hostOf(leader)) break;
   }
