@@ -33,8 +33,8 @@ const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["publish", "to 1 throughput", "PUBLISH to one subscriber", "Redis"],
     ["rate-limiter", "P1 throughput", "Rate limiter script", "Redis"],
     ["durable", "c50 P1 throughput", "Durable SET", "durable Redis"],
-    ["encrypted", "SET, pipelines of 1 throughput", "SET with TLS and ACLs", "kvorum without"],
-    ["history", "same database throughput", "SET with a history, pipelined", "kvorum without"],
+    ["encrypted", "SET, pipelines of 1 throughput", "SET with TLS and ACLs", "plain kvorum"],
+    ["history", "same database throughput", "SET with a history, pipelined", "plain kvorum"],
   ],
   "Three durable nodes": [
     ["same-guarantee", "c50 throughput", "SET", "replicated Redis"],

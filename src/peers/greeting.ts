@@ -61,7 +61,7 @@ export class HandshakeConnection implements ConnectHandler {
     this.#parts = parts;
     const { own, secrets, clock } = parts;
     this.#timer = clock.after(limits.peerGreetingMsMax, () =>
-      this.#fail(`it did not introduce itself within ${limits.peerGreetingMsMax} ms`),
+      this.#fail(`the handshake did not complete within ${limits.peerGreetingMsMax} ms`),
     );
     this.#handshake = new Handshake(role, {
       own,

@@ -26,7 +26,8 @@ export function noServer(failures: readonly ConnectionError[]): ConnectionError 
   const reasons = failures.map(({ message }) => message).join("; ");
   if (first?.code !== "UNREACHABLE")
     return failures.length === 1 ? first! : new ConnectionError("UNREACHABLE", reasons);
-  const advice =
-    "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, specify its address with --connect HOST:PORT";
+  const advice = /self.signed certificate|unable to (?:verify|get local issuer)/.test(reasons)
+    ? "specify the CA certificate with --tls-ca FILE"
+    : "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, specify its address with --connect HOST:PORT";
   return new ConnectionError("UNREACHABLE", `${reasons}; ${advice}`);
 }

@@ -141,7 +141,10 @@ test("transactions are forwarded with their watched keys", async () => {
   ]);
   assert.equal((await run(client, "MULTI", `INCR ${a}`, `INCR ${b}`, "EXEC")).at(-1), crossSlot);
   assert.equal((await run(client, `WATCH ${c}`, ...lines)).at(-1), crossSlot);
-  assert.equal((await run(client, "MULTI", "FLUSHALL", "EXEC")).at(-1), crossSlot);
+  assert.match(
+    String((await run(client, "MULTI", "FLUSHALL", "EXEC")).at(-1)),
+    /^-CROSSSLOT Keys in request .* needs all shards/,
+  );
   const bound = await run(client, "MULTI", `INCR ${b}`, "CLIENT SETNAME x", "EXEC");
   assert.match(String(bound.at(-1)), /^-EXECABORT .*client\|setname/);
   assert.deepEqual(await run(client, `MGET ${a} ${b}`), [[null, "3"]]);

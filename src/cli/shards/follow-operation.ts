@@ -79,7 +79,9 @@ function lostTrack({ message }: Error): never {
 
 /** Describes what a running operation is doing; "" between two moves. */
 export function stepText(operation: ShardOperation): string {
-  const { shard, phase, error } = operation;
+  const { shard, phase } = operation;
+  // The controller retries by itself.
+  const error = operation.error.replace(/, try again$/, "");
   if (shard < 0) return error && `waiting: ${error}`;
   return `${goalText(operation)}: ${phase}${error && ` (waiting: ${error})`}`;
 }

@@ -53,7 +53,7 @@ export function partialRefusal(
   const at = command.sharding.patternAt?.(args) ?? 0;
   const slot = at === 0 || args.lengthOf(at) > limits.keyBytesMax ? -1 : slotOfPattern(args.copyOf(at));
   if (slot >= shard.ownership.first && slot <= shard.ownership.last) return "";
-  return `ERR ${nameOf(command)} needs all shards, but a script runs in only one: send the command outside the script`;
+  return `ERR ${nameOf(command)} needs all shards, but a script runs in only one: send the command directly.`;
 }
 
 /** Returns the slot of all keys that match a glob pattern, or -1 if a wildcard or an escape precedes the end of its hash tag. */

@@ -144,7 +144,11 @@ export class ClientRouter implements Routing {
     if (place.isShardWide && this.#spansShards(place))
       return transaction === undefined || !own.state.isSharded
         ? this.#forward(command, args, transaction && { min: first, max: last })
-        : this.#refuse(command, args, crossSlot);
+        : this.#refuse(
+            command,
+            args,
+            `${crossSlot}: a command in the transaction needs all shards, so send it on its own`,
+          );
     const repeats = this.#repeats(place);
     if (repeats && bound !== undefined)
       return `ERR '${bound.fullName}' cannot be part of a transaction that needs all shards: send it on its own`;
