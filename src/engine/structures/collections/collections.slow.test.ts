@@ -22,6 +22,7 @@ const row: CommandDefinition = {
   complexity: "O(1)",
   syntax: "key",
   route: "write",
+  sharding: { scope: "home" },
 };
 let task: (x: Execution) => void = () => {};
 (stringDefinitions as CommandDefinition[]).push(row);

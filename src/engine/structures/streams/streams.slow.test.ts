@@ -16,6 +16,7 @@ const row: CommandDefinition = {
   complexity: "O(1)",
   syntax: "",
   route: "write",
+  sharding: { scope: "home" },
   reaches: "nothing",
 };
 const run = (x: Execution): void => {
