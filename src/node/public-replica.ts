@@ -9,7 +9,7 @@ export interface PublicReplica
     Pick<Store, "eviction" | "events" | "users" | "isFull" | "revisionOf"> {
   /** The same object as `store.history`. */
   readonly changes: Store["history"];
-  /** The same as `unavailability`. */
+  /** Which commands the member rejects; an alias of `unavailability`. */
   readonly trouble: Replica["unavailability"];
 }
 
