@@ -22,7 +22,6 @@ const row: CommandDefinition = {
   complexity: "O(1)",
   syntax: "key",
   route: "write",
-  sharding: { scope: "home" },
 };
 let task: (x: Execution) => void = () => {};
 (stringDefinitions as CommandDefinition[]).push(row);
