@@ -96,11 +96,9 @@ test("a write concern above the majority is refused if unreachable, and reported
   cluster.loses = ({ from, to }) => from === silent || to === silent;
   assert.match(await client.call("SET", "a", "2"), /^-UNDER_REPLICATED this was applied/);
   assert.equal(await client.call("GET", "a"), "$1\r\n2\r\n");
-  // Silence is counted in ticks, of which a busy process has fewer within the write timeout.
-  const { member } = cluster.nodes.get(leader)!.durable;
-  await until(() =>
-    member.status.peers.some(({ id, ticksSinceHeard }) => id === silent && ticksSinceHeard > unheardTicks),
-  );
+  // Pauses of a busy process extend the silence that the leader tolerates beyond the write timeout.
+  const { roster } = cluster.nodes.get(leader)!.durable.member.consensus;
+  await until(() => roster.reachableVoters === 2);
   assert.match(await client.call("SET", "a", "3"), /^-NOREPLICAS 3 voters are required/);
   client.writeQuorum = 0;
   assert.equal(await client.call("SET", "a", "4"), "+OK\r\n");
