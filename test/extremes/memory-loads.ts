@@ -230,6 +230,7 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
         ranges(4, 2, 12_000 * scale),
         puts(40, 8),
         watches,
+        puts(1, 1),
         puts(1, 20),
       ],
     };

@@ -36,8 +36,8 @@ export class WatchEvents {
    */
   framesOf(batch: ChangeBatch, watchId: bigint, options: EventOptions): readonly Buffer[] {
     const encoded = this.#encodingOf(batch, options);
-    if (watchId !== 0n) return this.#frames(batch, encoded.parts, watchId);
-    encoded.frames ??= this.#frames(batch, encoded.parts, 0n);
+    if (watchId !== 0n) return this.#frames(batch, encoded.parts, watchId, !options.isJson);
+    encoded.frames ??= this.#frames(batch, encoded.parts, 0n, false);
     return encoded.frames;
   }
 
@@ -69,11 +69,16 @@ export class WatchEvents {
     return encodings[kind];
   }
 
-  #frames({ changes }: ChangeBatch, parts: readonly Buffer[], watchId: bigint): Buffer[] {
+  /** With `mayShare`, a message can span several buffers, so that large events are not copied for each watch. */
+  #frames({ changes }: ChangeBatch, parts: readonly Buffer[], watchId: bigint, mayShare: boolean): Buffer[] {
     // The header carries the last revision in this batch, since later changes have not been delivered yet.
     const { revision } = changes.at(-1)!;
-    return parts.map((events, i) => {
+    return parts.flatMap((events, i) => {
       writeFields(watchId, i < parts.length - 1);
+      if (mayShare && events.length > copiedBytesMax) {
+        const head = fields.take();
+        return [this.#answers.frameStart(revision, [head, events]), head, events];
+      }
       fields.raw(events);
       const { buffer, length } = this.#answers.frame(revision, fields.buffer, 0, fields.length);
       fields.clear();
@@ -154,6 +159,8 @@ function writeKeyValue(out: ProtobufWriter, key: Buffer, state: KeyState): void 
   if (state.lease !== undefined) out.int64(6, state.lease.readUInt32BE(0), state.lease.readUInt32BE(4));
 }
 
+/** Shorter events are copied, so that their message needs only one write. */
+const copiedBytesMax = 4_096;
 const partEncoders: PartEncoder[] = [];
 const events = new ProtobufWriter(65_536);
 const fields = new ProtobufWriter(65_536);

@@ -105,7 +105,7 @@ export class WatchStream implements RequestStream {
 
   /**
    * Pauses a watch and returns true if the client has too much unread data. This bounds memory, because each
-   * watch in a stream gets its own copy of an event.
+   * watch in a stream gets its own response for an event.
    */
   postpones(watch: KeyWatch): boolean {
     if (this.#unreadBytes <= unreadBytesMax) return false;
