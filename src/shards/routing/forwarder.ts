@@ -164,6 +164,7 @@ export class Forwarder implements Forwarding, LaneOwner {
   /** The time for which a command was blocked at a shard does not count toward the timeout for finding one. */
   #excludeBlockedTime(job: Job): void {
     const nowMs = this.#parts.server.clock.monotonicMs();
+    if (job.startMs > job.blocksUntilMs) return;
     if (nowMs - this.#retriedMs > refusalMsMax) this.#retries = 0;
     if (this.#retries === 0) job.startMs = nowMs;
   }

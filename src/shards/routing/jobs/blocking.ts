@@ -57,6 +57,7 @@ export class BlockingJob extends SingleJob {
     const timeoutMs = Number(args.text(at)) * unitMs;
     // 0 means no timeout, and an invalid one is left for the shard to refuse.
     if (!(timeoutMs > 0 && timeoutMs <= Number.MAX_SAFE_INTEGER)) return;
+    this.blocksUntilMs = this.#sinceMs! + timeoutMs;
     const words = args.copiesOf();
     words[at] = Buffer.from(String(Math.max(1, Math.ceil(timeoutMs - waitedMs)) / unitMs));
     this.request = encodeAll(words);

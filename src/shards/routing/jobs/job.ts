@@ -32,6 +32,8 @@ export abstract class Job {
   startsAtArrival = false;
   /** Whether the command may wait indefinitely. */
   mayBlock = false;
+  /** When the timeout of a blocking command ends, in monotonic ms. It is set when the command is sent again. */
+  blocksUntilMs: number = Number.POSITIVE_INFINITY;
   /** Whether the command must be the client's only outstanding one. */
   isExclusive = false;
   /** Whether the command may change the client state of a link. */
