@@ -171,6 +171,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     });
     const numbering = new Numbering(label, nodeSessionMs, clock);
     const versionGate = new VersionGate({ engine, clock, consensus, writeTimeoutMs });
+    const reports = new AppliedReports({ id, clock, consensus, progress });
+    const changes = new MembershipChanges({ id, clock, writeQuorum, consensus, condition, reports });
     const { skipped } = directory;
 
     this.time = time;
@@ -183,6 +185,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.#recoveredTimeMs = parts.timeMs;
     this.waiting = waiting;
     this.ownEntries = ownEntries;
+    this.reports = reports;
+    this.changes = changes;
     this.#proposer = new Proposer({
       id,
       engine,
@@ -194,6 +198,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       condition,
       quorums,
       ownEntries,
+      changes,
       host: this,
     });
     this.loop = new ApplyLoop({
@@ -230,9 +235,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       quorums,
       numbering,
     });
-    this.reports = new AppliedReports({ id, clock, consensus, progress });
     this.holders = new Holders({ id, boot, consensus, condition, progress });
-    this.changes = new MembershipChanges({ id, clock, writeQuorum, consensus, condition });
   }
 
   /** Joins consensus. Resolves when clients can be served. */

@@ -284,3 +284,31 @@ test("a member that answers heartbeats but confirms nothing does not stop a queu
   assert.deepEqual([second.reply, first.reply], [popped("a"), popped("b")]);
   await cluster.close();
 });
+
+for (const phase of ["before", "after"])
+  test(`no element is lost if its confirmation arrives just ${phase} the member's removal`, async (t) => {
+    const cluster = await start();
+    t.after(() => cluster.close());
+    const id = await cluster.leader();
+    const leader = cluster.nodes.get(id)!;
+    const departing = ids.find((other) => other !== id)!;
+    const waiting = await wait(cluster, departing, "BLPOP", "l", "0");
+    const remove = () => leader.durable.member.changeMembers({ type: "remove", id: departing });
+    const removed = new Promise<void>((resolve) => {
+      cluster.loses = ({ type, from }) => {
+        if (type !== "forward" || from !== departing) return false;
+        cluster.loses = () => false;
+        const soon = () => setImmediate(() => resolve(remove()));
+        if (phase === "before") queueMicrotask(soon);
+        else soon();
+        return false;
+      };
+    });
+    await leader.client().call("RPUSH", "l", "a");
+    await removed;
+    const left = await leader.client().call("LPOP", "l");
+    assert.deepEqual(
+      [waiting.reply, left],
+      phase === "before" ? [popped("a"), "$-1\r\n"] : [undefined, "$1\r\na\r\n"],
+    );
+  });

@@ -2,9 +2,10 @@ import { type ErrorCode, KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { type Change, type Configuration, changed } from "../../raft/configuration.ts";
-import type { EntryId, NodeId, Refusal } from "../../raft/types.ts";
+import type { EntryId, LogIndex, NodeId, Refusal } from "../../raft/types.ts";
 import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
+import type { AppliedReports } from "./applied-reports.ts";
 
 export interface MembershipChangesParts {
   readonly id: NodeId;
@@ -13,6 +14,7 @@ export interface MembershipChangesParts {
   readonly writeQuorum: number;
   readonly consensus: Consensus;
   readonly condition: Condition;
+  readonly reports: AppliedReports;
 }
 
 interface Waiting {
@@ -30,6 +32,9 @@ interface Transfer extends Waiting {
 /** A membership change that waits for its entry to be committed. */
 type Proposed = Waiting & EntryId;
 
+/** The time for which a removal waits until the member has applied its own writes. It exceeds a slow commit. */
+const drainMsMax = 1_000;
+
 /**
  * Tracks the membership changes and leadership transfers that an operator requests, until their outcome is
  * known. Only the leader accepts them. Each change concerns one member (src/raft/README.md, "Members").
@@ -38,6 +43,10 @@ export class MembershipChanges {
   readonly #parts: MembershipChangesParts;
   #proposed: Proposed[] = [];
   #transfers: Transfer[] = [];
+  /** The last entry that this node has appended for each other member. */
+  readonly #lastForwarded = new Map<NodeId, LogIndex>();
+  /** The member whose removal waits for its writes. A removed member gets no entries, so their replies would be lost. */
+  #draining: (Waiting & { readonly id: NodeId }) | undefined;
 
   constructor(parts: MembershipChangesParts) {
     this.#parts = parts;
@@ -48,6 +57,42 @@ export class MembershipChanges {
    * UNKNOWN_OUTCOME if the result is not known within the write timeout.
    */
   change(change: Change): Promise<void> {
+    const { type, id } = change;
+    if (this.#draining !== undefined) return Promise.reject(refused("changePending", id));
+    if (type !== "remove" || this.#isDrained(id)) return this.#propose(change);
+    return new Promise((resolve, reject) => {
+      this.#draining = { id, sinceMs: this.#nowMs, resolve, reject };
+    });
+  }
+
+  /** Whether a node would learn the outcome of a batch that this leader appends for it now. */
+  mayForward(from: NodeId): boolean {
+    return (
+      from !== this.#draining?.id && this.#parts.consensus.configuration.members.some(({ id }) => id === from)
+    );
+  }
+
+  /** Records that this leader has appended a member's batch. */
+  forwarded(from: NodeId, index: LogIndex): void {
+    this.#lastForwarded.set(from, index);
+  }
+
+  #isDrained(id: NodeId): boolean {
+    const { consensus, reports } = this.#parts;
+    if (!consensus.leads || consensus.roster.isAbsent(id)) return true;
+    const stored = consensus.status().peers.find((peer) => peer.id === id)?.match ?? 0;
+    return Math.min(reports.indexOf(id, stored), consensus.commitIndex) >= (this.#lastForwarded.get(id) ?? 0);
+  }
+
+  #removeIfDrained(): void {
+    if (this.#draining === undefined) return;
+    const { id, sinceMs, resolve, reject } = this.#draining;
+    if (!this.#isDrained(id) && this.#nowMs - sinceMs < drainMsMax) return;
+    this.#draining = undefined;
+    this.#propose({ type: "remove", id }).then(resolve, reject);
+  }
+
+  #propose(change: Change): Promise<void> {
     const consensus = this.#leading();
     if (consensus instanceof KvorumError) return Promise.reject(consensus);
     const problem = this.#tooFewFor(change, consensus.configuration) ?? syncsTooLate(change, consensus);
@@ -99,6 +144,7 @@ export class MembershipChanges {
 
   /** Rejects changes older than `timeoutMs` with UNKNOWN_OUTCOME, and advances transfers. Called at each tick. */
   tick(timeoutMs: number): void {
+    this.#removeIfDrained();
     if (this.#proposed.length === 0 && this.#transfers.length === 0) return;
     const before = this.#nowMs - timeoutMs;
     for (const one of this.#proposed) if (one.sinceMs < before) one.reject(unknown("the membership change"));
@@ -108,6 +154,8 @@ export class MembershipChanges {
 
   /** Rejects all pending changes with UNKNOWN_OUTCOME, because this node will not learn their result. */
   failAll(): void {
+    this.#draining?.reject(notAvailable());
+    this.#draining = undefined;
     for (const { reject } of this.#proposed.splice(0)) reject(unknown("the membership change"));
     for (const { reject } of this.#transfers.splice(0)) reject(unknown("the transfer of leadership"));
   }

@@ -11,6 +11,7 @@ import type { OwnEntries } from "../apply/own-entries.ts";
 import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { noMemberSession } from "../errors.ts";
+import type { MembershipChanges } from "../members/changes.ts";
 import type { Quorums } from "../read/quorums.ts";
 import type { Batch } from "./batch.ts";
 import { Gathering } from "./gathering.ts";
@@ -39,6 +40,7 @@ export interface ProposerParts {
   readonly condition: Pick<Condition, "isLoading">;
   readonly quorums: Pick<Quorums, "isOutOfReach">;
   readonly ownEntries: Pick<OwnEntries, "prepareAppend">;
+  readonly changes: Pick<MembershipChanges, "mayForward" | "forwarded">;
   readonly host: ProposerHost;
 }
 
@@ -118,11 +120,13 @@ export class Proposer {
   /** Appends an entry that another member has forwarded, if this node leads. Returns the reply, if one is needed. */
   forwarded(message: Forward): ForwardReply | undefined {
     const { from, session, sequence, kind, voters, payload } = message;
-    const mayAppend = this.#consensus.leads && !this.#parts.condition.isLoading;
+    const { condition, changes } = this.#parts;
+    const mayAppend = this.#consensus.leads && !condition.isLoading && changes.mayForward(from);
     // Copy the payload: it is a view of the connection's reused buffer, and the log retains a reference to
     // it.
     const answer = mayAppend ? this.#append(kind, Buffer.from(payload), voters) : "notLeader";
     if (typeof answer === "number") {
+      changes.forwarded(from, answer);
       // A write quorum above the majority is confirmed by members that know of the commit.
       if (voters > 0) this.#consensus.notices.reset();
       else this.#consensus.notices.awaits(from, answer);
