@@ -226,7 +226,7 @@ class Feed {
     }
   }
 
-  /** Delivers the next batch to a lagging group. Returns the number of changes scanned. */
+  /** Delivers the next batch to a lagging group. Returns the work done, in changes. */
   #catchUp(name: string, group: Group): number {
     if (group.watches.size === 0) {
       this.#lagging.delete(name);
@@ -250,6 +250,8 @@ class Feed {
         group.offset,
       );
       scanned = passed;
+      for (const { state, previous } of changes)
+        scanned += ((state?.value.length ?? 0) + (previous?.value.length ?? 0)) / bytesPerChange;
       if (offset !== undefined) this.#awaited.add(next);
       if (offset !== undefined && next < this.#next && (this.#collecting ?? group) === group) {
         this.#collecting = group;
@@ -372,6 +374,11 @@ class ActiveWatch implements Watch {
 const collectingName = "collecting";
 /** Maximum number of changes read per event loop iteration (about 5 ms of work). */
 const changesPerTurn = 1_000;
+/**
+ * The value bytes that count as one more change. Each lagging group gets its own copy of a value, and unread
+ * responses are only counted between event loop iterations.
+ */
+const bytesPerChange = 4_096;
 /**
  * Number of (change, matching group) pairs after which the busiest groups are deferred to later event loop
  * iterations (about 20 ms of work).

@@ -1,8 +1,10 @@
 import { deepEqual } from "node:assert/strict";
+import { connect } from "node:net";
 import { test } from "node:test";
 import { Front } from "../support/etcd/front.ts";
 import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
 import { converse } from "../support/server-harness.ts";
+import { until } from "../support/until.ts";
 
 /** Patroni's way to follow keys: it reads them through the gateway, and watches from the revision of that answer. */
 
@@ -44,4 +46,29 @@ test("a watch continues from the first range that was read, as in etcd", etcd, a
   await using used = await Front.start();
   await converse(used.redis.port, ["set a 1"]);
   deepEqual(await follow(used.port), expected);
+});
+
+test("each message of a watch is one HTTP chunk, whatever its size", async (t) => {
+  await using front = await Front.start();
+  const key = btoa("k");
+  const body = JSON.stringify({ create_request: { key } });
+  const socket = connect(front.port, "127.0.0.1").on("error", () => {});
+  t.after(() => socket.destroy());
+  let text = "";
+  socket.on("data", (bytes) => {
+    text += bytes;
+  });
+  socket.write(`POST /v3/watch HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  await until(() => text.endsWith('"created":true}}\n\r\n'));
+  for (const size of [1, 10_000, 1_000_000, 1]) {
+    text = "";
+    const value = btoa("v".repeat(size));
+    await fetch(`http://127.0.0.1:${front.port}/v3/kv/put`, {
+      method: "POST",
+      body: JSON.stringify({ key, value }),
+    });
+    await until(() => text.endsWith("\n\r\n"));
+    const [length, chunk] = text.split("\r\n");
+    deepEqual([length, JSON.parse(chunk!).result.events[0].kv.value], [chunk!.length.toString(16), value]);
+  }
 });

@@ -23,10 +23,11 @@ const names = new Set([
   "script-during-grpc",
   "long-elements",
   "pipelined-groups",
+  "gateway-watches",
   ...Object.keys(memoryLoads),
 ]);
 
-for (const name of [...names].slice(0, testSize(6, names.size)))
+for (const name of [...names].slice(0, testSize(7, names.size)))
   test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
     assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
   });

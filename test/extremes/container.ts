@@ -29,10 +29,16 @@ export interface GrpcStep {
   readonly run: (client: GrpcClient) => Promise<unknown>;
 }
 
+/** Watches through the JSON gateway, each on a connection that stops reading once the watch is created. */
+interface GatewayStep {
+  readonly clients: number;
+  readonly createRequest: (client: number, revision: number) => object;
+}
+
 export interface Load {
   /** Steps that create data. The rest of the store is then filled almost to `maxmemory`. */
   readonly setup?: readonly LoadStep[];
-  readonly steps: Iterable<LoadStep | GrpcStep>;
+  readonly steps: Iterable<LoadStep | GrpcStep | GatewayStep>;
 }
 
 /**
@@ -45,7 +51,10 @@ export async function runInContainers(load: Load, options: ContainerOptions): Pr
     await members.start();
     for (const step of load.setup ?? []) await members.execute(step);
     await members.fill();
-    for (const step of load.steps) await ("run" in step ? members.call(step) : members.execute(step));
+    for (const step of load.steps) {
+      if ("createRequest" in step) await members.watch(step);
+      else await ("run" in step ? members.call(step) : members.execute(step));
+    }
     await members.restart();
     return undefined;
   } catch (error) {
@@ -123,6 +132,28 @@ class LimitedMembers {
       return run(client).then(() => "OK", String);
     });
     await this.#check(`${name} => ${[...new Set(await Promise.all(calls))]}`);
+  }
+
+  async watch({ clients, createRequest }: GatewayStep): Promise<void> {
+    const host = this.#cluster.hostOf("n1");
+    const status = await fetch(`http://${host}:${etcdPort}/v3/maintenance/status`, {
+      method: "POST",
+      body: "{}",
+    });
+    const revision = Number(((await status.json()) as { header: { revision: string } }).header.revision);
+    const watches = Array.from({ length: clients }, async (_, i) => {
+      const body = JSON.stringify({ create_request: createRequest(i, revision) });
+      const socket = connect(etcdPort, host).on("error", () => {});
+      this.#sockets.push(socket);
+      socket.write(
+        `POST /v3/watch HTTP/1.1\r\nHost: ${host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+      );
+      await new Promise((resolve) => socket.once("readable", () => resolve(undefined)).on("close", resolve));
+      const reply = socket.read()?.toString("latin1", 0, 1_000);
+      if (reply?.startsWith("HTTP/1.1 200") === false) throw new Error(`no watch was created: ${reply}`);
+    });
+    await Promise.all(watches);
+    await this.#check(`${clients} gateway watches like ${JSON.stringify(createRequest(0, revision))}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

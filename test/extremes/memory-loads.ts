@@ -235,6 +235,32 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       ],
     };
   },
+  "gateway-watches": (scale) => {
+    const key = btoa("k");
+    const put = single(
+      "ETCD",
+      "PUT",
+      message([
+        [1, "k"],
+        [2, "v".repeat(1e6)],
+      ]),
+    );
+    return {
+      steps: [
+        { clients: 200 * scale, createRequest: () => ({ key }) },
+        {
+          clients: 200 * scale,
+          createRequest: (i) => ({ key, range_end: btoa(`l${i}`), watch_id: i, prev_kv: true }),
+        },
+        ...times(5, () => put),
+        // These catch up from the history.
+        {
+          clients: 100 * scale,
+          createRequest: (i, revision) => ({ key, range_end: btoa(`l${i}`), start_revision: revision - 3 }),
+        },
+      ],
+    };
+  },
   "script-during-grpc": (scale) => {
     const load = memoryLoads["grpc-calls"]!(scale);
     return { ...load, steps: [...load.steps, endless("t[i] = {}")] };

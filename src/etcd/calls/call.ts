@@ -25,8 +25,8 @@ export interface Call extends ReplyReceiver {
    * Returns false if output is buffered for the client.
    */
   send(frames: Buffer, from: number, to: number, isImmutable: boolean): boolean;
-  /** Like `send`, for immutable bytes of a response stream that are already in the call's format, gRPC or JSON. */
-  sendRaw(bytes: Buffer): boolean;
+  /** Like `send`, for immutable messages of a response stream that are already in the call's format, gRPC or JSON. */
+  sendRaw(buffers: readonly Buffer[]): boolean;
   /** Ends the call after the messages sent so far. */
   end(): void;
   refused(error: EtcdError): void;

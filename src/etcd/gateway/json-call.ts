@@ -151,9 +151,31 @@ export class JsonCall implements Call, Output {
     return true;
   }
 
-  sendRaw(bytes: Buffer): boolean {
+  sendRaw(buffers: readonly Buffer[]): boolean {
     this.#host.review(this);
-    return this.isOver || this.#write(bytes);
+    if (this.isOver) return true;
+    let hasRoom = true;
+    const line: Buffer[] = [];
+    for (const bytes of buffers) {
+      line.push(bytes);
+      if (bytes.at(-1) === newline) hasRoom = this.#writeChunk(line.splice(0));
+    }
+    return hasRoom;
+  }
+
+  /** Writes buffers as one HTTP chunk without copying them, because a client may parse each chunk as a message. */
+  #writeChunk(buffers: readonly Buffer[]): boolean {
+    const response = this.#response;
+    const { chunkedEncoding } = response;
+    if (buffers.length === 1) return this.#write(buffers[0]!);
+    const size = buffers.reduce((sum, { length }) => sum + length, 0);
+    const pieces = chunkedEncoding ? [`${size.toString(16)}\r\n`, ...buffers, "\r\n"] : buffers;
+    // Node.js would make a chunk of each write.
+    response.chunkedEncoding = false;
+    let hasRoom = true;
+    for (const piece of pieces) hasRoom = this.#write(piece);
+    response.chunkedEncoding = chunkedEncoding;
+    return hasRoom;
   }
 
   /** Returns false if the caller should wait for `onDrained`. */
@@ -241,6 +263,7 @@ const tooLong = new EtcdError(
   "etcdserver: the response is too long for JSON: read the range in pages, or use gRPC",
 );
 const headBytes = 5;
+const newline = 0x0a;
 /** The number of characters of a large response that are written per event loop iteration. */
 const textPerTurn = 262_144;
 const ignore = (): void => {};

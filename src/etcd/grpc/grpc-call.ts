@@ -113,8 +113,10 @@ export class GrpcCall implements StreamHandler, Call {
     return this.#stream.write(frames, from, to, isImmutable);
   }
 
-  sendRaw(bytes: Buffer): boolean {
-    return this.send(bytes, 0, bytes.length, true);
+  sendRaw(buffers: readonly Buffer[]): boolean {
+    let hasRoom = true;
+    for (const bytes of buffers) hasRoom = this.send(bytes, 0, bytes.length, true);
+    return hasRoom;
   }
 
   end(): void {

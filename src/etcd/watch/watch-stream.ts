@@ -88,17 +88,10 @@ export class WatchStream implements RequestStream {
    * up.
    */
   send(batch: ChangeBatch, watch: KeyWatch): boolean {
-    const { events } = this.#host;
-    const { id, eventOptions } = watch;
-    const isLarge = batch.parts !== undefined;
-    const buffers = isLarge
-      ? events.largeResponseOf(batch, id, eventOptions)
-      : events.framesOf(batch, id, eventOptions);
-    let isTaken = true;
-    for (const bytes of buffers) {
-      isTaken = isLarge ? this.#call.sendRaw(bytes) : this.#call.send(bytes, 0, bytes.length, true);
-      this.#unreadBytes = isTaken ? 0 : this.#unreadBytes + bytes.length;
-    }
+    const buffers = this.#host.events.responseOf(batch, watch.id, watch.eventOptions);
+    if (buffers.length === 0) return true;
+    const isTaken = this.#call.sendRaw(buffers);
+    this.#unreadBytes = isTaken ? 0 : buffers.reduce((sum, { length }) => sum + length, this.#unreadBytes);
     if (!isTaken) this.#paused.add(watch);
     return isTaken;
   }
