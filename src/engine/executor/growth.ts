@@ -7,6 +7,7 @@ import { signatureOf } from "../state/scripts/script-growth.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { recordLength, valueLength } from "../storage/memory/record.ts";
+import { kindOf, kinds } from "../storage/trees/head.ts";
 import { storedBytesAt } from "../structures/collections/size.ts";
 import type { CommandTable } from "./execution.ts";
 import { forEachQueued } from "./transaction.ts";
@@ -25,11 +26,16 @@ export class Growth {
   /** Whether a pending write moves values away from their keys. */
   #hasMoves = false;
   #hasScripts = false;
+  /** The memory that pending XREADGROUP commands add to streams. */
+  #deliveredBytes = 0;
   /**
-   * Marks, by hash, the keys that pending scripts may have made larger than predicted. A script can also write
-   * keys that it does not declare, so the keys of each later command that copies data are marked too.
+   * The bytes that pending writes may bring to a key from other keys, by hash of the key. They are `unknown` for
+   * the keys of a script. A script can also write keys that it does not declare, so the keys of each later command
+   * that copies data become `unknown` too.
    */
-  readonly #uncertainKeys = new Uint8Array(2 ** hashBits);
+  readonly #incomingBytes = new Float32Array(2 ** hashBits);
+  /** The indexes at which `#incomingBytes` is not 0. */
+  readonly #incomingHashes: number[] = [];
 
   constructor(state: State, table: CommandTable) {
     this.#state = state;
@@ -55,7 +61,9 @@ export class Growth {
     this.#requestBytes = 0;
     this.#largestBytes = 0;
     this.#hasMoves = false;
-    if (this.#hasScripts) this.#uncertainKeys.fill(0);
+    this.#deliveredBytes = 0;
+    for (const hash of this.#incomingHashes) this.#incomingBytes[hash] = 0;
+    this.#incomingHashes.length = 0;
     this.#hasScripts = false;
   }
 
@@ -85,10 +93,24 @@ export class Growth {
       case "xrestore":
         return this.#creates((args.to - args.from) * restoreFactor);
       case "copy":
+        if (isStreamAt(keyspace, args)) return unknown;
+        return this.#ofResult(command, args, keyspace, 1) + this.#deliveredBytes;
       case "bitop":
         return this.#ofResult(command, args, keyspace, 1);
-      case "xreadgroup":
-        return this.#ofDeliveries(command, args, keyspace);
+      case "xreadgroup": {
+        const bytes = this.#ofDeliveries(command, args, keyspace);
+        this.#deliveredBytes += bytes;
+        return bytes;
+      }
+      case "pfadd":
+        return this.#ofSketch(keyspace, args);
+      // The element can have any size.
+      case "lmove":
+      case "blmove":
+      case "rpoplpush":
+      case "brpoplpush":
+        this.#addIncoming(args, 2, unknown);
+        return 0;
       case "pfmerge":
       case "pfdebug":
         return this.#creates(denseSketchBytes);
@@ -97,6 +119,11 @@ export class Growth {
       case "move":
         this.#hasMoves = true;
         this.#creates(storedBytesAt(keyspace, args, 1));
+        this.#addIncoming(
+          args,
+          command.name === "move" ? 1 : 2,
+          isStreamAt(keyspace, args) ? unknown : this.#incomingAt(args, 1),
+        );
         return 0;
       case "function|load":
       case "function|restore":
@@ -125,34 +152,57 @@ export class Growth {
     return this.#creates(after * 1.125) - before;
   }
 
+  /** Estimates PFADD, which converts a sparse HyperLogLog to the dense encoding when it grows too long. */
+  #ofSketch(keyspace: Keyspace, args: Arguments): number {
+    const before = storedBytesAt(keyspace, args, 1);
+    // The requests that fill a shorter one reserve enough.
+    const mayConvert = before > limits.sparseSketchBytesMax / 2 && before <= limits.sparseSketchBytesMax;
+    return mayConvert ? this.#creates(denseSketchBytes) : 0;
+  }
+
   /** Estimates a command that stores up to `factor` times the size of the keys that it reads. */
   #ofResult(command: Command, args: Arguments, keyspace: Keyspace, factor: number): number {
     let storedBytes = 0;
-    let pendingBytes = this.#requestBytes;
+    let pendingBytes = 0;
+    let hasIncoming = false;
+    const targets: number[] = [];
     for (const spec of keySpecsOf(command)) {
       for (const at of keyPositions(spec, args, 0) ?? []) {
-        const isUncertain = this.#hasScripts && (this.#markUncertain(args, at) || this.#hasMoves);
-        if (spec.use.startsWith("OW")) continue;
-        if (isUncertain) return unknown;
+        if (spec.use.startsWith("OW")) {
+          targets.push(at);
+          continue;
+        }
+        const incomingBytes = this.#incomingAt(args, at);
+        if (incomingBytes === unknown || (this.#hasScripts && this.#hasMoves)) return unknown;
+        if (this.#hasScripts) this.#addIncoming(args, at, unknown);
+        hasIncoming ||= incomingBytes > 0;
         storedBytes += storedBytesAt(keyspace, args, at);
-        pendingBytes += this.#largestBytes;
+        pendingBytes += Math.max(this.#largestBytes, incomingBytes);
       }
     }
-    return factor * (this.#creates(storedBytes) + pendingBytes);
+    const bytes = this.#creates(storedBytes) + pendingBytes;
+    for (const at of targets) this.#addIncoming(args, at, this.#hasScripts ? unknown : bytes);
+    // Incoming bytes exclude the factor, which would otherwise compound along a chain of results.
+    return (hasIncoming ? resultFactor : factor) * (bytes + this.#requestBytes);
   }
 
-  /** Estimates the pending entries that XREADGROUP creates. */
+  /** Estimates the consumers and pending entries that XREADGROUP creates. */
   #ofDeliveries(command: Command, args: Arguments, keyspace: Keyspace): number {
     let count = 0;
+    let nameBytes = 0;
     let at = 1;
-    for (; at + 1 < args.count && !args.is(at, "streams"); at += args.is(at, "group") ? 3 : 1)
+    for (; at + 2 < args.count && !args.is(at, "streams"); at += args.is(at, "group") ? 3 : 1) {
       if (args.is(at, "count")) count = Number(args.integer(at + 1) ?? 0);
-    if (count > 0) return (count * pendingEntryBytes * Math.max(args.count - at - 1, 0)) / 2;
+      else if (args.is(at, "group")) nameBytes = args.lengthOf(at + 2);
+    }
+    const streams = Math.max(args.count - at - 1, 0) / 2;
+    const consumerBytes = streams * nameBytes * consumerNameFactor;
+    if (count > 0) return consumerBytes + streams * count * pendingEntryBytes;
     const largestBytes = this.#largestBytes;
     const bytes = this.#ofResult(command, args, keyspace, resultFactor);
     // The stream is not copied, so later estimates need not assume a value of its size.
     this.#largestBytes = largestBytes;
-    return bytes;
+    return consumerBytes + bytes;
   }
 
   #ofScript(command: Command, args: Arguments, keyspace: Keyspace): number {
@@ -165,19 +215,22 @@ export class Growth {
       return 0;
     this.#hasScripts = true;
     const keysEnd = Math.min(at + 3 + parseKeyCount(args, at + 2), args.count);
-    for (let i = at + 3; i < keysEnd; i++) this.#markUncertain(args, i);
+    for (let i = at + 3; i < keysEnd; i++) this.#addIncoming(args, i, unknown);
     this.#creates(bytes);
     return this.#largestBytes;
   }
 
-  /** Adds a key to `#uncertainKeys`, and returns whether it may have been there already. */
-  #markUncertain({ bytes, start, end }: Arguments, index: number): boolean {
-    let hash = 0;
-    for (let i = start[index]!; i < end[index]!; i++) hash = Math.imul(hash + bytes[i]!, 0x9e3779b1);
-    const slot = hash >>> (32 - hashBits);
-    const wasMarked = this.#uncertainKeys[slot] === 1;
-    this.#uncertainKeys[slot] = 1;
-    return wasMarked;
+  #incomingAt(args: Arguments, index: number): number {
+    return this.#incomingBytes[hashOfKey(args, index)]!;
+  }
+
+  /** Records that a pending write may replace the value of the key at `index` with `bytes` from other keys. */
+  #addIncoming(args: Arguments, index: number, bytes: number): void {
+    const hash = hashOfKey(args, index);
+    const before = this.#incomingBytes[hash]!;
+    if (bytes <= before) return;
+    if (before === 0) this.#incomingHashes.push(hash);
+    this.#incomingBytes[hash] = bytes;
   }
 
   /** Records that a pending write may create a value of this size, and returns the size. */
@@ -185,6 +238,18 @@ export class Growth {
     if (bytes > this.#largestBytes) this.#largestBytes = bytes;
     return bytes;
   }
+}
+
+function hashOfKey({ bytes, start, end }: Arguments, index: number): number {
+  let hash = 0;
+  for (let i = start[index]!; i < end[index]!; i++) hash = Math.imul(hash + bytes[i]!, 0x9e3779b1);
+  return hash >>> (32 - hashBits);
+}
+
+/** Whether the first key holds a stream. Its size is only sampled, and so can miss large entries and names. */
+function isStreamAt(keyspace: Keyspace, { bytes, start, end }: Arguments): boolean {
+  const handle = keyspace.peek(bytes, start[1]!, end[1]!);
+  return handle !== 0 && kindOf(keyspace.arena, handle) === kinds.stream;
 }
 
 /** Returns the offset in bytes after the last field that BITFIELD writes. */
@@ -208,5 +273,7 @@ const restoreFactor = 128;
 const resultFactor = 4;
 /** The rows of a pending entry in the indexes of its group and its consumer. */
 const pendingEntryBytes = 128;
+/** A stream stores a consumer's name in two rows, and may repeat it in an inner node. */
+const consumerNameFactor = 3;
 /** The slot of a HyperLogLog in the dense encoding. */
 const denseSketchBytes = 13_312;

@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { argumentsOf, commandOf, newestClient } from "../../../test/support/engine/harness.ts";
+import { Growth } from "./growth.ts";
+import { requestGrowth } from "./write-memory.ts";
+
+const times = (length: number, text: (i: number) => string): string[] =>
+  Array.from({ length }, (_, i) => text(i));
+const list = (length: number, text: (i: number) => string): string => times(length, text).join(" ");
+const copies = (key: string): string[] => times(40, (i) => `COPY ${key} copy${i}`);
+const large = "v".repeat(500_000);
+const entries = (count: number): string[] => times(count, () => "XADD a * f 1");
+const unevenStream = [...entries(2_000), `XADD a * f ${large}`, ...entries(500)];
+const groups = (count: number): string[] => times(count, (i) => `XGROUP CREATE a g${i} 0`);
+const deliveries = (count: number): string[] => times(count, (i) => `XREADGROUP GROUP g${i} c STREAMS a >`);
+
+/** Commands that have been applied, and a pipeline that stores much more than the size of its requests. */
+const loads: Readonly<Record<string, readonly [applied: string[], pipeline: string[]]>> = {
+  "copies of an element that LMOVE moves": [[`RPUSH a ${large}`], ["LMOVE a b LEFT LEFT", ...copies("b")]],
+  "copies of an element that moves twice": [
+    [`RPUSH a ${large}`],
+    ["RPOPLPUSH a b", "RENAME b c", ...copies("c")],
+  ],
+  "copies of a union of copies": [
+    times(20, (i) => `SADD a${i} ${i}${large.slice(0, 25_000)}`),
+    [...times(20, (i) => `COPY a${i} b${i}`), `SUNIONSTORE c ${list(20, (i) => `b${i}`)}`, ...copies("c")],
+  ],
+  "copies of a sorted set made from a set": [
+    [`SADD a ${list(15_000, String)}`],
+    ["ZUNIONSTORE b 1 a WEIGHTS 0.1", ...copies("b")],
+  ],
+  "copies of a stream with one large entry": [unevenStream, copies("a")],
+  "copies of a renamed stream": [unevenStream, ["RENAME a b", ...copies("b")]],
+  "copies of a new stream with pending entries": [
+    [],
+    [...entries(200), ...groups(30), ...deliveries(30), ...copies("a")],
+  ],
+  "a long consumer name in many streams": [
+    times(200, (i) => (i < 100 ? `XADD s${i} * f 1` : `XGROUP CREATE s${i - 100} g 0`)),
+    times(
+      10,
+      (i) =>
+        `XREADGROUP GROUP g ${i}${large.slice(0, 10_000)} COUNT 1 STREAMS ${list(100, (s) => `s${s}`)} ${list(100, () => "0")}`,
+    ),
+  ],
+  "HyperLogLogs that become dense": [
+    [`PFADD a ${list(1_640, String)}`, ...times(1_500, (i) => `COPY a h${i}`)],
+    times(1_500, (i) => `PFADD h${i} ${list(50, (n) => `x${n}`)}`),
+  ],
+};
+
+/** Memory is allocated in pages of 1 MiB, one or more for each size class. */
+const roundingBytes = 4 * 2 ** 20;
+
+for (const [name, [applied, pipeline]] of Object.entries(loads))
+  test(`reservations cover ${name}`, () => {
+    const client = newestClient();
+    const { engine } = client;
+    const growth = new Growth(engine, engine.executor.table);
+    const apply = (lines: string[]): void => {
+      for (const line of lines) assert.doesNotMatch(client.run(...line.split(" ")), /^-/);
+    };
+    apply(applied);
+    let pending: string[] = [];
+    let reserved = 0;
+    for (const [i, line] of pipeline.entries()) {
+      const words = line.split(" ");
+      const args = argumentsOf(words);
+      const bytes = growth.add(commandOf(words), args, 0) + requestGrowth(args);
+      if (Number.isFinite(bytes) && i < pipeline.length - 1) {
+        pending.push(line);
+        reserved += bytes;
+        continue;
+      }
+      // Later writes wait for a command without an estimate, so only that command may exceed the limit.
+      const before = engine.residentBytes;
+      apply(pending);
+      const added = engine.residentBytes - before;
+      assert.ok(added <= reserved + roundingBytes, `added ${added} bytes, reserved ${reserved}`);
+      apply([line]);
+      growth.reset();
+      pending = [];
+      reserved = 0;
+    }
+  });
+
+test("commands that build on each other's small results reserve little", () => {
+  const client = newestClient();
+  const growth = new Growth(client.engine, client.engine.executor.table);
+  for (const line of ["ZADD a 1 m", "XGROUP CREATE s g 0 MKSTREAM"]) client.run(...line.split(" "));
+  for (let i = 0; i < 100; i++)
+    for (const line of [
+      "ZUNIONSTORE next 2 total a",
+      "RENAME next total",
+      "LMOVE jobs active LEFT LEFT",
+      "XREADGROUP GROUP g c STREAMS s >",
+    ]) {
+      const words = line.split(" ");
+      assert.ok(growth.add(commandOf(words), argumentsOf(words), 0) < 200_000, line);
+    }
+});
