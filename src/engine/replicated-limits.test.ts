@@ -103,3 +103,32 @@ test("DUMP and RESTORE of a string may use an eighth of the container, except in
   client.run("SETRANGE", "a", 32 * MiB, "x");
   assert.match(client.run("DUMP", "a"), /TOO_LARGE/);
 });
+
+test("a stream is copied although its first entries suggest a size above the budget", () => {
+  const client = smallClient();
+  client.run("XADD", "a", "*", "f", Buffer.alloc(4 * MiB));
+  for (let i = 0; i < 200; i++) client.run("XADD", "a", "*", "f", Buffer.alloc(5_000));
+  assert.equal(client.run("COPY", "a", "b"), "1");
+  assert.deepEqual(client.transaction(["MOVE", "b", 1]), ["1"]);
+  for (let i = 0; i < 12; i++) client.run("XADD", "a", "*", "f", Buffer.alloc(4 * MiB));
+  assert.match(client.run("COPY", "a", "c"), /TOO_LARGE COPY needs more/);
+});
+
+test("an error recommends more memory if a member has lowered the limit", () => {
+  const client = smallClient();
+  client.run("SETRANGE", "a", 33 * MiB, "x");
+  client.run("HSET", "h", "f", Buffer.alloc(MiB));
+  client.run("RPUSH", "l", "a");
+  for (const words of [
+    ["MGET", "a"],
+    ["DUMP", "a"],
+    ["HRANDFIELD", "h", -40, "WITHVALUES"],
+    ["SORT", "l", "BY", "*", "ALPHA"],
+    ["SUNION", ...Array(20_000).fill("s")],
+    ["EVAL", "return #('x'):rep(4e7)", 0],
+    ["EVAL", " ".repeat(2e6), 0],
+  ])
+    assert.match(client.run(...words), /TOO_LARGE .*, or give the members more memory$/, words[0]);
+  report(client, "n1", "");
+  assert.match(client.run("MGET", ...Array(16).fill("a")), /it may answer \d+$/);
+});

@@ -105,6 +105,13 @@ export function limitsOf(version: number): ReplicatedLimits {
   return rulesAt(version).generalLimits ? currentLimits : earlierLimits;
 }
 
+/** Returns the end of an error about a limit: advice if the memory of a member has lowered it, otherwise "". */
+export function orMoreMemory(current: ReplicatedLimits, name: BudgetName): string {
+  return current !== earlierLimits && current[name] < currentLimits[name]
+    ? ", or give the members more memory"
+    : "";
+}
+
 /** Returns the limits of `introducedIn.memoryBudgets` for a cluster whose smallest member has this memory. */
 export function limitsWithin({ processBytes, heapBytes }: MemberMemory): ReplicatedLimits {
   const bytes = Math.max(processBytes, budgetedBytesMin);

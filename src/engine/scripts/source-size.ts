@@ -3,6 +3,7 @@ import { LuaError } from "../../lua/error.ts";
 import { endOfText, Lexer } from "../../lua/syntax/lexer.ts";
 import { stepsPerCompiledByte } from "../costs.ts";
 import type { Execution } from "../executor/execution.ts";
+import { orMoreMemory } from "../replicated-limits.ts";
 
 /**
  * Returns the error for the source of a script or library that is too large to compile, or "". The memory budget
@@ -14,10 +15,13 @@ export function oversizedSource(x: Execution, what: "script" | "library", text: 
   const bytesMax = x.state.settings.hasBudgets
     ? Math.min(limits.scriptBytesMax, budget * bytesPerTokenMax)
     : budget;
-  if (text.length > bytesMax) return `TOO_LARGE a ${what} may have ${bytesMax} bytes`;
+  const remedy = orMoreMemory(x.state.limits, "scriptBytesMax");
+  const advice = remedy && `: pass data as arguments${remedy}`;
+  if (text.length > bytesMax)
+    return `TOO_LARGE a ${what} may have ${bytesMax} bytes${bytesMax < limits.scriptBytesMax ? advice : ""}`;
   x.work += Math.ceil(stepsPerCompiledByte / 4) * text.length;
   return hasMoreTokens(text, budget)
-    ? `TOO_LARGE the memory of the smallest member allows a ${what} of ${budget} tokens: pass data as arguments`
+    ? `TOO_LARGE the memory of the smallest member allows a ${what} of ${budget} tokens${advice}`
     : "";
 }
 

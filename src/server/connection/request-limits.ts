@@ -20,10 +20,10 @@ export function oversizedRequest(
   { elementBytesMax, settings }: Replica["store"],
 ): string {
   if (args.count > settings.limits.argumentsMax)
-    return `TOO_LARGE the memory of the smallest member allows ${settings.limits.argumentsMax} arguments: split the command`;
+    return `TOO_LARGE the memory of the smallest member allows ${settings.limits.argumentsMax} arguments: split the command, or give the members more memory`;
   // A message is copied for the other members, and the arguments of a script become strings.
   if (3 * (args.to - args.from) > settings.limits.workingBytesMax && (command.publishes || command.script))
-    return `TOO_LARGE the memory of the smallest member allows ${Math.floor(settings.limits.workingBytesMax / 3)} bytes for '${command.fullName}': split the command`;
+    return `TOO_LARGE the memory of the smallest member allows ${Math.floor(settings.limits.workingBytesMax / 3)} bytes for '${command.fullName}': split the command, or give the members more memory`;
   if (command.isWrite && hasLongKey(command, args)) return keyTooLong;
   if (command.route !== "local" || args.to - args.from <= limits.keyBytesMax) return "";
   const isPubSub = command.group === "pubsub";

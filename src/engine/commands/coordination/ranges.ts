@@ -2,6 +2,7 @@ import { writeKeyStateFromRange } from "../../../protocol/key-state.ts";
 import { stepsPerLookup, stepsPerWalkedKey } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { orMoreMemory } from "../../replicated-limits.ts";
 import {
   countKeys,
   countKeysAt,
@@ -93,7 +94,9 @@ function range(x: Execution): void {
     return;
   }
   if (scratch.bulkBytes > x.state.limits.listingBytesMax) {
-    out.error(`TOO_LARGE RANGE would answer more than ${x.state.limits.listingBytesMax} bytes, use LIMIT`);
+    out.error(
+      `TOO_LARGE RANGE would answer more than ${x.state.limits.listingBytesMax} bytes, use LIMIT${orMoreMemory(x.state.limits, "listingBytesMax")}`,
+    );
     return;
   }
   if (answer === "full") {

@@ -5,6 +5,7 @@ import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
+import { orMoreMemory } from "../../replicated-limits.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
@@ -151,10 +152,10 @@ export class DumpSize {
 }
 
 /** The error for a value that exceeds a limit of DUMP and RESTORE. `accepted` describes that limit. */
-export function tooLarge({ command }: Execution, accepted: string): KvorumError {
+export function tooLarge({ command, state }: Execution, accepted: string): KvorumError {
   return new KvorumError(
     "TOO_LARGE",
-    `${command.name.toUpperCase()} takes ${accepted}: copy this one in parts`,
+    `${command.name.toUpperCase()} takes ${accepted}: copy this one in parts${orMoreMemory(state.limits, "dumpBytesMax")}`,
   );
 }
 

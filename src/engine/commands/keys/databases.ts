@@ -7,7 +7,7 @@ import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { countOf, isTree } from "../../storage/trees/head.ts";
+import { countOf, isTree, kindOf, kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
@@ -104,7 +104,12 @@ function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeC
 function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeof finishCopy): void {
   const { keyspace } = x;
   const count = isTree(keyspace.arena, source) ? countOf(keyspace.arena, source) : 0;
-  const bytes = treeBytesOf(keyspace, source);
+  let bytes = treeBytesOf(keyspace, source);
+  // The size of a stream is extrapolated from its first entries, which is too imprecise to reject it.
+  if (bytes > x.state.limits.workingBytesMax && kindOf(keyspace.arena, source) === kinds.stream) {
+    x.work += count * stepsPerElement;
+    bytes = treeBytesOf(keyspace, source, count);
+  }
   if (refusesMemory(x, bytes)) return;
   x.work += count * stepsPerElement + bytes;
   if (count > 0 && abortIfOutOfWork(x)) return;

@@ -6,6 +6,7 @@ import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
 import type { RetryJob } from "../../executor/long/job.ts";
 import { runJob } from "../../executor/long/runner.ts";
+import { orMoreMemory } from "../../replicated-limits.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -259,7 +260,7 @@ function* collect(x: Execution, count: number, read: Read, budget: Budget): Step
 }
 
 function tooManyBytes(x: Execution): string {
-  return `TOO_LARGE SORT may read ${x.state.limits.multipliedBytesMax} bytes through BY or GET: sort fewer elements`;
+  return `TOO_LARGE SORT may read ${x.state.limits.multipliedBytesMax} bytes through BY or GET: sort fewer elements${orMoreMemory(x.state.limits, "multipliedBytesMax")}`;
 }
 
 function readOptions(x: Execution): SortOptions | undefined {

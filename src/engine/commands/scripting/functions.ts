@@ -23,7 +23,12 @@ import { client } from "../../scripts/redis-library.ts";
 import { rulesOf, scriptMemoryOf } from "../../scripts/rules.ts";
 import { messageOf, refusesArguments, runScript } from "../../scripts/run-script.ts";
 import { oversizedSource } from "../../scripts/source-size.ts";
-import { type FunctionInfo, type Library, metadataBytesOf } from "../../state/scripts/functions.ts";
+import {
+  type FunctionInfo,
+  type Library,
+  metadataBytesOf,
+  tooManyLibraries,
+} from "../../state/scripts/functions.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { isTooRecent, recentPayloadAt } from "../dump/recent-payloads.ts";
 import { readPattern } from "../keys/key-walk.ts";
@@ -367,8 +372,7 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
     (sum, library) => sum + library.bytes,
     0,
   );
-  if (bytes + keptBytes > x.state.limits.scriptsBytesMax)
-    return `TOO_LARGE all libraries of functions may have ${x.state.limits.scriptsBytesMax} bytes`;
+  if (bytes + keptBytes > x.state.limits.scriptsBytesMax) return tooManyLibraries(x.state.limits);
   for (const library of remaining) metadataBytes += metadataBytesOf(library.functions);
   if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata(x);
   if (policy === "flush") functions.flush();

@@ -1,4 +1,5 @@
 import type { Execution } from "../../executor/execution.ts";
+import { orMoreMemory } from "../../replicated-limits.ts";
 import { readCount } from "./arguments.ts";
 import { rejectSyntax } from "./errors.ts";
 
@@ -7,7 +8,7 @@ export function refusesCombinedKeys({ state, command, out }: Execution, keys: nu
   if (keys <= state.limits.combinedKeysMax) return false;
   const name = command.name.toUpperCase();
   out.error(
-    `TOO_LARGE ${name} may combine ${state.limits.combinedKeysMax} keys: store partial results and combine those`,
+    `TOO_LARGE ${name} may combine ${state.limits.combinedKeysMax} keys: store partial results and combine those${orMoreMemory(state.limits, "combinedKeysMax")}`,
   );
   return true;
 }

@@ -1,6 +1,7 @@
 import { stepsPerElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
+import { orMoreMemory } from "../../replicated-limits.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
@@ -92,7 +93,7 @@ export class ElementReply {
 const present = new Span();
 
 export function tooLong(x: Execution, advice: string): string {
-  return `TOO_LARGE ${x.command.name.toUpperCase()} would answer more than ${x.state.limits.listingBytesMax} bytes, ${advice}`;
+  return `TOO_LARGE ${x.command.name.toUpperCase()} would answer more than ${x.state.limits.listingBytesMax} bytes, ${advice}${orMoreMemory(x.state.limits, "listingBytesMax")}`;
 }
 
 /** The maximum bytes of RESP framing around one element of a reply. */

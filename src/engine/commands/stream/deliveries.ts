@@ -11,6 +11,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { isOutOfWork } from "../../executor/work.ts";
+import { orMoreMemory } from "../../replicated-limits.ts";
 import { groupAt, groupClaimers, groupReaders, type Shares } from "../../state/waiters/waiter.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
@@ -167,7 +168,7 @@ function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>)
     return true;
   }
   x.out.error(
-    `TOO_LARGE the group and consumer names may have ${x.state.limits.multipliedBytesMax} bytes in all streams together: use shorter names or fewer streams`,
+    `TOO_LARGE the group and consumer names may have ${x.state.limits.multipliedBytesMax} bytes in all streams together: use shorter names or fewer streams${orMoreMemory(x.state.limits, "multipliedBytesMax")}`,
   );
   return false;
 }
@@ -346,7 +347,9 @@ function canRedeliver(
     if (entries > streamListingMax || bytes > listingBytesMax || isOutOfWork(x)) {
       const mostEntries = Number.isFinite(streamListingMax) ? `${streamListingMax} pending entries or ` : "";
       const most = `${mostEntries}${listingBytesMax} bytes`;
-      x.out.error(`TOO_LARGE XREADGROUP would answer more than ${most}, use COUNT`);
+      x.out.error(
+        `TOO_LARGE XREADGROUP would answer more than ${most}, use COUNT${orMoreMemory(x.state.limits, "listingBytesMax")}`,
+      );
       return false;
     }
   }

@@ -2,6 +2,7 @@ import type { Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { orMoreMemory } from "../../replicated-limits.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { readKey, readString } from "../shared/lookup.ts";
@@ -39,7 +40,10 @@ function mget(x: Execution): void {
   }
   const limit = x.state.rules.longArguments ? x.state.limits.mgetBytesMax : x.state.valueBytesMax;
   if (bytes > limit) {
-    x.out.error(`TOO_LARGE MGET would answer ${bytes} bytes, it may answer ${limit}`);
+    const advice = orMoreMemory(x.state.limits, "mgetBytesMax");
+    x.out.error(
+      `TOO_LARGE MGET would answer ${bytes} bytes, it may answer ${limit}${advice && `: ask for fewer keys${advice}`}`,
+    );
     return;
   }
   x.out.expects(copied + bulkHeaderBytes * count);

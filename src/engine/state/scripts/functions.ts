@@ -1,4 +1,4 @@
-import type { ReplicatedLimits } from "../../replicated-limits.ts";
+import { orMoreMemory, type ReplicatedLimits } from "../../replicated-limits.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -91,7 +91,7 @@ export class Functions {
     });
     if (taken !== undefined) return `ERR Function ${taken.name} already exists`;
     if (this.#bytes - (replaced?.bytes ?? 0) + bytes <= this.#state.limits.scriptsBytesMax) return "";
-    return `TOO_LARGE all libraries of functions may have ${this.#state.limits.scriptsBytesMax} bytes`;
+    return tooManyLibraries(this.#state.limits);
   }
 
   /** Adds a library, replacing one with the same name, and returns it. */
@@ -159,3 +159,9 @@ function keyOf(name: string): RowKey {
 const row: RowKey = new RowKey();
 const value: RowKey = new RowKey();
 const found: Span = new Span();
+
+/** The error for libraries that exceed their total size. */
+export function tooManyLibraries(current: ReplicatedLimits): string {
+  const advice = orMoreMemory(current, "scriptsBytesMax");
+  return `TOO_LARGE all libraries of functions may have ${current.scriptsBytesMax} bytes${advice && `: delete some${advice}`}`;
+}

@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { noteAllocation } from "../../../base/memory/allocations.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerCompiledByte, stepsPerGeneratedByte, stepsPerMs } from "../../costs.ts";
-import { limitsOf, type ReplicatedLimits } from "../../replicated-limits.ts";
+import { limitsOf, orMoreMemory, type ReplicatedLimits } from "../../replicated-limits.ts";
 import { pageBytes } from "../../storage/memory/pages.ts";
 import { overGrowthLimit, overMaxmemory } from "./growth-limit.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
@@ -196,7 +196,7 @@ export class TransactionBudget {
   abortScript(name: string, steps: number, memory?: string): void {
     this.#aborted = [name, steps];
     if (memory !== undefined)
-      this.error ||= `TOO_LARGE the script uses more than ${memory}: ${undone}. Split its work`;
+      this.error ||= `TOO_LARGE the script uses more than ${memory}: ${undone}. Split its work${orMoreMemory(this.#state.limits, "scriptMemoryBytesMax")}`;
     else if (steps === penaltyLimitMs * stepsPerMs && this.#time.isPenalized(name, this.#now, this.#isRead))
       this.error = penaltyError;
     else this.error ||= this.#timeError("script", this.#limitMs);

@@ -8,11 +8,11 @@ import { rowBytesOf } from "../streams/size.ts";
  * An estimate of the bytes that the nodes of a large collection or stream take; 0 for other values. All
  * members get the same number, although their actual allocations differ.
  */
-export function treeBytesOf(keyspace: Keyspace, handle: number): number {
+export function treeBytesOf(keyspace: Keyspace, handle: number, streamSamples?: number): number {
   const { arena } = keyspace;
   if (!isTree(arena, handle)) return 0;
   const kind = kindOf(arena, handle);
-  if (kind === kinds.stream) return rowBytesOf(keyspace, handle);
+  if (kind === kinds.stream) return rowBytesOf(keyspace, handle, streamSamples);
   const items = itemBytesOf(arena, handle);
   const second = kind === kinds.zset ? items + countOf(arena, handle) * moreBytesByHash : 0;
   return Math.ceil((items + second) * nodeBytesPerItemByte);

@@ -6,9 +6,9 @@ import { Stream } from "./stream.ts";
 
 /**
  * An estimate of the bytes that a stream's rows would take if newly allocated; the actual slots differ
- * between members. Samples a few blocks and extrapolates.
+ * between members. Reads `samples` blocks and extrapolates.
  */
-export function rowBytesOf(keyspace: Keyspace, handle: number): number {
+export function rowBytesOf(keyspace: Keyspace, handle: number, samples: number = defaultSamples): number {
   stream.openRecord(keyspace, handle);
   const { tree } = stream;
   const others = stream.rowsBefore(blocksPart);
@@ -34,7 +34,7 @@ const blockOverheadBytes = 60;
 /** Estimated bytes per row other than a block: the average of a pending entry's two rows. */
 const bytesPerRow = 40;
 /** The number of blocks that MEMORY USAGE samples, as in Redis. */
-const samples = 5;
+const defaultSamples = 5;
 
 const stream: Stream = new Stream();
 const block: Block = new Block();
