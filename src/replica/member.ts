@@ -127,7 +127,8 @@ export class Member implements Replica, Administration {
     const isWrite = command.isLogged || mayWait(command, args);
     const { held } = this.#pipeline;
     const wasHeld = held.has(origin);
-    if (wasHeld && held.followsFailure(origin) && (isWrite || !this.#reads.isLocal(request)))
+    const followsFailure = wasHeld && held.followsFailure(origin);
+    if (followsFailure && (isWrite || !(this.#reads.isLocal(request) || held.mayRead(request, this.#reads))))
       return this.#holdOrTimeOut(origin);
     activity.begin();
     try {
@@ -135,6 +136,8 @@ export class Member implements Replica, Administration {
       // A queued command causes Raft input, which shows the liveness thread that this thread is not blocked.
       // Other commands need ticks for that.
       if (verdict !== LATER) this.#ticker.wake();
+      // A time-sliced read gets FULL without any backpressure.
+      if (verdict === FULL && followsFailure && !this.#pipeline.queue.isFull) return FULL;
       if (verdict === FULL) return this.#holdOrTimeOut(origin);
       if (wasHeld) held.accepted(origin);
       return verdict;

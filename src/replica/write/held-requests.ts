@@ -1,5 +1,6 @@
 import type { Clock } from "../../platform/clock.ts";
-import type { HeldClient, PauseStats } from "../contract.ts";
+import { type CallTarget, catchUp } from "../caller.ts";
+import type { HeldClient, PauseStats, Request } from "../contract.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface HeldRequestsParts {
@@ -8,6 +9,14 @@ export interface HeldRequestsParts {
   readonly pauses: Pick<PauseStats, "extend">;
   /** Returns the age at which a request times out. */
   readonly timeoutMs: () => number;
+}
+
+interface Held {
+  /** When the client was first and last held, in monotonic ms. */
+  readonly sinceMs: number;
+  lastMs: number;
+  /** The state of the read that tests whether this client's reads can succeed. */
+  probe?: "pending" | "passed" | "failed";
 }
 
 /** The interval at which held clients submit their request again, to get its error once it has timed out. */
@@ -21,8 +30,7 @@ const forgetMs = 3 * retryMs;
  */
 export class HeldRequests {
   readonly #parts: HeldRequestsParts;
-  /** When each client was first and last held, in monotonic ms. */
-  readonly #clients = new Map<HeldClient, { readonly sinceMs: number; lastMs: number }>();
+  readonly #clients = new Map<HeldClient, Held>();
   #retriedMs = 0;
 
   constructor(parts: HeldRequestsParts) {
@@ -50,6 +58,21 @@ export class HeldRequests {
   followsFailure(client: HeldClient): boolean {
     const { queue } = this.#parts;
     return queue.isFailing && this.#clients.get(client)!.sinceMs < queue.failedMs;
+  }
+
+  /**
+   * Whether a client that `followsFailure` may read again. Reads can work while writes do not, so this starts a
+   * read with the same consistency, for which the client does not wait.
+   */
+  mayRead({ origin, readMode, readQuorum, readLagMs }: Request, target: CallTarget): boolean {
+    const held = this.#clients.get(origin)!;
+    if (held.probe === undefined || held.probe === "failed") {
+      held.probe = "pending";
+      void catchUp(target, { readMode, readQuorum, readLagMs }).then((error) => {
+        held.probe = error === "" ? "passed" : "failed";
+      });
+    }
+    return held.probe === "passed";
   }
 
   /** Called when a held client's request is accepted. Until a write completes, its pipeline keeps its deadline. */
