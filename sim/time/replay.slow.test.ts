@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
+import type { Engine } from "../../src/engine/engine.ts";
 import { CatchUp } from "../../src/replica/snapshots/catch-up.ts";
 import { testSize } from "../../test/support/test-size.ts";
 import { SlowScripts } from "./slow-scripts.ts";
@@ -49,3 +51,31 @@ test("another client's script does not wait for the end of a pipeline", async ()
   });
   assert.deepEqual(violations, []);
 });
+
+for (let seed = 1; seed <= testSize(3, 30); seed++)
+  test(`interrupted pipelines continue in order after the leader has crashed, seed ${seed}`, async (t) => {
+    const { entryScriptMsMax } = limits;
+    Object.assign(limits, { entryScriptMsMax: 0 });
+    t.after(() => Object.assign(limits, { entryScriptMsMax }));
+    const cluster = new TimedCluster(seed);
+    const { nodes, random } = cluster;
+    const violations = await cluster.run(async () => {
+      const followers = nodes.filter(({ member }) => !member!.leads);
+      const pipelines = followers.map((node) => {
+        const increment = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", node.id];
+        const commands = Array.from({ length: calls }, () => [
+          random.pick([increment, ["INCR", node.id]]),
+          ["GET", node.id],
+        ]);
+        return cluster.pipeline(node, commands.flat());
+      });
+      const { sessions } = followers[0]!.member!.deadlines as Engine;
+      while (!sessions.hasInterruptions) await cluster.pause(0.1);
+      await cluster.crashLeader(1_000);
+      const expected = Array.from({ length: calls }, (_, i) => [i + 1, `${i + 1}`]).flat();
+      for (const replies of pipelines) assert.deepEqual(await replies, expected);
+      for (const node of nodes)
+        for (const { id } of followers) assert.equal(await cluster.call(node, "GET", id), `${calls}`);
+    });
+    assert.deepEqual(violations, []);
+  });

@@ -492,6 +492,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   #prepareForward(): boolean {
     const { waiting } = this;
     if (this.#outages.isTakingOver) return false;
+    // A batch that has to be appended again may contain a disconnect.
+    if (this.consensus.leads && this.#proposer.numbering.next !== undefined) return false;
     if (!waiting.mustPrecedeForwards || !this.consensus.leads) return true;
     waiting.departures.report();
     this.#proposer.run(false);

@@ -174,7 +174,14 @@ test("a running node stops applying at the first entry of a later engine version
     skipped: [],
     queue: new WriteQueue(systemClock, () => {}),
     quorums: { isHeld: () => true, isBeyond: () => false },
-    numbering: { find: () => undefined, settled() {}, rejected() {}, drop: () => [], opened() {} },
+    numbering: {
+      find: () => undefined,
+      settled() {},
+      rejected() {},
+      interrupted() {},
+      drop: () => [],
+      opened() {},
+    },
     listener: { batchApplied() {}, configurationApplied() {}, slotsFrozen: () => false, progressed() {} },
     failures: { applyFailed: assert.fail, failed: (error) => failures.push(error) },
   });

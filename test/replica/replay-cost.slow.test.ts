@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { stepsPerMs } from "../../src/engine/costs.ts";
 import { Executor } from "../../src/engine/executor/executor.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { systemClock } from "../../src/platform/clock.ts";
@@ -17,7 +18,7 @@ const replayMsMax = 6_500;
 async function start(t: TestContext, ...ids: string[]) {
   const spent = new Map<Executor, number>();
   const periodic: (() => void)[] = [];
-  const speed = { isSlow: true };
+  const speed = { isSlow: true, isCounted: false };
   let elapsedMs = 0;
   const { execute } = Executor.prototype;
   const { monotonicMs, wallMs, every } = MortalClock.prototype;
@@ -27,6 +28,7 @@ async function start(t: TestContext, ...ids: string[]) {
       elapsedMs += scriptMs;
       for (const task of periodic) task();
     }
+    if (command.name === "eval" && speed.isSlow && speed.isCounted) this.scriptSteps += scriptMs * stepsPerMs;
     return execute.call(this, command, ...rest);
   };
   MortalClock.prototype.monotonicMs = () => systemClock.monotonicMs() + elapsedMs;
@@ -86,6 +88,19 @@ test("a restart in the middle of a burst of scripts replays a bounded amount of 
   await replies[calls / 2];
   cluster.kill("n1");
   assertBounded(await cluster.startNode("n1"));
+});
+
+test("a restart replays a bounded amount of work after fast scripts have become slow", async (t) => {
+  const { cluster, leader, assertBounded, speed } = await start(t);
+  speed.isSlow = false;
+  await Promise.all(Array.from({ length: calls }, () => runScripts(leader, 1)));
+  Object.assign(speed, { isSlow: true, isCounted: true });
+  const replies = Array.from({ length: calls }, () => runScripts(leader, 1));
+  await replies[calls / 2];
+  cluster.kill("n1");
+  const node = await cluster.startNode("n1");
+  assertBounded(node);
+  assert.ok(Number((await node.client().call("INCRBY", "n", "0")).slice(1)) > 1.5 * calls);
 });
 
 for (const absence of ["a crash", "a partition", "a crash of both members"])

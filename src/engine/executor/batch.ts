@@ -41,7 +41,7 @@ export function encodeEntry(timeMs: number, { bytes, from, to }: Arguments): Buf
   return payload;
 }
 
-/** Builds the SESSION BATCH command that starts a numbered batch. Its database byte is ignored. */
+/** Builds the SESSION BATCH command that starts a numbered batch. Its database byte holds the attempt. */
 export function encodeBatchNumber(session: number, sequence: number): Arguments {
   return encodeArguments(
     ["SESSION", "BATCH", String(session), String(sequence)].map((word) => Buffer.from(word)),
@@ -68,6 +68,8 @@ export class BatchReader {
   /** Session ID of the node that numbered the batch, or 0 if the batch is not numbered. */
   session = 0;
   sequence = 0;
+  /** Distinguishes the copies of a numbered batch that were proposed after each interruption; 0 for the original. */
+  attempt = 0;
   db = 0;
   command!: Command;
   readonly args: Arguments = new Arguments();
@@ -84,6 +86,7 @@ export class BatchReader {
     this.#at = batchHeaderBytes;
     this.#prefetchedTo = 0;
     this.session = 0;
+    this.attempt = 0;
     if (isNumbered(payload)) this.#readNumber();
   }
 
@@ -110,6 +113,7 @@ export class BatchReader {
   }
 
   #readNumber(): void {
+    this.attempt = this.#payload[this.#at]!;
     this.#at = readWholeCommand(this.#payload, this.#at + 1, this.args);
     this.session = Number(this.args.text(2));
     this.sequence = Number(this.args.text(3));

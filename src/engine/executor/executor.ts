@@ -29,6 +29,8 @@ export class Executor implements NestedExecutor {
   readonly state: State;
   readonly table: CommandTable;
   readonly branch: Branch = new Branch();
+  /** The steps that scripts have taken since the caller reset this field. */
+  scriptSteps = 0;
 
   readonly #context: ApplyContext;
   readonly #execution: ReusedExecution;
@@ -137,6 +139,8 @@ export class Executor implements NestedExecutor {
       this.#run(command, args, db, out);
       if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
       const steps = x.work + requestWork(command, args);
+      // An aborted script has infinite steps. It reduces the time limit of the following ones instead.
+      if (isScript && Number.isFinite(steps)) this.scriptSteps += steps;
       const hasTime = budget.spend(steps, this.#extraWork(), isScript);
       if (!x.changed) return hasTime;
       changedDbs.push(db);

@@ -1,12 +1,13 @@
 import { limits } from "../../base/limits.ts";
 import { isQuick } from "../../engine/commands/index.ts";
+import { stepsPerMs } from "../../engine/costs.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { applyTransaction } from "../../engine/executor/apply-transaction.ts";
 import { BatchReader } from "../../engine/executor/batch.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
 import { takeJoinedCommand } from "../../engine/executor/joined-write.ts";
 import { loggedName, skipCommand } from "../../engine/executor/skipped-command.ts";
-import type { Admission } from "../../engine/state/sessions/session.ts";
+import type { Admission, Interruption } from "../../engine/state/sessions/session.ts";
 import { decodeEngineVersion } from "../../engine/version.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
@@ -29,6 +30,10 @@ import { decodeWallAhead } from "./wall-time-entry.ts";
  * proposed, to the clients ("callers") that wait for them. Throws ApplyError if the engine throws.
  */
 export class Applier {
+  /** Whether the last entry ended before its last command, because its scripts took too long. */
+  isInterrupted = false;
+  /** The steps that the scripts of the current entry may still take. */
+  #stepsLeft = 0;
   readonly #engine: Engine;
   readonly #clock: Clock;
   readonly #onSession: (id: number, label: string) => void;
@@ -87,6 +92,11 @@ export class Applier {
     return nowMs;
   }
 
+  /** The attempt that continues the last entry. It may wrap around, since any copy can continue a batch safely. */
+  get nextAttempt(): number {
+    return (this.#reader.attempt % 255) + 1;
+  }
+
   get isTurnOver(): boolean {
     return this.#clock.monotonicMs() >= this.#untilMs;
   }
@@ -125,7 +135,7 @@ export class Applier {
   resume(): boolean {
     const reader = this.#reader;
     if (!this.#runContinuation()) return false;
-    for (let item = 1; this.#readNext(); item++) {
+    for (let item = 1; this.#readNext() && !this.#interruptIfDue(); item++) {
       this.#writeWithoutClient(reader.command, reader.args, reader.db);
       if (!this.#runContinuation() || this.#isTurnOverAfter(item, reader.command)) return false;
     }
@@ -139,7 +149,7 @@ export class Applier {
   applyBatchEntry(entry: Entry): Admission {
     const admission = this.admit(entry);
     const reader = this.#reader;
-    while (admission === "apply" && this.#readNext()) {
+    while (admission === "apply" && this.#readNext() && !this.#interruptIfDue()) {
       this.#writeWithoutClient(reader.command, reader.args, reader.db);
       while (this.#continuation !== undefined && !this.#runSlice(this.#continuation));
       this.#continuation = undefined;
@@ -158,13 +168,15 @@ export class Applier {
         .map(({ position }) => position);
     this.#begin(payload, term, kind === entryKinds.time);
     const { session, sequence } = this.#reader;
+    const interruption = this.#engine.sessions.interruptionOf(session, sequence);
+    if (interruption !== undefined && !this.#continueFrom(interruption)) return "duplicate";
     return session === 0 ? "apply" : this.#engine.sessions.admit(session, sequence);
   }
 
   /**
    * Applies a batch of this node's clients and writes its replies, from its next item until the time slice
-   * ends. Returns whether the batch is done. Clients that already got a disk failure error get no second
-   * reply.
+   * ends. Returns whether the batch is done or interrupted. Clients that already got a disk failure error get
+   * no second reply.
    */
   applyBatch(batch: Batch): boolean {
     if (!batch.isBegun && !batch.isReadOnly && !batch.isAdmitted)
@@ -173,6 +185,7 @@ export class Applier {
     batch.isBegun = true;
     while (batch.next < batch.count) {
       const item = batch.next;
+      if (this.#stepsLeft < 0 && !batch.isRead(item) && this.#interruptIfDue()) break;
       const origin = batch.isDone ? noOrigin : batch.origins[item]!;
       const isTurnOver = this.#applyItem(batch, item, origin);
       if (this.#continuation !== undefined) return false;
@@ -183,6 +196,29 @@ export class Applier {
       if (isTurnOver && batch.next < batch.count) return false;
     }
     this.#reader.args.release();
+    return true;
+  }
+
+  /** Called before a write. Ends the entry, and returns true, if its scripts have used up their steps. */
+  #interruptIfDue(): boolean {
+    if (this.#stepsLeft >= 0 || this.#continuation !== undefined) return false;
+    const { sessions, budget, rules } = this.#engine;
+    const { session, sequence } = this.#reader;
+    this.isInterrupted =
+      rules.interruptedBatches &&
+      sessions.interrupt(session, sequence, [this.nextAttempt, this.#position, budget.pageStepsLeft]);
+    return this.isInterrupted;
+  }
+
+  /** Skips the commands that earlier entries have executed, but restores their limits. Returns false for a stale copy. */
+  #continueFrom([attempt, position, pageStepsLeft]: Interruption): boolean {
+    const reader = this.#reader;
+    if (reader.attempt !== attempt) return false;
+    while (this.#position < position && this.#readNext()) {
+      if (reader.command.fullName !== "kvorum|scriptgrowth") this.#position++;
+      else this.#writeWithoutClient(reader.command, reader.args, reader.db);
+    }
+    this.#engine.budget.pageStepsLeft = pageStepsLeft;
     return true;
   }
 
@@ -206,7 +242,10 @@ export class Applier {
   #begin(payload: Buffer, term: number, isTime: boolean): void {
     this.#reader.begin(payload);
     this.#position = 0;
+    this.#stepsLeft = limits.entryScriptMsMax * stepsPerMs;
+    this.isInterrupted = false;
     const { presence } = this.#engine.waiters;
+    presence.isReordered = this.#reader.attempt > 0 || this.#engine.sessions.hasInterruptions;
     presence.begin(this.#engine.rules.confirmedDelivery ? term : 0);
     try {
       this.#engine.advance(this.#reader.timeMs, isTime ? limits.expiredPerTick : limits.expiredPerEntry);
@@ -332,15 +371,18 @@ export class Applier {
   #write(logged: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin): void {
     this.#position++;
     const before = out.length;
+    const { executor } = this.#engine;
+    executor.scriptSteps = 0;
     try {
       const command = takeJoinedCommand(this.#engine.longArguments, logged, args);
       if (command.route === "transaction") {
-        applyTransaction(this.#engine.executor, args, out, (c, a) => origin.perform(c, a));
+        applyTransaction(executor, args, out, (c, a) => origin.perform(c, a));
       } else {
-        this.#continuation = this.#engine.executor.execute(command, args, db, out);
+        this.#continuation = executor.execute(command, args, db, out);
         this.#continuationOut = out;
         this.#isContinuationRead = false;
       }
+      this.#stepsLeft -= executor.scriptSteps;
     } catch (error) {
       // The client gets an error instead of a partial reply.
       out.truncate(before);

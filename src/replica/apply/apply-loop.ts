@@ -55,7 +55,7 @@ export interface ApplyLoopParts {
   readonly queue: WriteQueue;
   /** The clients blocked in commands such as BLPOP. Absent on a node without clients. */
   readonly waiting?: WaitingClients;
-  readonly numbering: Pick<Numbering, "find" | "settled" | "drop" | "opened" | "rejected">;
+  readonly numbering: Pick<Numbering, "find" | "settled" | "drop" | "opened" | "rejected" | "interrupted">;
   readonly quorums: Pick<Quorums, "isBeyond" | "isHeld">;
   /** Logged commands that the operator has excluded from execution. */
   readonly skipped: readonly SkippedCommand[];
@@ -247,7 +247,7 @@ export class ApplyLoop {
       if (!this.#execute(batch)) return false;
     }
     this.#begun = undefined;
-    this.#parts.listener.batchApplied(batch);
+    if (!this.#applier.isInterrupted) this.#parts.listener.batchApplied(batch);
     return true;
   }
 
@@ -303,7 +303,10 @@ export class ApplyLoop {
       batch.index = entry.index;
       if (!this.#applyOurs(batch)) return false;
     }
-    if (batch.isAdmitted) numbering.settled(batch);
+    if (this.#applier.isInterrupted) {
+      this.#parts.queue.interrupted();
+      numbering.interrupted(batch, this.#applier.nextAttempt);
+    } else if (batch.isAdmitted) numbering.settled(batch);
     return true;
   }
 
@@ -318,6 +321,7 @@ export class ApplyLoop {
     }
     if (admission === "gap") this.#parts.numbering.rejected(batch);
     batch.isAdmitted = admission === "apply";
+    if (batch.isAdmitted) batch.isInterrupted = false;
     return batch.isAdmitted;
   }
 
@@ -396,6 +400,7 @@ export class ApplyLoop {
     if (batch.writeQuorum > 0 && !this.#parts.quorums.isBeyond(batch.writeQuorum)) batch.writeQuorum = 0;
     if (!isFirst || batch.writeQuorum > 0) batch.replies ??= [];
     if (batch.error === undefined && !this.#applyTimed(batch)) return false;
+    if (batch === this.#begun && this.#applier.isInterrupted) return true;
     if (batch.error === undefined && (!batch.isReadOnly || batch.readMode !== "stale"))
       this.#progress.freshMs = Math.max(this.#progress.freshMs, batch.sinceMs);
     if (batch.replies === undefined) queue.finish();
@@ -411,7 +416,7 @@ export class ApplyLoop {
     const { clock } = this.#parts;
     const startMs = clock.monotonicMs();
     const isDone = this.#applier.applyBatch(batch);
-    batch.work.spentMs += clock.monotonicMs() - startMs;
+    this.#parts.queue.work.spend(batch.work, clock.monotonicMs() - startMs);
     return isDone;
   }
 

@@ -76,6 +76,8 @@ export class Batch {
   isReached = false;
   /** Whether applying has begun. */
   isBegun = false;
+  /** Whether the batch is partly applied, and waits for a further log entry. */
+  isInterrupted = false;
   /** Index of the next item to apply. A large batch takes several event loop iterations. */
   next = 0;
   /**
@@ -153,7 +155,15 @@ export class Batch {
   /** Makes the writes fail with `refusal`, because the leader logged only the batch's sequence number. */
   refuse(refusal: string): void {
     this.refusal = refusal;
-    this.writeQuorum = 0;
+    // The writes before an interruption were executed, and still need their quorum.
+    if (!this.isBegun) this.writeQuorum = 0;
+  }
+
+  /** Sets `BatchReader.attempt` for further copies of this numbered batch. */
+  setAttempt(attempt: number): void {
+    if (this.payload[batchHeaderBytes] === attempt) return;
+    this.payload = Buffer.from(this.payload);
+    this.payload[batchHeaderBytes] = attempt;
   }
 
   /** Whether the batch has been proposed, and so may be in some member's log. */

@@ -8,6 +8,8 @@ import type { Batch } from "./batch.ts";
 const resendMs = 150;
 /** Time within which a batch is normally applied, even under load, if the leader is in the same region. */
 const nearbyCommitMs = 50;
+/** Time after which a follower sends an interrupted batch again, since an acknowledgment may be that of an earlier copy. */
+const repeatMs = 2_000;
 /** Default idle timeout of a node's session. */
 export const nodeSessionMs = 60_000;
 /**
@@ -49,6 +51,8 @@ export class Numbering {
   #usedMs = 0;
   /** When the newest in-flight batch was first sent. */
   #begunMs = 0;
+  /** When the in-flight batches are sent again if the first one is interrupted. */
+  #repeatAtMs = 0;
 
   constructor(label: string, ttlMs: number, clock: Clock) {
     this.label = label;
@@ -160,8 +164,28 @@ export class Numbering {
 
   /** Records that a copy of this batch was out of order. The leader may lack any earlier one, so all are sent again. */
   rejected(batch: Batch): void {
+    if (this.#inFlight[0]?.isInterrupted) return;
     const position = this.#inFlight.indexOf(batch);
     if (position < 0 || position >= this.#delivered) return;
+    this.#delivered = 0;
+    this.#sentMs = 0;
+  }
+
+  /** Records that the oldest batch was interrupted. Members skip the logged copies of all later ones. */
+  interrupted(batch: Batch, nextAttempt: number): void {
+    batch.isInterrupted = true;
+    batch.isAdmitted = false;
+    batch.setAttempt(nextAttempt);
+    this.#repeatAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Marks an interrupted batch and all later ones to be sent again, if that is due. */
+  repeatInterrupted(leads: boolean): void {
+    if (!this.#inFlight[0]?.isInterrupted) return;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs < this.#repeatAtMs) return;
+    this.#repeatAtMs = leads ? Number.POSITIVE_INFINITY : nowMs + repeatMs;
+    for (const batch of this.#inFlight.slice(1)) batch.setAttempt(1);
     this.#delivered = 0;
     this.#sentMs = 0;
   }

@@ -45,6 +45,14 @@ export class PendingWork {
     this.#pendingMs += ms;
   }
 
+  /** Records execution time. A batch that proves its estimate wrong stops admission until it has corrected it. */
+  spend(work: BatchWork, ms: number): void {
+    work.spentMs += ms;
+    if (work.spentMs < work.estimatedMs + toleranceMs) return;
+    work.estimatedMs += limits.pendingWorkMsMax;
+    this.#pendingMs += limits.pendingWorkMsMax;
+  }
+
   /** Removes a batch that has left the queue. Updates the estimates if its writes were executed. */
   remove(work: BatchWork, isExecuted: boolean): void {
     this.#batches.delete(work);
@@ -90,6 +98,8 @@ const storesResult: readonly boolean[] = commands.map(({ fullName }) =>
   /^(?:(?:s|z|geo)\w+store|sort|copy|bitop)$/.test(fullName),
 );
 
+/** Longer than an ordinary garbage collection. */
+const toleranceMs = 50;
 /** Lets a fast script reach a thousand calls per batch after five commits. */
 const growthPerBatch = 4;
 /** Enough for hundreds of scripts with dozens of signatures each, in under 1 MiB. */

@@ -217,12 +217,15 @@ export class Proposer {
 
   #proposeAll(): void {
     const { queue } = this.#parts;
-    // A sole voter needs no sequence numbers. It omits them once all batches that were numbered while there
-    // were other voters are applied.
-    const isDirect = this.#consensus.isAlone && this.numbering.isIdle;
-    if (!isDirect && !this.#deliverAll()) return;
+    if (!this.#deliverAll()) return;
     for (let batch = queue.unproposed; batch !== undefined; batch = queue.unproposed)
-      if (isDirect ? !this.#appendUnnumbered(batch) : !this.#deliverNew(batch)) return;
+      if (this.#needsNumber(batch) ? !this.#deliverNew(batch) : !this.#appendUnnumbered(batch)) return;
+  }
+
+  /** A sole voter numbers only the batches that may have to be interrupted, and those that must not overtake them. */
+  #needsNumber({ work }: Batch): boolean {
+    if (!this.#consensus.isAlone || !this.numbering.isIdle) return true;
+    return work !== undefined && work.total > 1 && this.#parts.engine.rules.interruptedBatches;
   }
 
   /**
@@ -250,6 +253,7 @@ export class Proposer {
   #deliverAll(): boolean {
     const { numbering } = this;
     numbering.beginTerm(this.#consensus.term);
+    numbering.repeatInterrupted(this.#consensus.leads);
     for (let batch = numbering.next; batch !== undefined; batch = numbering.next) {
       if (numbering.isWaiting || !this.#deliver(batch)) return false;
       if (!this.#consensus.leads) return false;

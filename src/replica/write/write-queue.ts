@@ -55,6 +55,7 @@ export class WriteQueue {
   #lastServed: Origin | undefined;
   #sealedBytes = 0;
   #sealedPages = 0;
+  #interruptedMs = Number.NEGATIVE_INFINITY;
   #waiting = new Set<Pick<Origin, "isGone" | "drain">>();
 
   /** `onOffered` is called when something was added to the open batch. */
@@ -211,6 +212,12 @@ export class WriteQueue {
     return batch;
   }
 
+  /** Records that an entry has applied part of a batch. That is progress, so it restarts the timeouts. */
+  interrupted(): void {
+    this.#interruptedMs = this.#clock.monotonicMs();
+    this.writtenMs = this.#interruptedMs;
+  }
+
   /** Removes the oldest batch, whose commands are answered. */
   finish(): void {
     const batch = this.#sealed.shift()!;
@@ -270,9 +277,10 @@ export class WriteQueue {
     if (!this.open.isEmpty && this.open.sinceMs <= before) this.seal(0);
     let isLate = false;
     for (const batch of this.#sealed) {
-      if (batch.sinceMs > before && !(isLeaderless && needsLeader(batch))) continue;
+      if (Math.max(batch.sinceMs, this.#interruptedMs) > before && !(isLeaderless && needsLeader(batch)))
+        continue;
       // The batch is being applied, so its replies are imminent.
-      if ((batch.isBegun || batch.isReached) && !batch.isApplied) continue;
+      if ((batch.isBegun || batch.isReached) && !batch.isApplied && !batch.isInterrupted) continue;
       // The batch itself is complete, and only waits for an earlier batch that is late.
       if (batch.isApplied && batch.writeQuorum === 0) continue;
       if (!batch.isReadOnly && !batch.isProposed) batch.error ??= this.unproposedError;
@@ -344,7 +352,8 @@ function isUnproposed(batch: Batch): boolean {
 
 function settleAll(batch: Batch, error: string): void {
   // Some commands may be applied already, with buffered replies.
-  for (let i = 0; i < (batch.replies?.length ?? 0); i++) answer(batch, i, undefined);
+  for (let i = 0; i < (batch.replies?.length ?? 0); i++)
+    answer(batch, i, batch.writeQuorum > 0 ? error : undefined);
   for (let i = batch.next; i < batch.count; i++) {
     const origin = batch.origins[i]!;
     if (origin.isGone) continue;

@@ -125,7 +125,7 @@ export class Writes {
         // A member that has stopped, as when it moves to a new shard, may never finish its split writes.
         if (queue.failures !== failures) onEnd(false);
         else if (awaitsParts || (last !== undefined && !last.isApplied && !last.isDone)) queue.later(waiter);
-        else onEnd(last?.isBegun ?? true);
+        else onEnd(last === undefined || (last.isBegun && last.next === last.count));
       },
     };
     queue.later(waiter);

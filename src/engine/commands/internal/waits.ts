@@ -126,7 +126,7 @@ export function waitFor(x: Execution, wanted: Wanted): void {
 /** Whether a blocking command takes any data immediately: it cannot block, or `needsOffer` is false for all keys. */
 export function takesAtOnce({ state: { waiters, limits }, args }: Execution): boolean {
   const { caller } = waiters;
-  if (caller === undefined || (caller.term === waiters.presence.term && !waiters.hasOffers)) return true;
+  if (caller === undefined || (waiters.presence.isInOrder(caller.term) && !waiters.hasOffers)) return true;
   return args.to - args.from > limits.waiterBytesMax;
 }
 
@@ -138,7 +138,7 @@ export function needsOffer(x: Execution, key: number, group: string): boolean {
   const { waiters } = x.state;
   const { term, seen } = waiters.caller!;
   if (waiters.hasOffers && waiters.reserved(awaitedKey(x.db, x.args.text(key)), group) > 0) return true;
-  if (term === waiters.presence.term) return false;
+  if (waiters.presence.isInOrder(term)) return false;
   if (seen === undefined) return true;
   // The earlier commands of this entry were submitted before the client was last seen.
   if (seen >= waiters.presence.revision) return false;

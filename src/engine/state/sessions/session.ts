@@ -25,7 +25,7 @@ export class Session {
    * current time plus `ttlMs`.
    */
   deadline: number;
-  /** The lowest sequence number that may still be applied or retried. It never decreases. */
+  /** The lowest sequence number that may still be applied or retried. Only `Sessions.interrupt` lowers it. */
   low = 1;
   /**
    * Stored replies by sequence number, encoded as in protocol/kept-reply.ts and held as latin1 text. The
@@ -55,6 +55,12 @@ export interface SessionSaver {
  */
 export type Admission = "apply" | "duplicate" | "gap" | "unknown";
 
+/** The copy that continues an interrupted batch, the number of its executed commands, and its remaining page budget. */
+export type Interruption = readonly [attempt: number, position: number, pageStepsLeft: number];
+
+/** An `Interruption` is stored as the reply of its batch, after this prefix. It is valid RESP, but no real reply has the leading zero. */
+const interruptionPrefix = "*01\r\n-";
+
 /**
  * All open sessions. Expired ones are removed in deadline order (ties by ID), a limited number at a time, so
  * those that await removal are still replicated state and part of snapshots.
@@ -71,6 +77,8 @@ export class Sessions {
   readonly #onEnded: (id: number) => void;
   readonly #byId = new Map<number, Session>();
   readonly #queue = new SessionQueue();
+  /** The IDs of the sessions whose next batch is partly applied. */
+  readonly #interrupted = new Set<number>();
   #replyBytes = 0;
 
   /** `onEnded` is called when a session is closed or has expired. */
@@ -127,6 +135,7 @@ export class Sessions {
     if (low <= session.low) return;
     for (const sequence of sequencesBelow(session, low)) this.#forget(session, sequence);
     session.low = low;
+    if (this.hasInterruptions) this.#interrupted.delete(session.id);
   }
 
   /**
@@ -154,7 +163,10 @@ export class Sessions {
       limits.sessionsBytesMax - this.#replyBytes,
     );
     const fits = replyBytes(reply) <= freeBytes || !this.#state.rules.isolatedLimits;
-    const stored = fits ? reply : undefined;
+    this.#store(session, sequence, fits ? reply : undefined);
+  }
+
+  #store(session: Session, sequence: number, stored: string | undefined): void {
     const bytes = replyBytes(stored);
     session.replies.set(sequence, stored);
     session.replyBytes += bytes;
@@ -202,17 +214,44 @@ export class Sessions {
     return sequence < low ? "duplicate" : "gap";
   }
 
+  /**
+   * Reopens the sequence number of the batch that is being applied, so that later batches are out of order until
+   * a further copy completes it. Returns false if a command of the batch has closed or used the session.
+   */
+  interrupt(id: number, sequence: number, interruption: Interruption): boolean {
+    const session = this.find(id);
+    if (session?.low !== sequence + 1) return false;
+    this.saver?.save(session);
+    session.low = sequence;
+    this.#store(session, sequence, `${interruptionPrefix}${interruption.join(" ")}\r\n`);
+    this.#interrupted.add(id);
+    return true;
+  }
+
+  get hasInterruptions(): boolean {
+    return this.#interrupted.size > 0;
+  }
+
+  interruptionOf(id: number, sequence: number): Interruption | undefined {
+    const session = this.#interrupted.has(id) ? this.find(id) : undefined;
+    if (session?.low !== sequence) return undefined;
+    const fields = session.replies.get(sequence)!.slice(interruptionPrefix.length).split(" ");
+    return [Number(fields[0]), Number(fields[1]), Number(fields[2])];
+  }
+
   /** Adds a session from a snapshot. Returns false if its id exists already. */
   restore(session: Session): boolean {
     if (this.#byId.has(session.id)) return false;
     for (const reply of session.replies.values()) session.replyBytes += replyBytes(reply);
     this.#replyBytes += session.replyBytes;
+    if (session.replies.get(session.low)?.startsWith(interruptionPrefix)) this.#interrupted.add(session.id);
     this.#add(session);
     return true;
   }
 
   clear(): void {
     this.#byId.clear();
+    this.#interrupted.clear();
     this.#queue.clear();
     this.#replyBytes = 0;
   }
@@ -226,6 +265,7 @@ export class Sessions {
 
   #remove(session: Session): void {
     this.#byId.delete(session.id);
+    this.#interrupted.delete(session.id);
     this.#onEnded(session.id);
     this.#queue.remove(session);
     this.#replyBytes -= session.replyBytes;

@@ -17,6 +17,8 @@ export class Presence {
   hasOlderData = false;
   /** The waiter that the running command has created. Its member cannot receive its reply yet. */
   arriving = 0;
+  /** Whether an interrupted batch may have changed the order of this entry and others, so that it proves nothing. */
+  isReordered = false;
 
   /** Called before an entry advances the time. */
   begin(term: number): void {
@@ -27,8 +29,13 @@ export class Presence {
 
   /** Whether a waiter's client is known to have been connected after the elements of the ready keys were added. */
   proves({ id, term, proposer }: { id: number; term: number; proposer: number }): boolean {
-    if (id === this.arriving) return false;
+    if (id === this.arriving || this.isReordered) return false;
     return term === this.term || (proposer > 0 && proposer === this.proposer && !this.hasOlderData);
+  }
+
+  /** Whether a command that the leader of `term` has accepted is applied where that leader first logged it. */
+  isInOrder(term: number): boolean {
+    return term === this.term && !this.isReordered;
   }
 
   /** Called when all ready keys have been served. */

@@ -49,7 +49,7 @@ export function replyToWaiter(state: State, waiter: Waiter, write: (out: ReplyWr
     if (!write(out)) return false;
   } else {
     const session = sessions.find(waiter.session);
-    if (session === undefined || sequence < session.low)
+    if (session === undefined || sequence < session.low || session.replies.has(sequence))
       out.error("NOSESSION the session has expired, or has done with this command: nothing was taken for it");
     else {
       if (!write(kept)) return false;

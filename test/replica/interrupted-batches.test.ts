@@ -1,0 +1,106 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
+import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import type { DurableRun } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
+
+const calls = 40;
+const script = "return redis.call('INCR', KEYS[1])";
+
+function burst(node: DurableRun, key: string): Promise<string>[] {
+  return Array.from({ length: calls }, () => node.client().call("EVAL", script, "1", key));
+}
+
+/** Starts a cluster whose members admit a whole burst at once, and interrupt it after each script. */
+async function start(t: TestContext, ...others: string[]) {
+  const { entryScriptMsMax } = limits;
+  const cluster = new ClusterRun(["n1"], {}, patientRaft);
+  t.after(() => {
+    Object.assign(limits, { entryScriptMsMax });
+    return cluster.close();
+  });
+  Object.assign(limits, { entryScriptMsMax: 0 });
+  const leader = await cluster.startNode("n1");
+  for (const id of others) {
+    await leader.durable.member.changeMembers({ type: "addLearner", id, about: "" });
+    await cluster.startNode(id, { members: [] });
+  }
+  await cluster.settled();
+  // A sole voter on a simulated disk would finish a whole burst in one event loop iteration.
+  const { member } = leader.durable;
+  if (others.length > 0)
+    await until(() =>
+      member.changeMembers({ type: "promote", id: "n2" }).then(
+        () => true,
+        () => false,
+      ),
+    );
+  for (const node of cluster.nodes.values()) for (const _ of [1, 2]) await Promise.all(burst(node, "w"));
+  return { cluster, leader, follower: cluster.nodes.get("n2")! };
+}
+
+for (const id of ["n1", "n2"])
+  test(`interrupted batches of ${id} are executed once and in order, also from a snapshot`, async (t) => {
+    const { cluster, leader } = await start(t, "n2", "n3");
+    cluster.delays = ({ type }) => (type === "forward" ? [0, 0, 3] : [0]);
+    const node = cluster.nodes.get(id)!;
+    const before = leader.durable.member.appliedIndex;
+    const replies = burst(node, "n");
+    await replies[5];
+    replies.push(node.client().call("INCR", "n"), ...burst(node, "n"));
+    await cluster.nodes.get("n3")!.durable.save(true);
+    assert.deepEqual(
+      await Promise.all(replies),
+      replies.map((_, i) => `:${i + 1}\r\n`),
+    );
+    assert.ok(leader.durable.member.appliedIndex - before >= 2 * calls);
+    cluster.kill("n3");
+    await cluster.startNode("n3", { members: [] });
+    await cluster.settled();
+    for (const { engine } of cluster.nodes.values()) {
+      assert.equal(stateHash(engine), stateHash(leader.engine));
+      assert.equal(engine.sessions.hasInterruptions, false);
+    }
+  });
+
+for (const state of ["blocked", "in flight"])
+  test(`a push that overtakes an interrupted batch is not served to a disconnected client (${state})`, async (t) => {
+    const { leader, follower } = await start(t, "n2");
+    const worker = leader.client();
+    const block = (): void => void worker.call("BLPOP", "jobs", "0");
+    if (state === "blocked") {
+      block();
+      await until(() => leader.engine.waiters.count === 1);
+    }
+    const replies = burst(leader, "n");
+    await replies[0];
+    if (state === "in flight") block();
+    await replies[2];
+    assert.ok(!leader.durable.member.isAtRest);
+    worker.isGone = true;
+    leader.durable.member.waiting.leave(worker);
+    assert.equal(await follower.client().call("RPUSH", "jobs", "job"), ":1\r\n");
+    assert.equal(await follower.client().call("RPUSH", "jobs", "job"), ":2\r\n");
+    await Promise.all(replies);
+    assert.equal(await leader.client().call("RPUSH", "jobs", "job"), ":3\r\n");
+  });
+
+test("the growth limit applies to the rest of an interrupted batch", async (t) => {
+  const { leader } = await start(t);
+  const scriptMemory = { isLimited: true, allowance: () => [-1, Number.POSITIVE_INFINITY] };
+  const clients = [1, 2, 3].map(() => Object.assign(leader.client(), { scriptMemory }));
+  for (const reply of await Promise.all(clients.map((client) => client.call("EVAL", script, "1", "n"))))
+    assert.match(reply, /^-OOM /);
+});
+
+test("a client that sends the number of an interrupted batch gets a reply", async (t) => {
+  const { cluster, leader } = await start(t, "n2", "n3");
+  await burst(cluster.nodes.get("n3")!, "n")[0];
+  cluster.kill("n3");
+  await cluster.settled();
+  const { id, low } = [...leader.engine.sessions.all()].find(({ replies }) => replies.size > 0)!;
+  const reply = await leader.client().call("SESSION", "ID", `${id}`, `${low}`, `${low}`, "INCR", "n");
+  assert.match(reply, /^\*1\r\n-/);
+});
