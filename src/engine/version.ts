@@ -100,6 +100,8 @@ export const introducedIn = {
   scriptPageLimits: 9,
   /** A log entry can limit the data that its scripts add, to enforce maxmemory. */
   scriptGrowthLimits: 9,
+  /** The growth limit of a log entry also covers commands that copy stored data. */
+  copyGrowthLimits: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
   backlogReports: 9,
   /** A numbered batch is interrupted when its scripts have taken too long, and continues in a later entry. */

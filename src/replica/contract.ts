@@ -205,7 +205,7 @@ export interface Request {
 
 export type ReadMode = "linearizable" | "quorum" | "stale";
 
-/** The part of maxmemory that scripts may still use. See engine/state/scripts/growth-limit.ts. */
+/** The part of maxmemory that scripts and copies may still use. See engine/state/scripts/growth-limit.ts. */
 export interface ScriptMemory {
   readonly isLimited: boolean;
   /** Returns the growth from now on after which scripts run as if memory were full (soft), or are rolled back (hard). */

@@ -40,6 +40,7 @@ import { keyListingCommands } from "./keys/key-listing.ts";
 import { keyCommands } from "./keys/keys.ts";
 import { scanCommands } from "./keys/scan.ts";
 import { sortCommands } from "./keys/sort.ts";
+import { limitCopies } from "./limit-copies.ts";
 import { listWaitCommands } from "./list/blocking.ts";
 import { listCommands } from "./list/lists.ts";
 import { listEndCommands } from "./list/push-pop.ts";
@@ -161,7 +162,9 @@ export const commandsById: readonly (EngineCommand | undefined)[] = commands.map
  * The handlers by command id. Every request reads this, and an array of functions is faster than a field of
  * objects with many shapes.
  */
-export const handlersById: readonly (Handler | undefined)[] = commandsById.map((known) => known?.run);
+export const handlersById: readonly (Handler | undefined)[] = commandsById.map(
+  (known, id) => known && limitCopies(commands[id]!, known.run),
+);
 
 /** Whether each command runs as its own transaction, by command id. */
 export const isTransactionById: readonly boolean[] = commandsById.map(

@@ -82,6 +82,16 @@ export function addsData({ denyOom, name }: Command): boolean {
   return denyOom || growingAboveMaxmemory.has(name);
 }
 
+/** Whether a command can store a result whose size depends on the values of other keys. */
+export function copiesData({ fullName }: Command): boolean {
+  return copyingCommands.has(fullName);
+}
+
+const copyingCommands: ReadonlySet<string> = new Set([
+  ...["copy", "bitop", "sort", "sinterstore", "sunionstore", "sdiffstore"],
+  ...["zinterstore", "zunionstore", "zdiffstore", "zrangestore"],
+  ...["georadius", "georadiusbymember", "geosearchstore"],
+]);
 const growingAboveMaxmemory: ReadonlySet<string> = new Set([
   ...["rename", "renamenx", "smove", "xreadgroup", "xclaim", "xautoclaim", "xnack"],
   ...["hexpire", "hpexpire", "hexpireat", "hpexpireat", "hgetex"],

@@ -1,5 +1,6 @@
 import type { Engine } from "../../engine/engine.ts";
 import { forEachWithin } from "../../engine/executor/within.ts";
+import { copiesData } from "../../engine/executor/write-memory.ts";
 import { rulesAt } from "../../engine/version.ts";
 import { noOrigin } from "../apply/applier.ts";
 import { encodeCall } from "../caller.ts";
@@ -9,7 +10,8 @@ import type { WriteQueue } from "./write-queue.ts";
 /**
  * Must be called directly before a write is queued. If it runs a script, puts the script's memory limits into the
  * same log entry: the pages that `Executor.hasRoomFor` has assumed while page numbers are scarce, and the growth
- * that maxmemory allows. A queue that has no capacity for a limit has none for the write either.
+ * that maxmemory allows. A write that copies stored data gets only the growth limit.
+ * A queue that has no capacity for a limit has none for the write either.
  */
 export function limitScripts(
   { executor, growthLimit, version }: Engine,
@@ -26,12 +28,14 @@ export function limitScripts(
     rulesAt(version).scriptGrowthLimits;
   if (!limitsPages && !limitsGrowth) return;
   let hasScript = executor.table.commandsById[command.id]?.allocates === "script";
+  let hasCopy = false;
   if (!hasScript)
-    forEachWithin(command, args, ({ id }) => {
-      hasScript ||= executor.table.commandsById[id]?.allocates === "script";
+    forEachWithin(command, args, (each) => {
+      hasCopy ||= copiesData(each);
+      hasScript ||= executor.table.commandsById[each.id]?.allocates === "script";
     });
-  if (!hasScript) return;
-  if (limitsPages)
+  if (!hasScript && !hasCopy) return;
+  if (limitsPages && hasScript)
     open.limitsScripts =
       queue.addWrite(encodeCall(["KVORUM", "SCRIPTPAGES", pages]), 0, noOrigin, quorum, pages) === LATER;
   if (!limitsGrowth) return;

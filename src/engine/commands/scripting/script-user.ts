@@ -25,7 +25,7 @@ export const scriptUserCommands: EngineCommands = {
   "kvorum|scriptgrowth": { run: limitGrowth, since: 9, allocates: "none", event: "none" },
 };
 
-/** KVORUM SCRIPTGROWTH soft hard: covers the following scripts of this log entry, in case memory fills up before they run. */
+/** KVORUM SCRIPTGROWTH soft hard: covers the following scripts and copies of this log entry, in case memory fills up before they run. */
 function limitGrowth({ args, state, out }: Execution): void {
   state.growthLimit.set(Number(args.text(2)), Number(args.text(3)));
   out.ok();

@@ -2,15 +2,18 @@ import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
 
 /**
- * Enforces maxmemory for scripts that are already in the log. Memory use differs between members, so all of them
- * keep a running total of the bytes that scripts have added (scripts/added-bytes.ts). A proposer adds its free memory to
- * the total that it has applied, and logs the sum as a limit. That covers the entries in flight of all members.
+ * Enforces maxmemory for scripts and copies (COPY, SUNIONSTORE …) that are already in the log.
+ * Memory use differs between members, so all of them keep a running total of the bytes that these have added
+ * (scripts/added-bytes.ts). A proposer adds its free memory to the total that it has applied, and logs the sum
+ * as a limit. That covers the entries in flight of all members.
  */
 export class GrowthLimit {
   /** The running total. It changes only when a transaction commits, so none is rejected halfway. */
   totalBytes = 0;
-  /** Whether the current log entry has limits. Otherwise its scripts are not measured. */
+  /** Whether the current log entry has limits. Otherwise its commands are not measured. */
   isOn = false;
+  /** The net growth caused by copies in the current log entry, while `isOn`. */
+  copiedBytes = 0;
   #uncommittedBytes = 0;
   #softBytes = 0;
   #hardBytes = 0;
@@ -22,6 +25,7 @@ export class GrowthLimit {
 
   /** Sets the limits on `totalBytes` until the next log entry. */
   set(softBytes: number, hardBytes: number): void {
+    if (!this.isOn) this.copiedBytes = 0;
     this.isOn = true;
     this.#softBytes = softBytes;
     this.#hardBytes = hardBytes;
@@ -36,6 +40,18 @@ export class GrowthLimit {
   add(bytes: number): boolean {
     this.#uncommittedBytes += bytes;
     return bytes <= 0 || this.totalBytes <= this.#hardBytes;
+  }
+
+  /** Whether either limit is exceeded, so that copies are rejected. */
+  get isExceeded(): boolean {
+    return this.isFull || this.totalBytes > this.#hardBytes;
+  }
+
+  /** Counts the net growth of a copy or a deletion. Freed memory only offsets the copies of the same log entry. */
+  addCopy(bytes: number): void {
+    const counted = Math.max(bytes, -this.copiedBytes);
+    this.copiedBytes += counted;
+    this.#uncommittedBytes += counted;
   }
 
   commit(): void {
@@ -56,4 +72,6 @@ export class GrowthLimit {
 
 export const overGrowthLimit =
   "OOM concurrent scripts have stored more than fits into 'maxmemory': this one has changed nothing. Try again, or send fewer at once";
+export const overCopyLimit =
+  "OOM concurrent commands have stored more than fits into 'maxmemory': this one has changed nothing. Try again, or send fewer at once";
 export const overMaxmemory = "OOM command not allowed when used memory > 'maxmemory'.";

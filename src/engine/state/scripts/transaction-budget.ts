@@ -4,7 +4,7 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerCompiledByte, stepsPerGeneratedByte, stepsPerMs } from "../../costs.ts";
 import { limitsOf, orMoreMemory, type ReplicatedLimits } from "../../replicated-limits.ts";
 import { pageBytes } from "../../storage/memory/pages.ts";
-import { overGrowthLimit, overMaxmemory } from "./growth-limit.ts";
+import { overCopyLimit, overGrowthLimit, overMaxmemory } from "./growth-limit.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
 import type { ScriptTime } from "./script-time.ts";
 
@@ -209,7 +209,7 @@ export class TransactionBudget {
    */
   recordAbort(out: ReplyWriter): void {
     // A full store is not the script's fault, and its client must learn of it without delay.
-    if (this.error === overGrowthLimit || this.error === overMaxmemory) return;
+    if ([overGrowthLimit, overCopyLimit, overMaxmemory].includes(this.error)) return;
     const time = this.#time;
     if (time.isLegacy) {
       if (this.#aborted !== undefined) time.penalize(...this.#aborted, this.#now, this.#isRead);

@@ -55,7 +55,7 @@ export const tables = {
   shard: 22,
   /** Values that the members of a sharded cluster store for each other, such as the split in progress. */
   shardRecords: 23,
-  /** The bytes that scripts have added under maxmemory: ../scripts/growth-limit.ts. */
+  /** The bytes that scripts and copies have added under maxmemory: ../scripts/growth-limit.ts. */
   scriptGrowth: 24,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
