@@ -21,6 +21,8 @@ export interface PortRules {
   readonly isPreauthenticated?: boolean;
   /** Whether a follower passes commands to its leader even with `redirect moved`. */
   readonly neverRedirects?: boolean;
+  /** Whether this is the port for Redis Cluster clients. */
+  readonly isForClusterClients?: boolean;
   readonly ignoresIdleTimeout?: boolean;
   /** Whether WATCH replies with the revisions of its keys, instead of storing them. */
   readonly returnsWatchedRevisions?: boolean;
@@ -32,6 +34,8 @@ export interface PortRules {
 export class ClientState {
   readonly id: number;
   readonly port: PortRules;
+  /** Whether the client gets MOVED, and commands such as DBSIZE concern only this shard, as in Redis Cluster. */
+  readonly hasClusterSemantics: boolean;
   readonly remoteAddress: string;
   readonly localAddress: string;
   /** The path of the Unix domain socket through which the client is connected, if any. */
@@ -81,9 +85,12 @@ export class ClientState {
   /** The client's CLIENT TRACKING options; undefined until it sends that command. */
   tracker: Tracker | undefined;
 
-  constructor(id: number, port: PortRules, stream: Stream, nowMs: number) {
+  /** `redirects` is set with `redirect moved`. */
+  constructor(id: number, port: PortRules, stream: Stream, nowMs: number, redirects: boolean) {
     this.id = id;
     this.port = port;
+    this.hasClusterSemantics =
+      port.isForClusterClients === true || (redirects && !port.neverRedirects && !stream.ignoresRedirects);
     this.remoteAddress = stream.remoteAddress;
     this.localAddress = stream.localAddress;
     this.socketPath = stream.socketPath;

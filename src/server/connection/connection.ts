@@ -142,7 +142,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.stream = stream;
     this.out = new ClientReplies(this);
     this.#replies = new ReplyQueue(this.out);
-    this.state = new ClientState(id, port, stream, server.coarseMs);
+    this.state = new ClientState(id, port, stream, server.coarseMs, server.settings.redirect === "moved");
     server.access.assignInitialUser(this.state, stream.certifiedName);
     this.#input = new Input({
       clock: server.clock,

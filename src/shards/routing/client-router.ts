@@ -228,9 +228,7 @@ export class ClientRouter implements Routing {
 
   /** Whether the client gets MOVED for the keys of other shards, instead of having its commands forwarded. */
   get #isRedirected(): boolean {
-    return (
-      this.#parts.server.settings.redirect === "moved" && this.#connection.stream.ignoresRedirects !== true
-    );
+    return this.#connection.state.hasClusterSemantics;
   }
 
   #forwarder(): Forwarder {
