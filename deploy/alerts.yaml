@@ -22,6 +22,11 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} reaches no member of another shard" }
+      - alert: KvorumShardLacksVoters
+        expr: kvorum_shards_lacking_voters > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} reports a shard with fewer voters than intended" }
       - alert: KvorumElectsOften
         expr: changes(kvorum_term[10m]) > 3
         labels: { severity: warning }

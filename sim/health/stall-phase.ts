@@ -185,7 +185,7 @@ function keyOf({ ownership }: ShardNode): string {
 }
 
 /** Converts a RESP2 map to an object. */
-function fieldsOf(reply: Reply | undefined): Record<string, Reply | undefined> {
+export function fieldsOf(reply: Reply | undefined): Record<string, Reply | undefined> {
   const items = reply as Reply[];
   return Object.fromEntries(items.flatMap((name, at) => (at % 2 === 0 ? [[name, items[at + 1]]] : [])));
 }

@@ -218,6 +218,11 @@ function aboutShards(text: MetricsText, server: ServerContext): void {
     .gauge("kvorum_shard_slots", "Hash slots that this member's shard owns.", [last - first + 1])
     .gauge("kvorum_shard_splitting", "Whether this member takes part in a split.", [isSplitting(server)])
     .gauge("kvorum_shards", "Shards in the cluster.", [Math.max(1, map.length)])
+    .gauge(
+      "kvorum_shards_lacking_voters",
+      "Shards with fewer voters than intended, at the leader of shard 0.",
+      [server.voterShortages().length],
+    )
     .gauge("kvorum_shards_unreachable", "Shards of which no member answers this member.", [
       map.filter(({ isReachable }) => !isReachable).length,
     ]);

@@ -42,6 +42,7 @@ export class LocalAlarms {
       stallAlarm(server),
       lostEntriesAlarm(server),
       shardAlarm(server),
+      voterAlarm(server),
       backupAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
@@ -179,6 +180,19 @@ function shardAlarm({ replica, shards }: ServerContext): Alarm | undefined {
     summary: lost.length === 1 ? `shard ${numbers} is unreachable` : `shards ${numbers} are unreachable`,
     detail: `No member answers for the slots ${slots}. Start those members, or check that their peer ports can be reached.`,
   };
+}
+
+function voterAlarm(server: ServerContext): Alarm | undefined {
+  const shortages = server.voterShortages();
+  if (shortages.length === 0) return undefined;
+  const { shard, voters, intended } = shortages[0]!;
+  const summary =
+    shortages.length === 1
+      ? `shard ${shard} has only ${voters} of ${intended} voters`
+      : `shards ${shortages.map((one) => one.shard).join(", ")} have fewer than ${intended} voters`;
+  const detail =
+    "Fewer failures are tolerated than intended. Add a machine if necessary, and run kvorum shard rebalance. To accept fewer voters, add --voters.";
+  return { severity: "warning", summary, detail };
 }
 
 function backupAlarm({ parts: { scheduledBackups } }: ServerContext): Alarm | undefined {

@@ -6,7 +6,7 @@ export type ShardOperation = {
   readonly state: "running" | "done" | "failed" | "canceled";
   /** What a running operation is doing; "" once it has ended. */
   readonly phase: "joining" | "copying" | "switching" | "canceling" | "";
-  /** How much of the data the new members have copied. */
+  /** How much of the data has been copied; for a rebalance, over all of its moves. It never decreases. */
   readonly percent: number;
   /** The shard that is being split, or whose member is being moved; -1 between two moves. */
   readonly shard: number;
@@ -23,6 +23,8 @@ export type ShardOperation = {
   readonly moves: number;
   /** The machines that a rebalance drains, separated by commas; otherwise "". */
   readonly drained: string;
+  /** The retired machines that were running when a rebalance began, separated by commas; absent if there were none. */
+  readonly skipped?: string;
   /** Why the operation has failed, or what it is waiting for; otherwise "". */
   readonly error: string;
 };

@@ -1,3 +1,4 @@
+import { parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { ShardOperation } from "../protocol/shard-operation.ts";
@@ -53,9 +54,17 @@ export class ShardClient {
     return { ...fields, newShard } as ShardOperation;
   }
 
-  /** Adds servers to fail over to. */
-  addAddresses(addresses: Target["addresses"]): void {
-    this.#target = { ...this.#target, addresses: [...this.#target.addresses, ...addresses] };
+  /** Lists the shards, and adds their members to the servers to fail over to. */
+  async discover(): Promise<ListedShard[]> {
+    const shards = await this.list();
+    const addresses = [...this.#target.addresses];
+    for (const address of shards.flatMap(({ members }) =>
+      members.flatMap((one) => parseAddress(one.client) ?? []),
+    ))
+      if (!addresses.some(({ host, port }) => host === address.host && port === address.port))
+        addresses.push(address);
+    this.#target = { ...this.#target, addresses };
+    return shards;
   }
 
   close(): void {
@@ -81,6 +90,12 @@ export class ShardClient {
         "ERR",
         "that server is not kvorum, or an older release: upgrade all members first",
       );
+    // A member that was removed has no leader until it exits, so the next command goes to another one.
+    if (reply.code === "CLUSTERDOWN") {
+      const [first, ...others] = this.#target.addresses;
+      this.#target = { ...this.#target, addresses: [...others, first!] };
+      this.close();
+    }
     const [, code, text] = /^(\S+) ?(.*)/s.exec(reply.message)!;
     throw new KvorumError(
       code as KvorumError["code"],

@@ -45,7 +45,7 @@ import { Pause } from "./pause.ts";
 import { EtcdDatabase } from "./settings/etcd-database.ts";
 import { MemoryReport } from "./settings/memory-report.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
-import type { Shards } from "./shards.ts";
+import type { Shards, VoterShortage } from "./shards.ts";
 import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
 import { Stats } from "./stats/stats.ts";
@@ -77,6 +77,7 @@ export class Server implements ServerContext {
   coarseMs: number;
   readonly clientPort: ClientPort;
   shards: Shards | undefined;
+  voterShortages: () => readonly VoterShortage[] = () => [];
   /** Creates the routing of a client's commands to shards; undefined for a node without a peer port. */
   createRouting: ((connection: Connection) => Routing) | undefined;
 

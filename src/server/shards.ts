@@ -1,6 +1,13 @@
 import type { PeerReply } from "../peers/requests.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
 
+/** A shard that has fewer voters than intended. */
+export interface VoterShortage {
+  readonly shard: number;
+  readonly voters: number;
+  readonly intended: number;
+}
+
 /** The shards of the cluster, as the server sees them. src/shards implements this. */
 export interface Shards {
   /**

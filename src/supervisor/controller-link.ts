@@ -1,4 +1,4 @@
-import { type Address, formatAddress, isWildcardHost } from "../base/address.ts";
+import { type Address, formatAddress, isWildcardHost, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { candidateAddresses } from "../node/joining.ts";
 import type { NodeConfig } from "../node/node-config.ts";
@@ -10,6 +10,7 @@ import { silentLogger } from "../platform/logger.ts";
 import type { Dialer, DialledStream } from "../platform/net/net-connect.ts";
 import type { Platform } from "../platform/platform.ts";
 import { homeShard } from "../protocol/shard-map.ts";
+import { shifted } from "../settings/member-settings.ts";
 import type { Assignments, MachineReport } from "../shards/control/reports.ts";
 import { askShard, type ShardRequest } from "../shards/requests.ts";
 
@@ -74,7 +75,7 @@ export class ControllerLink {
     };
     const assignments =
       (await tryAll([...(this.#lastPeer === undefined ? [] : [this.#lastPeer]), ...seeds])) ??
-      (await tryAll(await this.#discover(cluster, problems)));
+      (await tryAll(await this.#discover(cluster, report, problems)));
     if (assignments === undefined) throw new KvorumError("CLUSTERDOWN", [...new Set(problems)].join("; "));
     return assignments;
   }
@@ -86,10 +87,21 @@ export class ControllerLink {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  /** Asks the member at --join, which may belong to any shard, for the addresses of shard 0. */
-  async #discover(cluster: string, problems: string[]): Promise<string[]> {
-    const { join } = this.#config.place;
-    for (const address of join === undefined ? [] : candidateAddresses(join)) {
+  /** Asks this machine's members and the one at --join, which may belong to any shard, for the addresses of shard 0. */
+  async #discover(cluster: string, { members }: MachineReport, problems: string[]): Promise<string[]> {
+    const { place, sharding } = this.#config;
+    const local = members
+      .filter(({ state }) => state === "ready")
+      .map(({ shard }) => shifted(parseAddress(this.localPeer)!, shard * sharding!.portStep));
+    const sources = [...local.map((address) => [address]), place.join ? candidateAddresses(place.join) : []];
+    return (
+      await Promise.all(sources.map((addresses) => this.#seedsAt(addresses, cluster, problems)))
+    ).flat();
+  }
+
+  /** Returns the addresses of shard 0 from the first of `addresses` that answers. */
+  async #seedsAt(addresses: readonly Address[], cluster: string, problems: string[]): Promise<string[]> {
+    for (const address of addresses) {
       const request = { to: undefined, action: "home", fields: {} };
       const reply = await this.#ask(formatAddress(address), cluster, request).catch(
         ({ message }: Error) => void problems.push(message),

@@ -5,15 +5,16 @@ import { RemovedError } from "./removed-error.ts";
 
 /**
  * Returns why the supervisor should exit, as a single node would: none of its members can start, or its only member
- * was removed. With --memory, one shard that cannot start is enough.
+ * was removed without a drain. With --memory, one shard that cannot start is enough.
  */
 export function failureOf(
-  { processes, joins }: MachineMembers,
+  { processes, joins, isExpelled }: MachineMembers,
   isInMemory: boolean,
   removedExitCode: number,
 ): Error | undefined {
   const home = processes.get(homeShard);
   if (home === undefined || home.removal === "erase") return undefined;
+  if (home.removal !== undefined && !isExpelled) return undefined;
   if (home.removal !== undefined && processes.size === 1)
     return new RemovedError(home.problem!, removedExitCode);
   // The rebalance that has added the member reports why it cannot start.

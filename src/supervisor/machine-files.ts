@@ -20,6 +20,8 @@ const format = 1;
 export interface StoredMember {
   /** The cluster ID; undefined if the directory is empty, or its node has not joined yet. */
   readonly cluster: string | undefined;
+  /** The random ID of the directory; undefined unless it belongs to a cluster. */
+  readonly incarnation: string | undefined;
   readonly split: number | undefined;
 }
 
@@ -70,8 +72,10 @@ export class MachineFiles {
     const marker = names.includes(splitFile)
       ? await readSmallFile(this.#disk, directory, splitFile, format)
       : undefined;
+    const bound = identity?.isUnbound ? undefined : identity;
     return {
-      cluster: identity === undefined || identity.isUnbound ? undefined : identity.clusterId,
+      cluster: bound?.clusterId,
+      incarnation: bound?.incarnation,
       split: marker?.ticket as number | undefined,
     };
   }

@@ -18,6 +18,8 @@ export interface MachineOptions {
   readonly logger: Pick<Logger, "info" | "error">;
   /** The policy for the member of shard 0. The other members are always restarted. */
   readonly homeRestart: RestartPolicy;
+  /** Whether a retired machine joins shard 0 again, because --rejoin-marker shows that its pod is new. */
+  readonly rejoins?: boolean;
   /** Called when a member has become ready or has exited. */
   readonly onChange?: () => void;
 }
@@ -32,6 +34,8 @@ export class MachineMembers {
   seeds: readonly string[] = [];
   /** Whether the machine had no data when the supervisor started. */
   isNew = false;
+  /** Whether shard 0 has removed its member, and the controller has not attributed that to a drain. */
+  isExpelled = false;
   /** The number of members that share the machine's memory, as far as it is known before they start. */
   expected = 1;
   readonly #options: MachineOptions;

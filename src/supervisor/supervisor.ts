@@ -37,6 +37,8 @@ export class MachineSupervisor {
   awaitsAssignments = false;
   /** Why the cluster does not add the shards that the `shards` setting asks for, as last reported. */
   refusal: string | undefined;
+  /** Whether the machine is being drained or has been, as last reported. */
+  isRetiring = false;
   readonly #options: MachineOptions;
   readonly #files: MachineFiles;
   readonly #link: ControllerLink;
@@ -48,6 +50,8 @@ export class MachineSupervisor {
   /** Ends the current wait for the controller, because there is something new to report. */
   #interrupt = (): void => {};
   #loop: Promise<void> | undefined;
+  /** Whether the retirement has been logged. */
+  #hasRetired = false;
   #isStopping = false;
 
   /** Throws KvorumError if the certificate cannot be used. */
@@ -77,8 +81,11 @@ export class MachineSupervisor {
       if (await this.#files.hasData(shard)) shards.push(shard);
     this.awaitsAssignments = shards.length === 0;
     members.isNew = shards.length === 0 && this.#storedSeeds.length === 0;
+    // A machine that knows its cluster waits for assignments. Retired founders would otherwise found a second one.
+    const mayBootstrap = this.#storedSeeds.length === 0 || this.#options.rejoins === true;
     // Without --cluster, an empty directory becomes a cluster of its own.
-    const founds = config.place.join === undefined && (members.isNew || config.place.listed.size > 1);
+    const founds =
+      config.place.join === undefined && (members.isNew || (mayBootstrap && config.place.listed.size > 1));
     if (founds && !shards.includes(homeShard)) shards.unshift(homeShard);
     members.expected = members.isNew ? config.sharding!.shards : shards.length;
     members.seeds = this.#seedsWith(this.#storedSeeds, shards.includes(homeShard));
@@ -114,8 +121,10 @@ export class MachineSupervisor {
       const interrupted = new Promise<undefined>((resolve) => {
         this.#interrupt = () => resolve(undefined);
       });
+      const isRemoved = this.#mayBeExpelled;
       try {
-        if (await this.#executeErasures()) known = undefined;
+        // Without `known`, the controller replies at once.
+        if ((await this.#executeErasures()) || (isRemoved && !this.members.isExpelled)) known = undefined;
         const report = await this.#report();
         // A parent still has all its keys during a split, so a lower maxmemory would reject its writes.
         if (report.members.every(({ split }) => split === undefined)) this.members.shareMemory();
@@ -126,6 +135,7 @@ export class MachineSupervisor {
         await this.#apply(assignments);
         this.refusal = assignments.refusal;
         this.awaitsAssignments = false;
+        this.members.isExpelled = isRemoved && this.#mayBeExpelled;
         this.#options.onChange?.();
         [known, answeredMs, hasLogged] = [assignments, clock.monotonicMs(), false];
       } catch (error) {
@@ -136,9 +146,19 @@ export class MachineSupervisor {
             `cannot report to the leader of shard 0, and keeps trying: ${(error as Error).message}`,
           );
         hasLogged = isLasting;
+        if (isLasting && this.#mayBeExpelled) {
+          this.members.isExpelled = true;
+          this.#options.onChange?.();
+        }
         await this.#pause(isLasting ? slowRetryMs : retryMs);
       }
     }
+  }
+
+  get #mayBeExpelled(): boolean {
+    const isKept =
+      this.members.processes.get(homeShard)?.removal === "keep" && !this.#erasures.has(homeShard);
+    return isKept && !this.isRetiring;
   }
 
   #pause(ms: number): Promise<void> {
@@ -167,17 +187,34 @@ export class MachineSupervisor {
       const isJoining = isUnbound && erasure === undefined;
       this.#cluster ||= stored?.cluster ?? "";
       const state = isJoining ? "joining" : isReady ? "ready" : "starting";
-      members.push({ shard, state, split: stored?.split, problem });
+      members.push({ shard, state, split: stored?.split, incarnation: stored?.incarnation, problem });
     }
-    return { id: config.id, peer: this.#link.announcedPeer, shards: config.sharding!.shards, members };
+    return {
+      id: config.id,
+      peer: this.#link.announcedPeer,
+      shards: config.sharding!.shards,
+      founders: config.place.listed.size,
+      members,
+    };
   }
 
-  async #apply({ cluster, seeds, joins, canceled }: Assignments): Promise<void> {
+  async #apply({
+    cluster,
+    seeds,
+    joins,
+    canceled,
+    removed = [],
+    isRetiring = false,
+  }: Assignments): Promise<void> {
     const { members } = this;
+    const { config, logger } = this.#options;
     const hasHome = members.processes.has(homeShard);
+    this.isRetiring = isRetiring;
     members.seeds = this.#seedsWith(seeds, hasHome);
-    // A machine with a member of shard 0 finds the others through it.
-    if (!hasHome && seeds.join() !== this.#storedSeeds.join()) {
+    // A founder needs no stored addresses while it has its member of shard 0, and its settings name the others.
+    const configured = this.#seedsWith([this.#link.announcedPeer], true);
+    const isFounder = hasHome && !isRetiring && seeds.every((seed) => configured.includes(seed));
+    if ((!isFounder || removed.length > 0) && seeds.join() !== this.#storedSeeds.join()) {
       await this.#files.saveSeeds(seeds);
       this.#storedSeeds = seeds;
     }
@@ -192,6 +229,11 @@ export class MachineSupervisor {
           reason: "was started for a split that is canceled",
           isNeeded: ({ split }) => split === undefined,
         });
+      else if (stored.cluster === cluster && removed.includes(stored.incarnation!))
+        this.#erasures.set(shard, {
+          reason: "is no longer a member",
+          isNeeded: ({ incarnation }) => incarnation !== stored.incarnation,
+        });
       else if (stored.cluster === undefined && current && JSON.stringify(current) !== JSON.stringify(next)) {
         if (next !== undefined && next.split === current.split) await this.#redirect(next);
         else this.#erasures.set(shard, { reason: undefined, isNeeded: (now) => now.cluster !== undefined });
@@ -199,6 +241,10 @@ export class MachineSupervisor {
     }
     await this.#executeErasures();
     for (const join of joins) if (!members.processes.has(join.shard)) await this.#join(join);
+    const hasRetired = isRetiring && members.processes.size === 0;
+    if (hasRetired && !this.#hasRetired)
+      logger.info(`${config.id} is retired: stop it, or run kvorum shard rebalance --include ${config.id}`);
+    this.#hasRetired = hasRetired;
   }
 
   async #join(join: Join): Promise<void> {

@@ -78,7 +78,8 @@ export abstract class Client {
 
   /** Returns a node that is part of the cluster or is joining it. It may be down. */
   protected pickNode(): NodeView {
-    return this.random.pick(this.parts.nodes.filter(({ isInCluster }) => isInCluster));
+    const members = this.parts.nodes.filter(({ isInCluster }) => isInCluster);
+    return this.random.pick(members.length > 0 ? members : this.parts.nodes);
   }
 
   /** Records an operation that has just been sent. `answer` resolves with undefined if no reply arrives. */

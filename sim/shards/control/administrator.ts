@@ -1,5 +1,6 @@
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import type { ShardOperation } from "../../../src/protocol/shard-operation.ts";
+import { fieldsOf } from "../../health/stall-phase.ts";
 import type { FaultCounts } from "../../world/fault-counts.ts";
 import type { ClientParts } from "../clients/client.ts";
 import { RedisClient } from "../clients/redis-client.ts";
@@ -11,11 +12,13 @@ import type { HostedNode } from "./hosted-node.ts";
 export interface Order {
   readonly kind: "split" | "rebalance" | "drain";
   readonly cancels: boolean;
+  /** The machine to drain; by default a random one that has members. */
+  readonly machine?: string;
 }
 
 type Status = Pick<
   ShardOperation,
-  "id" | "shard" | "state" | "phase" | "error" | "moves" | "drained" | "kind"
+  "id" | "shard" | "state" | "phase" | "error" | "moves" | "drained" | "kind" | "percent"
 >;
 
 /** Every kind of order, in a sequence in which each has something to do. Further ones are random. */
@@ -28,6 +31,7 @@ const firstOrders: readonly Order[] = [
   { kind: "drain", cancels: false },
 ];
 const pollMs = 40;
+const phaseOrder = ["joining", "copying", "switching", "removing", "canceling", ""];
 
 export interface AdministratorParts extends ClientParts {
   readonly nodes: readonly HostedNode[];
@@ -46,6 +50,7 @@ export class Administrator extends RedisClient {
   readonly #parts: AdministratorParts;
   readonly #spares: Host[];
   #executed = 0;
+  #lastStatus: Status | undefined;
 
   constructor(parts: AdministratorParts) {
     // A request through a paused member of another shard would not reach the controller.
@@ -94,22 +99,33 @@ export class Administrator extends RedisClient {
     return status;
   }
 
-  #wordsOf({ kind }: Order): string[] {
+  #wordsOf({ kind, machine }: Order): string[] {
     const { nodes, plan } = this.#parts;
     const movable = nodes.filter(({ shard, identity }) => shard > 0 && identity?.group !== undefined);
     if (kind === "split" && movable.every(({ shard }) => shard < plan.shards - 1)) return ["SPLIT"];
-    if (kind === "drain" && movable.length > 0)
-      return ["REBALANCE", "DRAIN", this.random.pick(movable).host.id];
-    return ["REBALANCE"];
+    const used = nodes.filter(({ identity }) => identity !== undefined);
+    const drained = kind === "drain" ? (machine ?? this.random.pick(used).host.id) : undefined;
+    const others = nodes.filter(
+      ({ shard, host }) => shard === 0 && host.id !== drained && !this.#spares.includes(host),
+    );
+    return [
+      "REBALANCE",
+      ...others.flatMap(({ id }) => ["INCLUDE", id]),
+      ...(drained ? ["DRAIN", drained] : []),
+    ];
   }
 
   /** Polls the status, which is undefined before the first operation. */
   async #until(isWanted: (status: Status | undefined) => boolean): Promise<Status | undefined> {
     for (; ; await this.pause(pollMs)) {
       const reply = await this.#send(["STATUS"]);
-      if (reply === null && isWanted(undefined)) return undefined;
-      if (!Array.isArray(reply)) continue;
-      const status = Object.fromEntries(reply.flatMap((name, at) => (at % 2 ? [] : [[name, reply[at + 1]]])));
+      if (reply !== null && !Array.isArray(reply)) continue;
+      const status = reply === null ? undefined : (fieldsOf(reply) as unknown as Status);
+      if (this.#lastStatus !== undefined && !follows(status, this.#lastStatus))
+        this.#parts.failed(
+          `The status went back from ${JSON.stringify(this.#lastStatus)} to ${JSON.stringify(status)}.`,
+        );
+      this.#lastStatus = status;
       if (isWanted(status)) return status;
     }
   }
@@ -119,4 +135,12 @@ export class Administrator extends RedisClient {
     this.lastReply = reply instanceof ReplyError ? reply.message : String(reply);
     return reply;
   }
+}
+
+/** Whether a status may be reported after another. */
+function follows(next: Status | undefined, last: Status): boolean {
+  if (next?.id !== last.id) return next !== undefined && next.id > last.id;
+  if (next.percent < last.percent || (last.state !== "running" && next.state !== last.state)) return false;
+  if (next.moves !== last.moves) return next.moves > last.moves;
+  return phaseOrder.indexOf(next.phase) >= phaseOrder.indexOf(last.phase);
 }

@@ -44,8 +44,7 @@ export class HostedNode implements NodeView {
   }
 
   get isInCluster(): boolean {
-    const { config, service } = this.host;
-    return config.place.listed.has(this.id) || service?.supervisor.members.processes.has(this.shard) === true;
+    return this.host.service?.supervisor.members.processes.has(this.shard) === true;
   }
 
   /** The identity in the directory; undefined unless it belongs to a cluster. */

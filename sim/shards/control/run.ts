@@ -129,22 +129,39 @@ export class ControlRun extends NodesRun {
     );
   }
 
-  /** Checks that the faults have left nothing that obstructs a later operation. */
+  /**
+   * Checks that the faults have left nothing that obstructs a later operation. It retires the machine in the others'
+   * --join, which may be dead, and then restarts all machines with their old flags.
+   */
   async #drain(): Promise<boolean> {
     const { scheduler } = this.world;
-    let drained = "";
+    const founder = this.#hosts[0]!;
     if (!(await this.#settle())) return false;
     // A supervisor may still be waiting for a leader that has died.
     await this.until(() => false, scheduler.nowMs + limits.machineSilenceMsMax);
+    const mayDie =
+      this.#hosts.every(({ machine }) => machine.isUp) && this.#shards.every(({ length }) => length >= 3);
     const hasEnded = await this.#complete("the last drain does not end", async () => {
-      const status = await this.#administrator.execute({ kind: "drain", cancels: false });
-      if (status.state === "done") drained = status.drained;
-      else this.violations.add(`Without faults, the last drain has ${status.state}: ${status.error}`);
+      if (mayDie && this.nodes[0]!.isInCluster && this.world.fork().chance(0.5)) {
+        founder.machine.crash("process", { isMachineOn: false });
+        this.#reached.count("dead machine drained");
+      }
+      const { state, error } = await this.#administrator.execute({
+        kind: "drain",
+        cancels: false,
+        machine: founder.id,
+      });
+      if (state !== "done") this.violations.add(`Without faults, the last drain has ${state}: ${error}`);
+      if (!founder.machine.isUp) founder.machine.start();
     });
     if (!hasEnded || !(await this.#settle())) return false;
-    for (const { id, host, shard, isInCluster } of this.nodes)
-      if (host.id === drained && shard > 0 && isInCluster)
-        this.violations.add(`${id} is left after the drain.`);
+    await this.#complete("the machines do not restart", async () => {
+      for (const { machine } of this.#hosts) machine.crash("process", { isMachineOn: true });
+      for (const { machine } of this.#hosts) machine.start();
+    });
+    if (!(await this.#settle())) return false;
+    for (const { id, host, isInCluster } of this.nodes)
+      if (host === founder && isInCluster) this.violations.add(`${id} is left after the drain.`);
     return true;
   }
 

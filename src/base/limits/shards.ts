@@ -30,6 +30,8 @@ export const shardLimits = {
    * allows for a restart of its machine's supervisor.
    */
   newMemberStalledMsMax: 30_000,
+  /** The most voters per shard that a rebalance can be asked for. Each slows writes, and more than seven are rare. */
+  intendedVotersMax: 15,
   /** How long the controller holds the reply to a supervisor that has nothing to do. Requests time out after 10 s. */
   machineReportHeldMs: 4_000,
   /** A machine counts as down after this time without a report, which is twice their interval. */

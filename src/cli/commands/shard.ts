@@ -1,5 +1,4 @@
 import type { Command } from "commander";
-import { parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { slotCount } from "../../protocol/key-slot.ts";
@@ -34,8 +33,10 @@ export function addShardCommand(program: Command): void {
   subcommand("rebalance", "Move members onto added machines, until all have about as many", rebalanceHelp)
     .option(
       "--drain <MACHINES>",
-      "move all members, except that of shard 0, off these machines, such as n4,n5",
+      "retire these machines, such as n1,n2: move all their members to the others",
     )
+    .option("--include <MACHINES>", "use these retired machines again")
+    .option("--voters <COUNT>", "number of voters that each shard should have at least")
     .action(rebalance);
   subcommand(
     "cancel",
@@ -55,12 +56,12 @@ Examples:
   kvorum shard split 2 --at 9000`;
 
 const rebalanceHelp = `
-A rebalance also gives three voters to each shard that has fewer. ${resumes}
+A rebalance also adds the voters that a shard lacks. ${resumes}
 
 Examples:
   kvorum start --id n4 --listen 127.0.0.1:7000 --shards 1 --join 127.0.0.1:6379
   kvorum shard rebalance
-  kvorum shard rebalance --drain n4`;
+  kvorum shard rebalance --drain n1`;
 
 function list(options: Options): Promise<void> {
   return withClient(options, async (client, shards) => {
@@ -89,12 +90,32 @@ function split(given: string | undefined, options: Options): Promise<void> {
 }
 
 function rebalance(options: Options): Promise<void> {
-  return withClient(options, async (client) => {
-    const machines = options.drain === undefined ? [] : String(options.drain).split(",");
-    const words = ["REBALANCE", ...(machines.length === 0 ? [] : ["DRAIN", ...machines])];
-    const isSame = ({ kind, drained }: ShardOperation): boolean =>
-      kind === "rebalance" && machines.every((machine) => drained.split(",").includes(machine));
+  const machinesOf = (list: unknown): string[] => (list === undefined ? [] : String(list).split(","));
+  const [machines, included] = [machinesOf(options.drain), machinesOf(options.include)];
+  const voters =
+    options.voters === undefined
+      ? undefined
+      : wholeNumberOf("--voters", options.voters, 1, limits.intendedVotersMax);
+  const words = [
+    "REBALANCE",
+    ...(voters === undefined ? [] : ["VOTERS", `${voters}`]),
+    ...included.flatMap((machine) => ["INCLUDE", machine]),
+    ...(machines.length === 0 ? [] : ["DRAIN", ...machines]),
+  ];
+  const isSame = ({ kind, drained, skipped }: ShardOperation): boolean =>
+    kind === "rebalance" &&
+    machines.every((machine) => machinesOf(drained).includes(machine)) &&
+    !included.some((machine) => machinesOf(skipped).includes(machine));
+  return withClient(options, async (client, shards) => {
     const operation = await startOperation(client, words, isSame);
+    for (const id of machinesOf(operation.skipped))
+      await write(process.stderr, `${id} is retired: stop it, or use it again with --include ${id}\n`);
+    for (const { id, client: address } of shards[0]!.members)
+      if (machines.includes(id))
+        await write(
+          process.stderr,
+          `${id} will stop serving at ${address}: remove that address from your clients\n`,
+        );
     await finish(client, operation, "done", options);
   });
 }
@@ -137,11 +158,7 @@ async function withClient(
 ): Promise<void> {
   const client = new ShardClient(targetOf(options));
   try {
-    const shards = await client.list();
-    client.addAddresses(
-      shards.flatMap(({ members }) => members.flatMap((one) => parseAddress(one.client) ?? [])),
-    );
-    await work(client, shards);
+    await work(client, await client.discover());
   } finally {
     client.close();
   }

@@ -90,6 +90,7 @@ async function start(command: Command): Promise<void> {
   await runMachine(config, logger, {
     removedExitCode: removedExitCodeOf(options.removedExitCode),
     readyFile: options.readyFile,
+    rejoinMarker: options.rejoinMarker,
   });
 }
 

@@ -59,6 +59,8 @@ export async function followOperation(client: ShardClient, started: ShardOperati
         await write(process.stderr, `${text}\n`);
         if (operation.phase === "copying") await bars.begin("copying");
         shown = text;
+        // A drain may replace every member that was known at the start.
+        if (operation.drained !== "") await client.discover().catch(() => {});
       }
       bars.update(operation.percent, 100);
       operation = (await retrying(() => client.status()).catch(lostTrack))!;

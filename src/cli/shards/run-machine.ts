@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { formatAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
 import { removeIfExists } from "../../log/file-helpers.ts";
@@ -23,13 +24,14 @@ export interface RunOptions {
   readonly removedExitCode: number;
   /** A file that exists from when all members have first been ready until the supervisor stops. */
   readonly readyFile: string | undefined;
+  readonly rejoinMarker: string | undefined;
 }
 
 /** Runs `kvorum start --shards` until a signal arrives, or until no member is left that can run. */
 export async function runMachine(
   config: NodeConfig,
   logger: Logger,
-  { removedExitCode, readyFile }: RunOptions,
+  { removedExitCode, readyFile, rejoinMarker }: RunOptions,
 ): Promise<void> {
   if (readyFile !== undefined) await removeIfExists(systemDisk, readyFile);
   const output = new LossyOutput(process.stderr, (lines, code) => logger.error(lossText(lines, code)));
@@ -63,6 +65,7 @@ export async function runMachine(
         output.write(isRaw ? `${line}\n` : `${id} ${textOfLine(line, process.stderr)}\n`),
     }),
     homeRestart: "always",
+    rejoins: Boolean(rejoinMarker) && !existsSync(rejoinMarker!),
     containerBytes: containerBytesOf(config.server, systemProcess),
     onChange: check,
   });

@@ -1,23 +1,32 @@
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { rulesAt } from "../../engine/version.ts";
 import type { PeerReply } from "../../peers/requests.ts";
 import { poll } from "../../platform/retry.ts";
 import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
+import type { VoterShortage } from "../../server/shards.ts";
 import type { ShardParts } from "../parts.ts";
 import { LeaderSpread } from "./leader-spread.ts";
 import { Machines } from "./machines.ts";
 import {
   type Cut,
   growthCut,
-  hasMember,
   machinesForSplit,
   nextShardNumber,
   requestedCut,
   votersOf,
 } from "./placement.ts";
+import { planRebalance, type RebalanceRequest } from "./rebalance-plan.ts";
 import type { MachineReport } from "./reports.ts";
 import { OperationRunner } from "./runner.ts";
-import { ControlRecord, type ControlState, type Operation, runningOf } from "./state.ts";
+import {
+  ControlRecord,
+  type ControlState,
+  type Operation,
+  type RebalanceOperation,
+  runningOf,
+} from "./state.ts";
+import { monotonicStatus } from "./status.ts";
 
 /** The time in which the supervisors find a new leader. Until then, a missing machine may be up. */
 const discoveryMs = 2_000;
@@ -52,12 +61,13 @@ export class Controller {
     this.#machines = new Machines(parts, this.#record);
     this.#runner = new OperationRunner(parts, this.#record, this.#machines);
     this.#leaders = new LeaderSpread(parts, this.#machines);
+    parts.server.voterShortages = () => this.#voterShortages();
     const { requests } = parts;
     requests.onLeaderAction("report", ({ report, known }) => {
       this.#activate();
       return this.#machines.receive(report as MachineReport, known);
     });
-    requests.onLeaderAction("operation", () => this.#status());
+    requests.onLeaderAction("operation", () => this.#record.sync().then(() => this.#status()));
     requests.onLeaderAction("start-split", ({ token, shard, slot }) =>
       this.#start(String(token), (state) => {
         const cut = (): Cut =>
@@ -65,8 +75,10 @@ export class Controller {
         return this.#beginSplit(state, String(token), cut);
       }),
     );
-    requests.onLeaderAction("start-rebalance", ({ token, drained }) =>
-      this.#start(String(token), (state) => this.#beginRebalance(state, String(token), drained as string[])),
+    requests.onLeaderAction("start-rebalance", ({ token, ...request }) =>
+      this.#start(String(token), (state) =>
+        this.#beginRebalance(state, String(token), request as RebalanceRequest),
+      ),
     );
     requests.onLeaderAction("cancel-operation", ({ id }) => this.#cancel(Number(id)));
   }
@@ -97,8 +109,23 @@ export class Controller {
     return this.#parts.server.clock.monotonicMs();
   }
 
-  get #knowsMachines(): boolean {
-    return this.#nowMs - (this.#activeMs ?? this.#nowMs) >= discoveryMs;
+  /** Whether the machines have had the time to find this leader. A report to a dead leader must time out first. */
+  #knowsMachines({ targets, move, ending }: RebalanceOperation): boolean {
+    const activeMs = this.#nowMs - (this.#activeMs ?? this.#nowMs);
+    if (targets?.every((id) => this.#machines.get(id))) return true;
+    // A move that is planned without a machine may fail the drain, or remove a voter without replacing it.
+    return activeMs >= (move || ending || !targets ? discoveryMs : 2 * limits.machineSilenceMsMax);
+  }
+
+  #voterShortages(): VoterShortage[] {
+    const { own, directory } = this.#parts;
+    if (!own.leads || !own.isCurrent || own.number !== homeShard) return [];
+    // Without shards and supervisors, the operator manages the members directly.
+    if (!own.state.isSharded && this.#machines.isEmpty) return [];
+    const intended = this.#machines.intendedVoters;
+    return directory.map
+      .map((info) => ({ shard: info.shard, voters: votersOf(info).length, intended }))
+      .filter(({ voters }) => voters < intended);
   }
 
   #activate(): void {
@@ -106,23 +133,28 @@ export class Controller {
   }
 
   async #step(): Promise<void> {
+    if (!this.#record.isSynced) await this.#record.sync();
     const state = this.#record.read();
     const operation = runningOf(state);
-    if (operation?.kind === "rebalance" && !this.#knowsMachines) return;
+    if (operation?.kind === "rebalance" && !this.#knowsMachines(operation)) return;
     if (operation !== undefined) return this.#runner.step(state, operation);
     if (this.#machines.isEmpty || (await this.#runner.removeLateLearner(state))) return;
     if (!(await this.#grow(state))) await this.#leaders.step();
   }
 
-  #status(): PeerReply {
-    const { operation } = this.#record.read();
-    if (operation?.state === "running") this.#activate();
-    return { operation: operation && this.#runner.statusOf(operation), machines: this.#machines.available };
+  async #status(): Promise<PeerReply> {
+    const status = await monotonicStatus(this.#parts.own, () => {
+      const { operation } = this.#record.read();
+      return operation && this.#runner.statusOf(operation);
+    });
+    if (status?.state === "running") this.#activate();
+    return { operation: status, machines: this.#machines.available };
   }
 
   /** Starts an operation with `begin`, unless the request with this token has done so already. */
   async #start(token: string, begin: (state: ControlState) => Promise<void>): Promise<PeerReply> {
     this.#activate();
+    await this.#record.sync();
     try {
       const state = this.#record.read();
       const running = runningOf(state);
@@ -136,6 +168,7 @@ export class Controller {
   }
 
   async #cancel(id: number): Promise<PeerReply> {
+    await this.#record.sync();
     const state = this.#record.read();
     const operation = runningOf(state);
     if (operation?.id !== id || operation.ending !== undefined) return this.#status();
@@ -211,24 +244,22 @@ export class Controller {
     );
   }
 
-  async #beginRebalance(state: ControlState, token: string, drained: readonly string[]): Promise<void> {
+  async #beginRebalance(state: ControlState, token: string, request: RebalanceRequest): Promise<void> {
+    const { directory, server } = this.#parts;
     await this.#checkCluster();
-    const { map } = this.#parts.directory;
-    await this.#awaitMachines(map);
-    const unknown = drained.find((id) => !this.#machines.get(id) && !map.some((info) => hasMember(info, id)));
-    if (unknown !== undefined) throw new KvorumError("ERR", `there is no machine with the id ${unknown}`);
-    if (this.#machines.available.length === 0)
-      throw new KvorumError(
-        "ERR",
-        "no machine was started with --shards: restart one member at a time with --shards 1",
-      );
+    await this.#awaitMachines(directory.map);
+    // A machine without members may not have found a new leader yet.
+    const isDiscovered = (): true | undefined =>
+      this.#nowMs - (this.#activeMs ?? 0) >= discoveryMs || undefined;
+    await poll(server.clock, { timeoutMs: discoveryMs, backoff: { minMs: pollMs } }, isDiscovered);
+    const { plan, ...changes } = planRebalance(directory.map, this.#machines, request);
     const operation: Operation = {
       ...this.#newOperation(state, token),
       kind: "rebalance",
-      drained,
+      ...plan,
       moves: 0,
     };
-    await this.#record.update(state, { operation });
+    await this.#record.update(state, { ...changes, operation });
   }
 
   #newOperation(state: ControlState, token: string): Pick<Operation, "id" | "token" | "cluster" | "state"> {

@@ -2,7 +2,8 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { homeShard, type ShardInfo, type ShardMember } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
-import { hasMember } from "./placement.ts";
+import type { MoveProgress, MoveRequest } from "./member-actions.ts";
+import { hasMember, votersMin, votersOf } from "./placement.ts";
 import { type Assignments, type Join, type MachineReport, type MemberReport, memberIdOf } from "./reports.ts";
 import { type ControlRecord, runningOf } from "./state.ts";
 
@@ -39,9 +40,26 @@ export class Machines {
     return this.#reports.size === 0;
   }
 
-  /** The IDs of the machines that are up, sorted. */
+  /** The IDs of the machines that are up and not retired, sorted. */
   get available(): string[] {
-    return [...this.#reports.keys()].filter((id) => this.get(id) !== undefined).sort();
+    const { retired } = this;
+    return [...this.#reports.keys()].filter((id) => this.get(id) && !retired.includes(id)).sort();
+  }
+
+  /** The IDs of the drained machines, except those that have since joined shard 0 on their own. */
+  get retired(): string[] {
+    return this.#record.read().retired?.filter((id) => !hasMember(this.#parts.own.info, id)) ?? [];
+  }
+
+  /** The number of voters that each shard should have at least. It is inferred until an operation has stored it. */
+  get intendedVoters(): number {
+    const founders = [...this.#reports.values()].map(({ report }) =>
+      Math.min(votersMin, report.founders ?? 0),
+    );
+    return (
+      this.#record.read().voters ??
+      Math.max(...founders, ...this.#parts.directory.map.map((info) => votersOf(info).length))
+    );
   }
 
   /** Returns the last report of a machine; undefined if it is not up. */
@@ -58,6 +76,7 @@ export class Machines {
   /** Executes the action "report". `known` is the last reply that the supervisor has acted on. */
   async receive(report: MachineReport, known: unknown): Promise<Assignments> {
     const { clock } = this.#parts.server;
+    if (!this.#record.isSynced) await this.#record.sync();
     const other = this.get(report.id);
     if (other !== undefined && other.peer !== report.peer)
       throw new KvorumError(
@@ -117,6 +136,7 @@ export class Machines {
       report.members.some((member) => member.shard === shard && member.state !== "joining");
     const lost = directory.map.filter((info) => !hasJoined(info.shard) && hasMember(info, report.id));
     const rejoins = await Promise.all(lost.map((info) => this.#rejoinOf(info, report.id)));
+    const removed = await this.#removedOf(report);
     const planned = this.#plannedJoinOf(report.id);
     const { canceled } = this.#record.read();
     return {
@@ -126,8 +146,35 @@ export class Machines {
         (join) => join ?? [],
       ),
       canceled: canceled.filter((ticket) => report.members.some(({ split }) => split === ticket)),
+      removed,
+      isRetiring: this.#isRetiring(report.id),
       refusal: this.#refusal,
     };
+  }
+
+  #isRetiring(machine: string): boolean {
+    const operation = runningOf(this.#record.read());
+    const drained = operation?.kind === "rebalance" ? operation.drained : [];
+    return drained.includes(machine) || this.retired.includes(machine);
+  }
+
+  /**
+   * Returns the directories of removed members that a machine must erase because it is retiring, or is to join their
+   * shard again. Such a member cannot learn of its removal if all its peers have moved, and keeps its data in shard 0.
+   */
+  async #removedOf({ id, members }: MachineReport): Promise<string[]> {
+    const { directory } = this.#parts;
+    const [isRetiring, planned] = [this.#isRetiring(id), this.#plannedJoinOf(id)];
+    const removed = members.map(async ({ shard, split, incarnation }) => {
+      if (incarnation === undefined || split !== undefined || !(isRetiring || planned?.shard === shard))
+        return [];
+      if (!directory.map.some((info) => info.shard === shard && !hasMember(info, id))) return [];
+      // With `undo`, the leader changes nothing, and replies "moved" only if the removal is committed.
+      const request: MoveRequest = { add: undefined, remove: memberIdOf(id, shard), undo: true };
+      const reply = await directory.ask(shard, "move-member", request).catch(() => undefined);
+      return (reply as MoveProgress | undefined)?.phase === "moved" ? [incarnation] : [];
+    });
+    return (await Promise.all(removed)).flat();
   }
 
   /** Returns the member that the running operation adds to a machine, if any. */

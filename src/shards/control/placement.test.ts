@@ -1,7 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { evenFirstSlot, lastSlotOf, type ShardInfo } from "../../protocol/shard-map.ts";
-import { growthCut, machinesForSplit, nextMove, nextTransfer, requestedCut, votersOf } from "./placement.ts";
+import {
+  countMoves,
+  growthCut,
+  machinesForSplit,
+  nextMove,
+  nextTransfer,
+  requestedCut,
+  votersAfterRebalance,
+  votersOf,
+} from "./placement.ts";
 import { memberIdOf } from "./reports.ts";
 
 /** Builds a map from one word per shard, whose letters are the machines of its voters. The first one leads. */
@@ -25,12 +34,12 @@ function grown(firsts: readonly number[], count: number): readonly number[] {
   );
 }
 
-function rebalanced(layout: string, machines: string, drained: string = ""): string {
+function rebalanced(layout: string, machines: string, drained: string = "", voters: number = 3): string {
   const words = layout.split(" ");
-  const move = nextMove(mapOf(layout), [...machines], [...drained]);
+  const move = nextMove(mapOf(layout), [...machines], [...drained], voters);
   if (move === undefined) return layout;
   const word = `${words[move.shard]!.replace(move.from ?? "", "")}${move.to ?? ""}`;
-  return rebalanced(words.with(move.shard, word).join(" "), machines, drained);
+  return rebalanced(words.with(move.shard, word).join(" "), machines, drained, voters);
 }
 
 /** Returns the machines of the leaders after all transfers, sorted. */
@@ -90,14 +99,32 @@ test("a rebalance evens the members out, and leaves those of shard 0 in place", 
 });
 
 test("a rebalance raises a shard to three voters, but not to two", () => {
-  assert.equal(rebalanced("a a", "abc"), "abc abc");
-  assert.equal(rebalanced("a", "ab"), "a");
+  assert.equal(rebalanced("a a", "abc", "", 1), "abc abc");
+  assert.equal(rebalanced("a", "ab", "", 1), "a");
 });
 
 test("draining replaces members, and only removes them down to three voters", () => {
   assert.equal(rebalanced("abc abd", "abc", "d"), "abc abc");
-  assert.equal(rebalanced("abcde abcde", "abcde", "de"), "abcde abc");
+  assert.equal(rebalanced("abcde abcde", "abcde", "de", 5), "abc abc");
   assert.throws(() => rebalanced("abc abc", "abc", "c"), /add a machine first/);
+});
+
+test("a drain moves shard 0 last, and begins with the machines that are down", () => {
+  assert.equal(rebalanced("abc abc", "abcdef", "abc"), "def def");
+  assert.equal(rebalanced("a a", "ab", "a", 1), "b b");
+  assert.equal(countMoves(mapOf("abc abc"), [..."abcdef"], [..."abc"], 3), 6);
+  assert.deepEqual(nextMove(mapOf("abc abc"), [..."acde"], [..."ab"], 3), { shard: 1, to: "d", from: "b" });
+  assert.throws(() => rebalanced("abc", "abc", "a"), /shard 0 from a: add a machine first/);
+});
+
+test("a rebalance restores the intended number of voters, which only a drain lowers", () => {
+  assert.equal(rebalanced("abcd abcde", "abcde", "", 5), "abcde abcde");
+  assert.equal(rebalanced("abcd", "abcde", "a"), "bcd");
+  assert.equal(rebalanced("abc abc", "abc", "bc", 1), "a a");
+  assert.equal(votersAfterRebalance(mapOf("abcd abcd"), 5, false), 5);
+  assert.equal(votersAfterRebalance(mapOf("abcd abcd"), 5, true), 4);
+  assert.equal(votersAfterRebalance(mapOf("ab ab"), 3, true), 3);
+  assert.equal(votersAfterRebalance(mapOf("abc abcd"), 1, false), 3);
 });
 
 test("leaders are spread evenly, also through a chain of transfers, and only to machines that are up", () => {

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { evenFirstSlot, homeShard, ownerOf, type ShardInfo } from "../../protocol/shard-map.ts";
-import { machineOf } from "./reports.ts";
+import { machineOf, memberIdOf } from "./reports.ts";
 import type { Move } from "./state.ts";
 
 type ShardMap = readonly ShardInfo[];
@@ -13,7 +13,7 @@ export interface Cut {
 }
 
 /** A rebalance adds voters to a shard until it has this many, the fewest that tolerate a failure. */
-const votersMin = 3;
+export const votersMin = 3;
 
 /** Returns the machines that run the voters of a shard. */
 export function votersOf({ shard, members }: ShardInfo): string[] {
@@ -84,33 +84,42 @@ export function nextShardNumber(map: ShardMap, lastShard: number): number {
 }
 
 /**
- * Returns the next step of a rebalance; undefined if none is left. Members of shard 0 are added but never moved,
- * because clients are configured with their ports. Throws KvorumError if a machine cannot be drained.
+ * Returns the next step of a rebalance; undefined if none is left. A member of shard 0 moves only off a drained
+ * machine, and last, because clients are configured with its ports. Throws KvorumError if a machine cannot be drained.
  */
 export function nextMove(
   map: ShardMap,
   available: readonly string[],
-  drained: readonly string[] = [],
+  drained: readonly string[],
+  intendedVoters: number,
 ): Move | undefined {
   const machines = available
     .filter((machine) => !drained.includes(machine))
     .sort((a, b) => membersOn(map, a) - membersOn(map, b));
   const movable = map.filter(({ shard }) => shard !== homeShard).sort((a, b) => a.bytes - b.bytes);
-  for (const info of movable) {
-    const from = drained.find((machine) => hasMember(info, machine));
+  // Replacing the members that are down first keeps the majority of each shard as large as possible.
+  const leaving = drained.toSorted((a, b) => Number(available.includes(a)) - Number(available.includes(b)));
+  for (const info of [...movable, ...map.filter(({ shard }) => shard === homeShard)]) {
+    const from = leaving.find((machine) => hasMember(info, machine));
     if (from === undefined) continue;
+    const voters = votersOf(info);
+    const others = voters.filter((machine) => machine !== from).length;
+    // A learner needs no replacement, and neither does the extra voter that a canceled move has left.
+    if (others === intendedVoters || others === voters.length) return { shard: info.shard, from };
     const to = machines.find((machine) => !hasMember(info, machine));
-    if (to !== undefined || votersOf(info).length > votersMin) return { shard: info.shard, to, from };
+    if (to !== undefined || others >= Math.min(votersMin, intendedVoters))
+      return { shard: info.shard, to, from };
     throw new KvorumError(
       "ERR",
       `no other machine can take the member of shard ${info.shard} from ${from}: add a machine first`,
     );
   }
   for (const info of map) {
-    const missing = votersMin - votersOf(info).length;
+    const { length } = votersOf(info);
     const free = machines.filter((machine) => !hasMember(info, machine));
     // Two voters tolerate no failure either, and are down twice as often as one.
-    if (missing > 0 && free.length >= missing) return { shard: info.shard, to: free[0]! };
+    const wanted = Math.max(intendedVoters, length + free.length >= votersMin ? votersMin : 0);
+    if (length < wanted && free.length > 0) return { shard: info.shard, to: free[0]! };
   }
   for (const to of machines)
     for (const from of machines.toReversed()) {
@@ -119,6 +128,33 @@ export function nextMove(
       if (info !== undefined) return { shard: info.shard, to, from };
     }
   return undefined;
+}
+
+/** Returns the number of moves of a whole rebalance. Throws KvorumError if a machine cannot be drained. */
+export function countMoves(
+  start: ShardMap,
+  available: readonly string[],
+  drained: readonly string[],
+  intendedVoters: number,
+): number {
+  for (let map = start, count = 0; ; count++) {
+    const move = nextMove(map, available, drained, intendedVoters);
+    if (move === undefined) return count;
+    map = map.map((info) => (info.shard === move.shard ? afterMove(info, move) : info));
+  }
+}
+
+/** Returns the intended number of voters once a rebalance is done. A drain without a replacement lowers it. */
+export function votersAfterRebalance(map: ShardMap, intended: number, hasDrained: boolean): number {
+  const fewest = Math.min(...map.map((info) => votersOf(info).length));
+  if (fewest < votersMin) return intended;
+  return Math.max(votersMin, hasDrained ? Math.min(fewest, intended) : intended);
+}
+
+function afterMove(info: ShardInfo, { shard, to, from }: Move): ShardInfo {
+  const members = info.members.filter(({ id }) => machineOf(id, shard) !== from);
+  if (to !== undefined) members.push({ id: memberIdOf(to, shard), isVoter: true, client: "", peer: "" });
+  return { ...info, members };
 }
 
 /**

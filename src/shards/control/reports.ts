@@ -8,6 +8,8 @@ export type MachineReport = {
   readonly peer: string;
   /** The `shards` setting of the machine. */
   readonly shards: number;
+  /** The number of machines in its `cluster` setting; absent in release 0.2.0. */
+  readonly founders?: number;
   readonly members: readonly MemberReport[];
 };
 
@@ -18,6 +20,8 @@ export interface MemberReport {
   readonly state: "joining" | "starting" | "ready";
   /** The ticket of the split for which the directory was created, if any. */
   readonly split?: number | undefined;
+  /** The random ID of the directory, once it belongs to a cluster; absent in release 0.2.0. */
+  readonly incarnation?: string | undefined;
   /** The last error of a process that keeps exiting. */
   readonly problem?: string | undefined;
 }
@@ -31,6 +35,10 @@ export type Assignments = {
   readonly joins: readonly Join[];
   /** The tickets in the report whose splits were canceled. Their directories hold only copies. */
   readonly canceled: readonly number[];
+  /** The incarnations in the report that are to be erased, because their shards have committed their removal. */
+  readonly removed?: readonly string[];
+  /** Whether the machine is being drained, or has been. */
+  readonly isRetiring?: boolean;
   /** Why the cluster does not add the shards that the `shards` setting asks for; absent unless it has refused. */
   readonly refusal?: string | undefined;
 };

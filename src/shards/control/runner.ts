@@ -1,10 +1,11 @@
 import { limits } from "../../base/limits.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
 import type { ShardParts } from "../parts.ts";
 import type { SplitPlan, SplitProgress } from "../split-parent.ts";
 import type { Machines } from "./machines.ts";
 import type { MoveProgress, MoveRequest } from "./member-actions.ts";
-import { hasMember, nextMove } from "./placement.ts";
+import { hasMember, nextMove, votersAfterRebalance } from "./placement.ts";
 import { memberIdOf } from "./reports.ts";
 import type {
   ControlRecord,
@@ -21,6 +22,8 @@ type Progress = Pick<ShardOperation, "phase" | "percent" | "error">;
 const canceledKept = 100;
 /** The number of undone moves in the record. A member that joins after more of them stays a learner. */
 const undoneKept = 16;
+/** The number of retired machines in the record. One that still runs after more of them can get members again. */
+const retiredKept = 256;
 
 /** Executes the running operation in idempotent steps, so that any leader can continue it. */
 export class OperationRunner {
@@ -49,9 +52,15 @@ export class OperationRunner {
     const none = { shard: -1, newShard: -1, first: -1, last: -1, from: "", to: "", moves: 0, drained: "" };
     const common = { id, kind, state, ...progress, ...none };
     if (operation.kind === "rebalance") {
-      const { move, moves } = operation;
-      const drained = operation.drained.join(",");
-      return { ...common, ...move, from: move?.from ?? "", to: move?.to ?? "", moves, drained };
+      const { move, moves, plannedMoves = 0, skipped = [] } = operation;
+      const overall = Math.floor((100 * moves + progress.percent) / Math.max(plannedMoves, moves + 1));
+      return {
+        ...common,
+        ...move,
+        ...{ from: move?.from ?? "", to: move?.to ?? "", moves, drained: operation.drained.join(",") },
+        ...(state === "running" && { percent: overall }),
+        ...(skipped.length > 0 && { skipped: skipped.join(",") }),
+      };
     }
     const { parent, shard, first, last, machines } = operation;
     return { ...common, shard: parent, newShard: shard, first, last, to: machines.toSorted().join(",") };
@@ -158,7 +167,9 @@ export class OperationRunner {
       const next = { ...operation, move: undefined, moves: moves + Number(phase === "moved") };
       const added = phase === "undone" && to !== undefined ? [{ shard, to }] : [];
       const undone = [...(state.undone ?? []), ...added].slice(-undoneKept);
-      return this.#record.update(state, { operation: next, undone });
+      // Shard 0 moves last, so the machine is retired even if the rest of the rebalance is canceled.
+      const emptied = phase === "moved" && shard === homeShard && from !== undefined ? [from] : [];
+      return this.#record.update(state, { operation: next, undone, retired: withRetired(state, emptied) });
     }
     this.#progress = { phase, percent, error: "" };
     await this.#failIfStalled(state, operation, shard, targets);
@@ -173,13 +184,22 @@ export class OperationRunner {
     const map = await Promise.all(
       directory.map.map(async (info) => ({ ...info, ...(await directory.ask(info.shard, "members")) })),
     );
+    const { drained } = operation;
+    const { available, intendedVoters } = this.#machines;
     let move: Move | undefined;
     try {
-      move = nextMove(map, this.#machines.available, operation.drained);
+      move = nextMove(map, available, drained, intendedVoters);
     } catch (error) {
       return this.#finish(state, { ...operation, state: "failed", error: (error as Error).message });
     }
-    if (move === undefined) return this.#finish(state, { ...operation, state: "done" });
+    if (move === undefined) {
+      const voters = votersAfterRebalance(map, intendedVoters, drained.length > 0);
+      return this.#finish(
+        state,
+        { ...operation, state: "done" },
+        { voters, retired: withRetired(state, drained) },
+      );
+    }
     const undone = state.undone?.filter(({ shard, to }) => shard !== move.shard || to !== move.to);
     await this.#record.update(state, { operation: { ...operation, move }, undone });
   }
@@ -217,12 +237,16 @@ export class OperationRunner {
     operation: Operation,
     changes: Partial<ControlState> = {},
   ): Promise<void> {
-    await this.#record.update(state, { ...changes, operation });
+    await this.#record.update(state, { voters: this.#machines.intendedVoters, ...changes, operation });
     const { logger } = this.#parts.server.parts;
     const name = operation.kind === "split" ? `the split of shard ${operation.parent}` : "the rebalance";
     if (operation.state === "failed") logger.error(`${name} has failed: ${operation.error}`);
     else logger.info(`${name} is ${operation.state}`);
   }
+}
+
+function withRetired({ retired = [] }: ControlState, machines: readonly string[]): string[] {
+  return [...new Set([...retired, ...machines])].slice(-retiredKept);
 }
 
 function keyOf(operation: Operation): string {

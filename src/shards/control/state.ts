@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import { catchUp } from "../../replica/caller.ts";
 import type { ShardParts } from "../parts.ts";
 
 /** The controller's replicated state. Each step of an operation is stored before it is taken. */
@@ -13,6 +14,10 @@ export interface ControlState {
   readonly undone?: readonly { readonly shard: number; readonly to: string }[] | undefined;
   /** The value of the `shards` setting whose automatic splits an operator has canceled. */
   readonly declinedShards?: number | undefined;
+  /** The machines that were drained. They get no members until a rebalance includes them. */
+  readonly retired?: readonly string[] | undefined;
+  /** The number of voters that each shard should have at least; absent before the first operation. */
+  readonly voters?: number | undefined;
   /** The running operation, or else the last one. */
   readonly operation?: Operation | undefined;
 }
@@ -48,8 +53,14 @@ export interface SplitOperation extends OperationBase {
 
 export interface RebalanceOperation extends OperationBase {
   readonly kind: "rebalance";
-  /** The machines that must end up without members, except of shard 0. */
+  /** The machines that must end up without members. */
   readonly drained: readonly string[];
+  /** The machines that were available at the start. A new leader waits for their reports. */
+  readonly targets?: readonly string[];
+  /** The retired machines that were running at the start. */
+  readonly skipped?: readonly string[];
+  /** The number of moves that was expected at the start. */
+  readonly plannedMoves?: number;
   readonly move?: Move | undefined;
   /** The number of completed moves. */
   readonly moves: number;
@@ -70,9 +81,24 @@ export class ControlRecord {
   readonly #parts: ShardParts;
   /** The text from which each state was parsed. */
   readonly #texts = new WeakMap<ControlState, string>();
+  #syncedTerm: number | undefined;
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
+  }
+
+  /** Whether this member has applied the changes of all earlier leaders. */
+  get isSynced(): boolean {
+    return this.#syncedTerm === this.#parts.server.replica.status?.term;
+  }
+
+  /** Waits until `read` includes every change that was committed before the call. Rejects with CLUSTERDOWN. */
+  async sync(): Promise<void> {
+    const { replica } = this.#parts.server;
+    const term = replica.status?.term;
+    if ((await catchUp(replica)) !== "")
+      throw new KvorumError("CLUSTERDOWN", "the leader of shard 0 is not ready, try again");
+    this.#syncedTerm = term;
   }
 
   read(): ControlState {

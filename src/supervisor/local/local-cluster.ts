@@ -60,7 +60,9 @@ export class LocalCluster {
         () => this.#homes[at]?.ended,
         ({ message }: Error) => ({ problem: message }),
       );
-      if (this.#stopped === undefined) events.onExit(node, exit?.problem ?? "exit code 0");
+      // A retired node has no member, and its supervisor reports that.
+      if (this.#stopped === undefined && exit !== undefined && !this.#supervisors[at]!.isRetiring)
+        events.onExit(node, exit.problem ?? "exit code 0");
     });
     this.ended = Promise.all(exits);
   }
@@ -68,7 +70,8 @@ export class LocalCluster {
   /** Resolves once the cluster serves, or with undefined if it is stopped first. */
   async untilReady(): Promise<ServingCluster | undefined> {
     const leader = await this.#poll(() => {
-      if (!this.#homes.every((home) => home?.wasReady)) return undefined;
+      if (!this.#homes.every((home, at) => home?.wasReady || this.#supervisors[at]!.isRetiring))
+        return undefined;
       return clusterStatus(this.#target).then(
         (status) => status.leader || undefined,
         ({ message }: Error) => (/NOAUTH|WRONGPASS|NOPERM|password/.test(message) ? "" : undefined),
@@ -77,7 +80,9 @@ export class LocalCluster {
     const shards = this.#plan.shards > 1 && leader ? await this.#untilSplit() : [];
     if (leader === undefined || shards === undefined || this.#stopped !== undefined) return undefined;
     return {
-      nodes: this.#plan.nodes.map((node, at) => ({ ...node, pid: this.#homes[at]!.pid })),
+      nodes: this.#plan.nodes.flatMap((node, at) =>
+        this.#homes[at] ? { ...node, pid: this.#homes[at].pid } : [],
+      ),
       leader,
       shards,
     };

@@ -1,4 +1,5 @@
 import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../../base/node-id.ts";
 import type { PeerReply } from "../../../peers/requests.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
@@ -55,12 +56,23 @@ function split(connection: ClientContext, args: Arguments): void {
   }
 }
 
-/** SHARD REBALANCE [DRAIN machine [machine ...]] */
+/** SHARD REBALANCE [VOTERS count] [INCLUDE machine [INCLUDE machine ...]] [DRAIN machine [machine ...]] */
 function rebalance(connection: ClientContext, args: Arguments): void {
-  const drained = Array.from({ length: Math.max(0, args.count - 3) }, (_, at) => args.text(at + 3));
-  const fields = { token: tokenOf(connection), drained };
-  if (args.count > 2 && (drained.length === 0 || !args.is(2, "drain"))) connection.out.error(syntaxError);
-  else if (!drained.every((id) => nodeIdPattern.test(id)))
+  const included: string[] = [];
+  let voters: number | undefined;
+  let at = 2;
+  for (; at + 1 < args.count; at += 2)
+    if (args.is(at, "include")) included.push(args.text(at + 1));
+    else if (args.is(at, "voters")) voters = Number(args.integer(at + 1));
+    else break;
+  const drained = Array.from({ length: Math.max(0, args.count - at - 1) }, (_, i) => args.text(at + 1 + i));
+  const fields = { token: tokenOf(connection), drained, included, voters };
+  if (args.count > at && (drained.length === 0 || !args.is(at, "drain"))) connection.out.error(syntaxError);
+  else if (voters !== undefined && !(voters >= 1 && voters <= limits.intendedVotersMax))
+    connection.out.error(`ERR the number of voters must be from 1 to ${limits.intendedVotersMax}`);
+  else if (included.some((id) => drained.includes(id)))
+    connection.out.error("ERR a machine cannot be both included and drained");
+  else if (![...drained, ...included].every((id) => nodeIdPattern.test(id)))
     connection.out.error(`ERR the id of a machine is ${nodeIdExpected}`);
   else reply(connection, (shards) => control(shards, "start-rebalance", fields));
 }
