@@ -117,6 +117,8 @@ export const introducedIn = {
   isolatedLimits: 9,
   /** Limits on memory follow the smallest member (replicated-limits.ts). */
   memoryBudgets: 9,
+  /** The first split enables the ports for Redis Cluster clients, whose scripts may cover a single shard. */
+  clusterClientPorts: 9,
   /** A script gets an error for a command such as KEYS or FLUSHALL if its shard has only some of the keys. */
   scriptsRejectPartialCommands: 9,
 } as const;

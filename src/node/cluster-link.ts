@@ -55,6 +55,8 @@ export interface ClusterLinkConfig {
 /** The addresses at which others reach this node. */
 export interface OpenPorts {
   readonly client: Address;
+  /** The address for Redis Cluster clients, if this node has a separate one. */
+  readonly clusterClient?: Address | undefined;
   /** One or more peer addresses. */
   readonly peers: readonly Address[];
   /** The address for etcd clients, if this node serves them. */
@@ -155,10 +157,11 @@ export class ClusterLink {
   }
 
   /** Sets the addresses of this node, once its ports are open. */
-  setAddresses({ client, peers, etcd, sentinel, http }: OpenPorts): void {
+  setAddresses({ client, clusterClient, peers, etcd, sentinel, http }: OpenPorts): void {
     this.#advertised = {
       client: formatAddress(client),
       peers: peers.map(formatAddress),
+      ...(clusterClient && { clusterClient: formatAddress(clusterClient) }),
       ...(etcd && { etcd: formatAddress(etcd) }),
       ...(sentinel && { sentinel: formatAddress(sentinel) }),
       ...(http && { http: formatAddress(http) }),
@@ -169,14 +172,18 @@ export class ClusterLink {
    * Advertises a new client address. A wildcard host cannot be advertised, so the previous host is kept: the
    * wildcard listens on it too.
    */
-  moveClientAddress({ host, port }: Address): void {
+  moveClientAddress({ host, port }: Address, clusterClient?: Address): void {
     const previous = this.#advertised.client;
     const client = formatAddress({
       host: isWildcardHost(host) ? (parseAddress(previous)?.host ?? host) : host,
       port,
     });
     if (client === previous) return;
-    this.#advertised = { ...this.#advertised, client };
+    this.#advertised = {
+      ...this.#advertised,
+      client,
+      ...(clusterClient && { clusterClient: formatAddress(clusterClient) }),
+    };
     this.network.greetAgain();
   }
 

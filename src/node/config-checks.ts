@@ -17,6 +17,7 @@ export function refusalsOf(config: NodeConfig): string[] {
   }
   for (const [name, at] of [
     ["listen", host],
+    ["cluster-client-listen", (server.clusterClientListen || undefined)?.host],
     ["etcd-listen", config.etcdListen?.host],
     ["http-listen", config.httpListen?.host],
     ["sentinel-listen", config.sentinelListen?.host],
@@ -55,6 +56,7 @@ function shardRefusalsOf(config: NodeConfig): string[] {
   const shifted = {
     listen: port,
     "peer-listen": peerListen.port,
+    "cluster-client-listen": (config.server.clusterClientListen || undefined)?.port,
     "http-listen": httpListen?.port,
     "metrics-listen": config.metricsListen?.port,
   };

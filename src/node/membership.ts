@@ -208,12 +208,15 @@ export class MembershipManager {
   async #lead(): Promise<void> {
     const { network, directory } = this.#parts;
     const others = this.#members.filter(({ id }) => id !== directory.identity.nodeId);
-    if (others.length > 0) await this.#recordOwnAddresses();
+    const recorded = decodeAbout(this.#find(directory.identity.nodeId)?.about ?? "");
+    // The slot map names this address even if a shard has no other member.
+    const hasMoved = recorded !== undefined && recorded.clusterClient !== network.self.clusterClient;
+    if (others.length > 0 || hasMoved) await this.#recordOwnAddresses();
     for (const { id, isVoter, about } of others) {
       const known = decodeAbout(about);
       const moved = network.movedTo(id);
       if (known !== undefined && moved !== undefined) {
-        const { etcd: _, sentinel: __, http: ___, ...others } = known;
+        const { etcd: _, sentinel: __, http: ___, clusterClient: ____, ...others } = known;
         await this.#change({ type: "describe", id, about: encodeAbout({ ...others, ...moved }) });
       }
       // The promotion is rejected until the learner has caught up.

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { type Address, formatAddress } from "../base/address.ts";
 import { type NetworkParts, PeerNetwork, type RequestHandler } from "../peers/network.ts";
 import { ClusterSecrets } from "../peers/secrets.ts";
 import { evenFirstSlot, type ShardLocation, type ShardMember } from "../protocol/shard-map.ts";
@@ -9,6 +10,8 @@ import type { NodeConfig } from "./node-config.ts";
 export interface MemoryShardParts
   extends Pick<NetworkParts, "net" | "dialer" | "clock" | "random" | "logger"> {
   readonly answerShards: RequestHandler;
+  /** Returns the address for Redis Cluster clients, once that port is open. */
+  readonly clusterClient: () => Address | undefined;
 }
 
 /**
@@ -36,7 +39,11 @@ export function becomeMemoryShard(
   const { client, peer, http } = nodes[shard]!;
   const incarnation = parts.random.bytes(8).toString("hex");
   const self = { cluster, id, incarnation, boot: 1, client, peer, ...(http && { http }) };
-  const network = new PeerNetwork(() => self, {
+  const describe = (): typeof self => {
+    const address = parts.clusterClient();
+    return { ...self, ...(address && { clusterClient: formatAddress(address) }) };
+  };
+  const network = new PeerNetwork(describe, {
     ...parts,
     secrets: new ClusterSecrets(place.secret, place.previousSecret),
     boots: { checkAndRecord: async () => `${id} was started with --memory, and takes no other members` },

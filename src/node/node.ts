@@ -26,6 +26,7 @@ import { containerBytesOf } from "../server/memory/container.ts";
 import { Server } from "../server/server.ts";
 import type { Shards } from "../server/shards.ts";
 import { ShardService } from "../shards/service.ts";
+import { clusterClientPlanOf } from "./cluster-client-plan.ts";
 import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
 import { needsMemberTls } from "./config-checks.ts";
 import { DefaultUser } from "./default-user.ts";
@@ -199,12 +200,15 @@ export async function startNode(
   try {
     await server.listen(config.host, config.port);
     await metrics?.listen(config.metricsListen!, undefined);
+    const clusterClientPlan = clusterClientPlanOf(config);
+    if (clusterClientPlan !== undefined) await server.clusterClients.listen(clusterClientPlan);
     ports = {
       client: server.port,
       http: await http?.listen(config.httpListen!, config.httpAnnounce),
       etcd: await etcd?.listen(config.etcdListen!, config.etcdAnnounce),
       sentinel: await sentinel?.listen(config.sentinelListen!, config.sentinelAnnounce),
       peer: await storage.listen(server.port, {
+        clusterClient: server.clusterClients.address,
         etcd: etcd?.address,
         sentinel: sentinel?.address,
         http: http?.address,
@@ -223,7 +227,8 @@ export async function startNode(
     throw error;
   }
   server.settings.onChange(({ bind, port }) => {
-    if ((bind ?? port) !== undefined && config.announce === undefined) storage.advertise(server);
+    if ((bind ?? port) !== undefined && config.announce === undefined)
+      storage.advertise(server, server.clusterClients.address);
   });
   health.start(server, storage.network);
   let isStopping = false;
@@ -239,6 +244,7 @@ export async function startNode(
     try {
       health.close();
       if (ending === undefined) await storage.handOver();
+      if (ending === undefined) await server.clusterClients.leave();
       await etcd?.close();
       await sentinel?.close();
       await backups?.close();
@@ -300,7 +306,7 @@ interface Storage {
   /** Opens the peer port and resolves with its number. Advertises the client addresses to the other members. */
   listen(clientPort: number, others: OtherPorts): Promise<number | undefined>;
   /** Tells the other members that the client port has moved. */
-  advertise(client: Address): void;
+  advertise(client: Address, clusterClient: Address | undefined): void;
   /** Returns whether this node has a connection to the member with this ID. */
   readonly reaches: (id: string) => boolean;
   /**
@@ -317,7 +323,7 @@ interface Storage {
 }
 
 /** The addresses for clients of other protocols, if this node serves them. */
-type OtherPorts = Pick<OpenPorts, "etcd" | "sentinel" | "http">;
+type OtherPorts = Pick<OpenPorts, "clusterClient" | "etcd" | "sentinel" | "http">;
 
 interface StorageParts {
   readonly logger: Logger;
@@ -336,16 +342,26 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
   logScripts(engine, logger);
   const replica = new MemoryReplica(engine, clock);
   const { memoryShards } = config.place;
+  let clusterClient: Address | undefined;
   const network =
     memoryShards &&
-    becomeMemoryShard(config, memoryShards, replica, { ...platform, ...tls?.members, logger, answerShards });
+    becomeMemoryShard(config, memoryShards, replica, {
+      ...platform,
+      ...tls?.members,
+      logger,
+      answerShards,
+      clusterClient: () => clusterClient,
+    });
   return {
     replica,
     network,
     clusterId: () => network?.self.cluster ?? "",
     joinedAt: () => undefined,
     isNew: true,
-    listen: async () => network?.open(config.peerListen),
+    async listen(_clientPort, others) {
+      clusterClient = others.clusterClient;
+      return network?.open(config.peerListen);
+    },
     advertise: () => {},
     reaches: () => true,
     changes: () => undefined,
@@ -440,7 +456,7 @@ async function durable(
     isNew: directory.identity.isUnbound === true,
     joinedAt: () => directory.identity.joinedAt,
     listen: (clientPort, others) => listen(link, config, clientPort, others),
-    advertise: (client) => link.moveClientAddress(client),
+    advertise: (client, clusterClient) => link.moveClientAddress(client, clusterClient),
     reaches: (id) => link.network.isUp(id),
     changes: () => link.changes,
     awaitsEngineVersion() {

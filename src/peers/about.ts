@@ -1,6 +1,8 @@
 import { ephemeralPortsStart, parseAddress } from "../base/address.ts";
 
 const peerPortAbove = 10_000;
+/** Not a round number, so that it rarely leads to a port that was chosen for another node or shard. */
+const clusterClientPortAbove = 5_555;
 const stepDown = 19_000;
 
 /**
@@ -8,7 +10,16 @@ const stepDown = 19_000;
  * ephemeral port range, which outgoing connections use.
  */
 export function peerPortFor(clientPort: number): number {
-  let port = clientPort + peerPortAbove;
+  return belowEphemeralPorts(clientPort + peerPortAbove);
+}
+
+/** The default port for Redis Cluster clients: the client port plus 5555, lowered like the peer port. */
+export function clusterClientPortFor(clientPort: number): number {
+  return belowEphemeralPorts(clientPort + clusterClientPortAbove);
+}
+
+function belowEphemeralPorts(wanted: number): number {
+  let port = wanted;
   while (port >= ephemeralPortsStart) port -= stepDown;
   return port;
 }
@@ -27,6 +38,8 @@ export interface AdvertisedAddresses {
   /** Address for other cluster members. */
   readonly peer: string;
   readonly client: string;
+  /** Address for Redis Cluster clients, if the node has a separate one. */
+  readonly clusterClient?: string;
   /** Address of the etcd API, if enabled. */
   readonly etcd?: string;
   /** Address of the Redis Sentinel API, if enabled. */
@@ -53,10 +66,11 @@ export interface MemberMetadata extends AdvertisedAddresses {
 
 /** Encodes member metadata as JSON, so that operators can read it in a log dump. */
 export function encodeAbout(about: MemberMetadata): string {
-  const { peer, client, etcd, sentinel, http, incarnation, wantsVote, split } = about;
+  const { peer, client, clusterClient, etcd, sentinel, http, incarnation, wantsVote, split } = about;
   return JSON.stringify({
     peer,
     client,
+    ...(clusterClient && { clusterClient }),
     ...(etcd && { etcd }),
     ...(sentinel && { sentinel }),
     ...(http && { http }),
@@ -82,13 +96,12 @@ export function decodeAbout(text: string): MemberMetadata | undefined {
 
 export function isAbout(value: unknown): value is MemberMetadata {
   if (typeof value !== "object" || value === null) return false;
-  const { peer, client, etcd, sentinel, http, incarnation, wantsVote, split } = value as Record<
-    string,
-    unknown
-  >;
+  const { peer, client, clusterClient, etcd, sentinel, http, incarnation, wantsVote, split } =
+    value as Record<string, unknown>;
   return (
     isAddress(peer) &&
     isAddress(client) &&
+    (clusterClient === undefined || isAddress(clusterClient)) &&
     (etcd === undefined || isAddress(etcd)) &&
     (sentinel === undefined || isAddress(sentinel)) &&
     (http === undefined || isAddress(http)) &&

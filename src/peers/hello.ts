@@ -48,6 +48,8 @@ export interface Hello {
   readonly peer: string;
   /** HOST:PORT on which the node accepts client connections. */
   readonly client: string;
+  /** HOST:PORT for Redis Cluster clients, if the node has a separate port for them. */
+  readonly clusterClient?: string;
   /** HOST:PORT of the etcd API, if enabled. */
   readonly etcd?: string;
   /** HOST:PORT of the Redis Sentinel API, if enabled. */
@@ -120,6 +122,7 @@ function isHello(value: Record<string, unknown>): value is Record<string, unknow
     (purpose === "ask" || purpose === "tunnel" || channels.includes(purpose as Channel)) &&
     isAddress(peer) &&
     isAddress(client) &&
+    (value.clusterClient === undefined || isAddress(value.clusterClient)) &&
     (etcd === undefined || isAddress(etcd)) &&
     (sentinel === undefined || isAddress(sentinel)) &&
     (http === undefined || isAddress(http)) &&

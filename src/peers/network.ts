@@ -313,12 +313,19 @@ export class PeerNetwork implements Peers, Relay {
     const [advertised, known] = [this.#lastHello.get(id), this.#members.get(id)];
     if (advertised === undefined || known === undefined || advertised.incarnation !== known.incarnation)
       return undefined;
-    const { client, etcd, sentinel, http } = advertised;
+    const { client, clusterClient, etcd, sentinel, http } = advertised;
     const peer = this.#links.get(id)?.activeAddress === advertised.peer ? advertised.peer : known.peer;
     const isSame =
       client === known.client && etcd === known.etcd && sentinel === known.sentinel && http === known.http;
-    if (peer === known.peer && isSame) return undefined;
-    return { peer, client, ...(etcd && { etcd }), ...(sentinel && { sentinel }), ...(http && { http }) };
+    if (peer === known.peer && clusterClient === known.clusterClient && isSame) return undefined;
+    return {
+      peer,
+      client,
+      ...(clusterClient && { clusterClient }),
+      ...(etcd && { etcd }),
+      ...(sentinel && { sentinel }),
+      ...(http && { http }),
+    };
   }
 
   async close(): Promise<void> {

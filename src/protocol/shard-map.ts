@@ -8,6 +8,8 @@ export interface ShardMember {
   readonly id: string;
   readonly isVoter: boolean;
   readonly client: string;
+  /** The address for Redis Cluster clients, if the member has a separate one. */
+  readonly clusterClient?: string;
   readonly peer: string;
   /** The address of the dashboard and metrics, if enabled. */
   readonly http?: string;
@@ -75,6 +77,16 @@ export function isShardLocation(value: unknown): value is ShardLocation {
 }
 
 function isShardMember(value: unknown): value is ShardMember {
-  const { id, isVoter, client, peer, http = "" } = Object(value) as Record<string, unknown>;
-  return typeof isVoter === "boolean" && [id, client, peer, http].every((text) => typeof text === "string");
+  const {
+    id,
+    isVoter,
+    client,
+    peer,
+    http = "",
+    clusterClient = "",
+  } = Object(value) as Record<string, unknown>;
+  return (
+    typeof isVoter === "boolean" &&
+    [id, client, peer, http, clusterClient].every((text) => typeof text === "string")
+  );
 }

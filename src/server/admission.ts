@@ -11,7 +11,7 @@ import { type CallArgument, type CallTarget, call } from "../replica/caller.ts";
 import { FULL, type Request } from "../replica/contract.ts";
 import type { ClientState, Transaction } from "./connection/client-state.ts";
 import { refusalOfSession } from "./connection/own-sessions.ts";
-import { redirection, refusalWithoutCluster } from "./connection/redirect.ts";
+import { isSentToLeader, redirection, refusalWithoutCluster } from "./connection/redirect.ts";
 import { malformedRequest, subcommandOf } from "./connection/request-errors.ts";
 import { oversizedRequest } from "./connection/request-limits.ts";
 import type { ClientContext, ServerContext } from "./context.ts";
@@ -151,7 +151,7 @@ export class Admission {
    * rule to `decide`, add its condition here.
    */
   allowsFastPath(state: ClientState): boolean {
-    const { access, pause, replica, settings } = this.#server;
+    const { access, pause, replica } = this.#server;
     return (
       state.isAuthenticated &&
       state.earlyLogin === undefined &&
@@ -161,7 +161,7 @@ export class Admission {
       !this.#server.budget.wasExhausted &&
       !access.configured.isStarting &&
       replica.unavailability === undefined &&
-      (settings.redirect !== "moved" || replica.leads || state.port.neverRedirects === true)
+      !isSentToLeader(this.#server, state)
     );
   }
 

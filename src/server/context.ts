@@ -20,6 +20,7 @@ import type { AccessControl } from "./access/access-control.ts";
 import type { Admission } from "./admission.ts";
 import type { Backups } from "./backups.ts";
 import type { ClientPort } from "./client-port.ts";
+import type { ClusterClients } from "./cluster/cluster-clients.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { DeferredReply } from "./connection/deferred-reply.ts";
 import type { HeldMemory } from "./connection/held-memory.ts";
@@ -131,6 +132,7 @@ export interface ServerContext {
   readonly host: string;
   readonly port: number;
   readonly clientPort: ClientPort;
+  readonly clusterClients: ClusterClients;
 
   /** Returns the total memory use in bytes: process baseline, store and client buffers. */
   usedBytes(): number;

@@ -21,7 +21,9 @@ import { ConnectionLimits } from "./access/connection-limits.ts";
 import { Admission } from "./admission.ts";
 import { Backups } from "./backups.ts";
 import { ClientPort } from "./client-port.ts";
+import { ClusterClients } from "./cluster/cluster-clients.ts";
 import { topologyOf } from "./cluster/topology.ts";
+import { TopologyPushes } from "./cluster/topology-pushes.ts";
 import { endTracking } from "./commands/client/tracking.ts";
 import { localHandlers, promptHandlers } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
@@ -76,6 +78,7 @@ export class Server implements ServerContext {
   /** A cached monotonic time in ms, refreshed every 100 ms. */
   coarseMs: number;
   readonly clientPort: ClientPort;
+  readonly clusterClients: ClusterClients;
   shards: Shards | undefined;
   voterShortages: () => readonly VoterShortage[] = () => [];
   /** Creates the routing of a client's commands to shards; undefined for a node without a peer port. */
@@ -98,6 +101,7 @@ export class Server implements ServerContext {
    * expire without any new output.
    */
   readonly slowClients: Set<Connection> = new Set();
+  readonly #topologyPushes = new TopologyPushes(this);
   readonly #history: HistoryMaintenance;
   readonly #connectionLimits: ConnectionLimits<Connection>;
   readonly budget: MemoryBudget;
@@ -144,6 +148,14 @@ export class Server implements ServerContext {
       ...this.settings.keepAliveOptions(),
       accept: (stream) => this.#acceptFromAnywhere(stream),
     });
+    this.clusterClients = new ClusterClients(
+      this,
+      new ClientPort(parts.net, {
+        ...this.settings.keepAliveOptions(),
+        flag: "--cluster-client-listen",
+        accept: (stream) => this.#acceptFromAnywhere(stream, clusterClientPort),
+      }),
+    );
     this.releaser = new Releaser(parts.replica, parts.clock, parts.process.heap);
     this.stats = new Stats(parts.clock);
     this.budget = new MemoryBudget(this.replica, this.settings, this.stats);
@@ -256,6 +268,7 @@ export class Server implements ServerContext {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     await this.clientPort.close();
+    await this.clusterClients.close();
     await this.#unixListener?.close();
     this.watches.close();
     this.pause.end();
@@ -272,9 +285,9 @@ export class Server implements ServerContext {
     await this.replica.close();
   }
 
-  #acceptFromAnywhere(stream: Stream): Connection {
+  #acceptFromAnywhere(stream: Stream, port: Port = redisPort): Connection {
     const isWithinLimit = this.#connectionLimits.allows(stream.remoteAddress);
-    const connection = this.accept(stream, isWithinLimit ? "" : " from your address");
+    const connection = this.accept(stream, isWithinLimit ? "" : " from your address", port);
     if (this.clients.has(connection.state.id)) this.#connectionLimits.add(connection);
     return connection;
   }
@@ -283,8 +296,8 @@ export class Server implements ServerContext {
    * Accepts a client, unless `maxclients` is reached. A non-empty `excess` also rejects it, and is inserted
    * into the error to identify the exceeded limit.
    */
-  accept(stream: Stream, excess: string = ""): Connection {
-    const connection = this.connect(redisPort, stream);
+  accept(stream: Stream, excess: string = "", port: Port = redisPort): Connection {
+    const connection = this.connect(port, stream);
     this.stats.acceptedClients++;
     if (excess !== "" || this.clients.size >= this.settings.maxclients || !this.#isOpen) {
       this.stats.rejectedClients++;
@@ -462,6 +475,7 @@ export class Server implements ServerContext {
     this.releaser.tick();
     this.reservations.tick();
     this.watches.tick();
+    this.#topologyPushes.tick();
     this.tracking.tick();
     this.access.configured.tick();
     this.access.early.tick();
@@ -497,4 +511,5 @@ export class Server implements ServerContext {
 }
 
 const redisPort: Port = { dispatch };
+const clusterClientPort: Port = { dispatch, isForClusterClients: true };
 const handlersById: readonly (LocalHandler | undefined)[] = commands.map((c) => localHandlers[c.fullName]);

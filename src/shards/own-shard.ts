@@ -112,8 +112,8 @@ export class OwnShard {
       const known = decodeAbout(about);
       const addresses = known ?? (id === this.id ? this.#network.self : undefined);
       if (addresses === undefined || known?.split !== undefined || known?.incarnation === "") return [];
-      const { client, peer, http } = addresses;
-      return [{ id, isVoter, client, peer, ...(http && { http }) }];
+      const { client, peer, http, clusterClient } = addresses;
+      return [{ id, isVoter, client, peer, ...(http && { http }), ...(clusterClient && { clusterClient }) }];
     });
   }
 }

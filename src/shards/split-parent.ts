@@ -154,12 +154,13 @@ export class SplitParent {
     await pause(server.clock, linkingMs);
     if (!(await this.#areCaughtUp(ticket, learners))) return;
     const { info } = own;
-    const members = learners.map(({ id, client, peer, http }) => ({
+    const members = learners.map(({ id, client, peer, http, clusterClient }) => ({
       id,
       isVoter: true,
       client,
       peer,
       ...(http && { http }),
+      ...(clusterClient && { clusterClient }),
     }));
     const freeze: Freeze = {
       founders: learners.map(({ id, split: _, ...about }) => ({ id, about: encodeAbout(about) })),

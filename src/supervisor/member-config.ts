@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { formatAddress, parseAddress } from "../base/address.ts";
+import { clusterClientPlanOf } from "../node/cluster-client-plan.ts";
 import type { NodeConfig } from "../node/node-config.ts";
 import { homeShard, type ShardMember } from "../protocol/shard-map.ts";
 import { shardValues, shifted } from "../settings/member-settings.ts";
@@ -80,12 +81,14 @@ function memoryShardsOf(machine: NodeConfig): ShardMember[] {
   return Array.from({ length: machine.sharding!.shards }, (_, shard) => {
     const config = shard === homeShard ? machine : otherConfig(machine, shard);
     const http = config.httpAnnounce ?? config.httpListen;
+    const plan = clusterClientPlanOf(config);
     return {
       id: config.id,
       isVoter: true,
       client: formatAddress(config.announce ?? config),
       peer: formatAddress(config.peerListen),
       ...(http && { http: formatAddress(http) }),
+      ...(plan && { clusterClient: formatAddress({ ...plan.listen, ...plan.announce }) }),
     };
   });
 }

@@ -86,9 +86,12 @@ secret here. The first upgrade after all members have restarted drops it.
 {{- list .Release.Namespace .Release.Name $password $secret (include "kvorum.previousSecret" .) | toJson | sha256sum }}
 {{- end }}
 
-{{/* The ports of the shards after the first, as list items. Takes a list of the root context and the name of the port field. */}}
+{{/* The ports that shards add, as list items. Takes a list of the root context and the name of the port field. */}}
 {{- define "kvorum.shardPorts" -}}
 {{- $field := last . }}
+{{- range $shard := until (int (first .).Values.shards) }}
+- { name: cluster-{{ $shard }}, {{ $field }}: {{ add 11934 $shard }} }
+{{- end }}
 {{- range $shard := untilStep 1 (int (first .).Values.shards) 1 }}
 - { name: redis-{{ $shard }}, {{ $field }}: {{ add 6379 $shard }} }
 - { name: peers-{{ $shard }}, {{ $field }}: {{ add 16379 $shard }} }

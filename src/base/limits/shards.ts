@@ -36,6 +36,14 @@ export const shardLimits = {
   machineReportHeldMs: 4_000,
   /** A machine counts as down after this time without a report, which is twice their interval. */
   machineSilenceMsMax: 8_000,
+  /**
+   * A departing member replies MOVED until its cluster clients have been quiet for the first time, and at most
+   * for the second. Libraries reload their slot map within a second of a redirect.
+   */
+  clusterClientsQuietMs: 400,
+  clusterClientsLeaveMsMax: 2_000,
+  /** How long a departing member redirects READONLY clients. If it still runs by then, its removal was abandoned. */
+  clusterClientsRedirectedMs: 15_000,
   /** Leaders are spread only after none has changed for this long, so that a failover can settle first. */
   leadersStableMs: 2_000,
   /**

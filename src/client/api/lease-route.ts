@@ -88,7 +88,7 @@ export class LeaseRoute {
   }
 
   #clusterOf(words: readonly RequestArgument[]): ClientCluster | undefined {
-    const slot = this.#shards.isSharded ? slotOfCommand(words, this.#database) : undefined;
+    const slot = this.#shards.wasSharded ? slotOfCommand(words, this.#database) : undefined;
     return slot === undefined ? undefined : this.#shards.ownerOf(slot).cluster;
   }
 }

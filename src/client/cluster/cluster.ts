@@ -1,4 +1,4 @@
-import { type Address, parseAddress, parseAddressOrPath } from "../../base/address.ts";
+import { type Address, formatAddress, parseAddress, parseAddressOrPath } from "../../base/address.ts";
 import { pause, type Timer } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
@@ -36,6 +36,8 @@ const internalQueries: Consistency = { key: "questions", isStale: false, setup: 
 /** Receives every status report, including those from nodes that turn out to be in another shard. */
 export interface ReportSink {
   reported(report: Report, from: string, receiver: ClientCluster): void;
+  /** Called after a refresh that has found no reachable leader. */
+  leaderless(): void;
 }
 
 interface ClusterParts extends Pick<NodeParts, "settings" | "environment" | "random"> {
@@ -91,6 +93,7 @@ export class ClientCluster {
       onConnected: (node) => this.#connected(node),
       onUnreachable: (node, error) => this.#unreachable(node, error),
       onLost: (node, error) => this.#lost(node, error),
+      onTopologyChange: (node) => void this.query(node),
       isPaused: (node) => this.#isPaused(node),
     };
     this.#topology = new Topology(seeds, settings.translate);
@@ -233,6 +236,9 @@ export class ClientCluster {
         ? { ...aloneAt(node, this.#shard), ...(await coverageAt(lane, reply)) }
         : reportIn(reply);
       if (report === undefined || this.#isClosed) return false;
+      if (report.plainPort !== undefined) return await this.#queryPlainPort(node, report.plainPort);
+      // If this fails, the next refresh asks again.
+      if (report.mayNotify) ask(lane, ["KVORUM", "STATUS", "NOTIFY"]).catch(() => {});
       if ((report.shard ?? homeShard) === this.#shard) this.learn(report, node.name);
       this.#sink.reported(report, node.name, this);
       return true;
@@ -240,6 +246,14 @@ export class ClientCluster {
       // The node has already recorded the failure, and the caller tries other nodes.
       return false;
     }
+  }
+
+  /** Replaces a seed that is a port for Redis Cluster clients, where commands such as SCAN cover only one shard. */
+  async #queryPlainPort({ name, address }: ClientNode, port: number): Promise<boolean> {
+    const plain = formatAddress({ host: address.host, port });
+    if (plain === name || !this.disown(name)) return false;
+    this.addSeed(plain);
+    return this.query(this.node(plain));
   }
 
   /** Returns the node that a redirect from `from` names as the leader, and starts a refresh to verify that. */
@@ -304,6 +318,7 @@ export class ClientCluster {
       await Promise.all(some(others, askedMax, this.#random).map((node) => this.query(node)));
     const isLed = this.leader?.breaker.isClosed === true;
     this.#refreshGapMs = isLed ? refreshGapMsMin : Math.min(refreshGapMsMax, 2 * this.#refreshGapMs);
+    if (!isLed && !this.#isClosed) this.#sink.leaderless();
   }
 
   /**

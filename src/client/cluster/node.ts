@@ -22,6 +22,8 @@ export interface NodeParts {
   readonly onConnected: (node: ClientNode) => void;
   readonly onUnreachable: (node: ClientNode, error: ConnectionError) => void;
   readonly onLost: (node: ClientNode, error: ConnectionError | undefined) => void;
+  /** Called when a node reports that its members or slots have changed. */
+  readonly onTopologyChange: (node: ClientNode) => void;
   /** Resolves with whether a node that has stopped replying is only busy with a long command. */
   readonly isPaused: (node: ClientNode) => Promise<boolean>;
 }
@@ -163,6 +165,9 @@ export class ClientNode {
         isPatient,
         isServerPaused: waitsOutPauses ? () => this.#parts.isPaused(this) : undefined,
         ...({ bulkForm: "text", callMs: 0 } as const),
+        onPush: ([kind]: readonly Reply[]): void => {
+          if (String(kind) === "topology") this.#parts.onTopologyChange(this);
+        },
         ...(listener && {
           bulkForm: listener.bulkForm,
           heartbeatMs: Math.min(heartbeatMs, listenerTestMs),

@@ -18,10 +18,12 @@ export interface ClientShard {
   readonly cluster: ClientCluster;
   readonly freshness: Freshness;
   readonly router: Router;
+  /** The number of shards whose slots this one has taken over since the client learned of it. */
+  merges: number;
 }
 
 /**
- * The map of shards. It begins with the home shard, which has all seeds, and grows with the status reports that
+ * The map of shards. It begins with the home shard, which has all seeds, and follows the status reports that
  * each shard's topology refresh fetches. It is only a hint: a node forwards or redirects what it does not own.
  */
 export class ClientShards implements ReportSink {
@@ -34,6 +36,8 @@ export class ClientShards implements ReportSink {
   coverage: Report["coverage"];
   /** Whether any node has reported its status. Until then, the seeds may belong to any shard. */
   isKnown = false;
+  /** Whether the map has ever had several shards. Connections to those that were merged may still be open. */
+  wasSharded = false;
   /** Called when shards have been added or removed. */
   onChange: () => void = () => {};
   readonly #settings: Settings;
@@ -88,11 +92,16 @@ export class ClientShards implements ReportSink {
     this.#update(report, owner()?.isLedBy(report) === true);
     // Only the home shard hands nodes over: a member of a new shard names its parent until it has applied the fork.
     if (receiver === this.home.cluster && id !== homeShard && receiver.disown(from)) {
-      owner()!.addSeed(from);
-      owner()!.learn(report, from);
+      owner()?.addSeed(from);
+      owner()?.learn(report, from);
     }
     for (const { shard, members } of listed)
       this.all.find((known) => known.id === shard)?.cluster.locate(members.map(({ client }) => client));
+  }
+
+  /** A shard without a leader may have been merged or moved to other machines, which the others would know. */
+  leaderless(): void {
+    for (const { cluster } of this.all) if (!cluster.isLeaderless) void cluster.refresh();
   }
 
   async close(): Promise<void> {
@@ -104,19 +113,23 @@ export class ClientShards implements ReportSink {
   }
 
   /**
-   * Adds the shards that a report lists. Shards disappear only if the cluster is replaced by one with another
-   * layout. A report from a lagging member also lacks shards, so only a leader's removes those in its slots.
+   * Adds the shards that a report lists. Shards disappear if they are merged, or if the cluster is replaced by one
+   * with another layout. A lagging member's report also lacks shards, so only a leader's implies the latter.
    */
-  #update({ shard: id = homeShard, shards: listed = [] }: Report, isFromLeader: boolean): void {
+  #update({ shard: id = homeShard, shards: listed = [], merged = [] }: Report, isFromLeader: boolean): void {
     const own = listed.find(({ shard }) => shard === id);
-    const [first, end] = [own?.first ?? homeSlot, listed.find((one) => one.first > own!.first)?.first];
+    const first = own?.first ?? (id === homeShard ? homeSlot : Number.POSITIVE_INFINITY);
+    const end = listed.find((one) => one.first > first)?.first;
     const isGone = (known: ClientShard): boolean =>
       known !== this.home &&
-      (listed.some((one) => (one.shard === known.id) !== (one.first === known.first)) ||
+      (merged.includes(known.id) ||
+        listed.some((one) => (one.shard === known.id) !== (one.first === known.first)) ||
         (isFromLeader && known.first > first && (end === undefined || known.first < end)));
     const gone = this.all.filter(isGone);
     const kept = this.all.filter((shard) => !gone.includes(shard));
-    const added = listed.filter(({ shard }) => !kept.some((known) => known.id === shard));
+    const added = listed.filter(
+      ({ shard }) => !merged.includes(shard) && !kept.some((known) => known.id === shard),
+    );
     if (gone.length + added.length === 0) return;
     for (const { cluster } of gone) {
       for (const seed of cluster.seeds) this.home.cluster.addSeed(seed);
@@ -124,6 +137,8 @@ export class ClientShards implements ReportSink {
     }
     const created = added.map((one) => this.#create(one.shard, one.first, []));
     this.all = [...kept, ...created].sort((a, b) => a.first - b.first);
+    this.wasSharded = true;
+    for (const shard of gone) this.ownerOf(shard.first).merges++;
     // Earlier writes were recorded under the old map, and may have been forwarded to any shard.
     for (const { freshness } of this.all) freshness.wroteIndirectly();
     this.onChange();
@@ -143,6 +158,7 @@ export class ClientShards implements ReportSink {
       id,
       first,
       cluster,
+      merges: 0,
       freshness,
       router: new Router(cluster, freshness, settings.readFrom, random),
     };

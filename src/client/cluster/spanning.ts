@@ -5,6 +5,7 @@ import {
   type ReplyForm,
 } from "../../protocol/commands/merge-replies.ts";
 import { maySpread, type Sharding, shardScopeOf } from "../../protocol/commands/sharding.ts";
+import { slotCount } from "../../protocol/key-slot.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { definitionOf, lower } from "../api/call.ts";
@@ -129,19 +130,23 @@ function grouped(positions: readonly number[], groupOf: (at: number) => number):
 
 /**
  * Executes a command in every shard. The map is verified afterwards, so a split adds the new shard. A read
- * is repeated in its parent, whose reply may have included the moved keys.
+ * is repeated in its parent, whose reply may have included the moved keys. A command on keys is also repeated in
+ * the target of a merge, where it may have missed some.
  */
 async function broadcast(call: SpanningCall): Promise<Reply> {
   const { command, shards } = call;
-  const done = new Map<ClientShard, { readonly reply: Reply; readonly next: ClientShard | undefined }>();
-  const isPending = (shard: ClientShard): boolean =>
-    !done.has(shard) || (command.kind === "read" && done.get(shard)!.next !== shards.after(shard));
+  const usesKeys = definitionOf(command.words)!.group !== "scripting";
+  const done = new Map<ClientShard, { readonly reply: Reply; readonly end: number }>();
+  const isPending = (shard: ClientShard): boolean => {
+    const [covered, end] = [done.get(shard)?.end, endOf(shards, shard.first)];
+    return covered === undefined || (command.kind === "read" ? covered !== end : usesKeys && covered < end);
+  };
   for (let rest = shards.all; rest.length > 0; rest = shards.all.filter(isPending))
     await settled(rest, async (shard) => {
-      const next = shards.after(shard);
+      const end = endOf(shards, shard.first);
       const { reply, node } = await call.run(command.words, shard.first);
       await call.verify(node, shard.first);
-      done.set(shard, { reply, next });
+      done.set(shard, { reply, end });
     });
   const replies = shards.all.map((shard) => done.get(shard)!.reply);
   return mergeReplies(decodedReplies, shardingOf(command), replies, () =>
@@ -149,26 +154,36 @@ async function broadcast(call: SpanningCall): Promise<Reply> {
   );
 }
 
-/** A node's SCAN cursors are below this. The client adds the shard's first slot as a multiple of it. */
-const cursorsPerShard = 2 ** 32;
+/** Returns the slot after the last one of the shard that owns `slot`. */
+function endOf(shards: ClientShards, slot: number): number {
+  return shards.after(shards.ownerOf(slot))?.first ?? slotCount;
+}
+
+/** A node's SCAN cursors leave the bits 31 to 44 free, in which the client stores the shard's first slot. */
+const cursorsPerShard = 2 ** 31;
 
 /**
- * Executes one step of a SCAN that visits the shards in slot order. A split moves keys only to a later shard, so
- * the scan misses none, provided that it knows of the split when it leaves the parent.
+ * Executes one step of a SCAN that visits the shards in slot order. A split moves keys to a later shard, of which
+ * the scan learns when it leaves the parent. A merge moves them to an earlier one, which is then scanned again.
  */
 async function scan({ command, shards, run, verify }: SpanningCall): Promise<Reply> {
   const [name, given, ...options] = command.words;
   const cursor = Number(lower(given));
   if (!Number.isSafeInteger(cursor) || cursor < 0) return (await run(command.words, 0)).reply;
-  const slot = Math.floor(cursor / cursorsPerShard);
-  const { reply, node } = await run([name!, cursor % cursorsPerShard, ...options], slot);
-  const [own, keys] = list(reply);
-  const isFinished = String(own) === "0";
-  if (isFinished) await verify(node, slot);
-  const next = isFinished
-    ? (shards.after(shards.ownerOf(slot))?.first ?? 0) * cursorsPerShard
-    : slot * cursorsPerShard + Number(String(own));
-  return [command.bulkForm === "bytes" ? Buffer.from(String(next)) : String(next), keys!];
+  const step = async (slot: number, from: number): Promise<Reply> => {
+    const end = endOf(shards, slot);
+    const { reply, node } = await run([name!, from, ...options], slot);
+    const [own, keys] = list(reply);
+    const isFinished = String(own) === "0";
+    if (isFinished) await verify(node, slot);
+    const { first } = shards.ownerOf(slot);
+    if (first !== slot || endOf(shards, slot) > end) return step(first, 0);
+    const next =
+      (isFinished ? endOf(shards, slot) % slotCount : slot) * cursorsPerShard + Number(String(own));
+    return [command.bulkForm === "bytes" ? Buffer.from(String(next)) : String(next), keys!];
+  };
+  const slot = Math.floor(cursor / cursorsPerShard) % slotCount;
+  return step(slot, cursor - slot * cursorsPerShard);
 }
 
 /** The number of parts of one command in flight. It stays well below `limits.clientOperationsMax`. */

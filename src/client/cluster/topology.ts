@@ -15,6 +15,12 @@ export interface Report {
   /** In a sharded cluster, the node's shard, and all shards that it knows, sorted by first slot. */
   readonly shard?: number;
   readonly shards?: readonly ShardLocation[];
+  /** The shards that the node knows to have been merged into others, possibly including its own. */
+  readonly merged?: readonly number[];
+  /** Set on a port for Redis Cluster clients: the node's port for all others. */
+  readonly plainPort?: number;
+  /** Set if the node can push changes of its topology, and has not been asked to on this connection. */
+  readonly mayNotify?: true;
   /** Set if the node runs with `redirect moved`. */
   readonly redirects?: true;
   /** Set if the user may not read the status: whether commands such as SCAN cover all keys at this node. */
@@ -38,6 +44,9 @@ export function reportIn(reply: Reply): Report | undefined {
       ? [{ id, client: undefined }]
       : members.map((one) => ({ id: textIn(one, "id"), client: parseAddress(textIn(one, "client")) })),
     ...shardsIn(reply),
+    ...(reply.has("merged") && { merged: textIn(reply, "merged").split(",").map(Number) }),
+    ...(reply.has("plain_port") && { plainPort: Number(reply.get("plain_port")) }),
+    ...(reply.get("notify") === 0 && { mayNotify: true }),
     ...(reply.get("redirect") === "moved" && { redirects: true }),
   };
 }
@@ -52,7 +61,7 @@ function shardsIn(status: ReadonlyMap<Reply, Reply>): Pick<Report, "shard" | "sh
   const shard = Number(status.get("shard"));
   try {
     const shards = (JSON.parse(textIn(status, "shards")) as unknown[]).filter(isShardLocation);
-    return shards.some((one) => one.shard === shard) ? { shard, shards } : {};
+    return shards.length > 0 ? { shard, shards } : {};
   } catch {
     return {};
   }
@@ -129,6 +138,7 @@ export class Topology {
     if (!isOther && report.term < view.term) return false;
     // The reporting node does not know this term's leader yet. Keep the current view.
     if (!isOther && report.term === view.term && report.leaderId === undefined) return false;
+    this.#forgetReplacedSeeds(report, from);
     const members = new Map<string, string>();
     for (const { id, client } of report.members) {
       const address = this.#given.get(id) ?? (isDirect && id === report.id ? from : this.#reached(client));
@@ -165,6 +175,15 @@ export class Topology {
     const members = new Map(this.view.members).set(id, direct);
     this.view = { ...this.view, members, leader: members.get(this.view.leaderId ?? "") };
     return true;
+  }
+
+  /** Stops using the seed of a member that has left or moved, because its ID may now belong to another machine. */
+  #forgetReplacedSeeds({ members }: Report, from: string): void {
+    for (const [address, id] of this.#idsByAddress) {
+      const client = members.find((member) => member.id === id)?.client;
+      if (this.#given.get(id) !== from && (client && formatAddress(client)) !== address)
+        this.#given.delete(id);
+    }
   }
 
   #reached(address: Address | undefined): string | undefined {

@@ -278,7 +278,7 @@ export class Dispatcher implements Owner {
   }
 
   #isIn(shard: ClientShard, node: ClientNode): boolean {
-    return !this.#parts.shards.isSharded || shard.cluster.has(node);
+    return !this.#parts.shards.wasSharded || shard.cluster.has(node);
   }
 
   #sendTo(operation: Operation, node: ClientNode | undefined, consistency = operation.consistency): void {

@@ -9,6 +9,8 @@ export class ShardSessions {
   readonly #nowMs: () => number;
   readonly #ready: (write: Operation) => void;
   readonly #byShard = new Map<ClientShard, WriteNumbering<Operation>>();
+  /** The value of `ClientShard.merges` at the last write. */
+  readonly #merges = new WeakMap<ClientShard, number>();
 
   /** `ready` is called when a write has been assigned a sequence number, or does not need one. */
   constructor(open: (shard: ClientShard) => Opening, nowMs: () => number, ready: (write: Operation) => void) {
@@ -26,6 +28,11 @@ export class ShardSessions {
     const numbering = this.#byShard.get(shard) ?? this.#create(shard);
     // Another shard has opened the session, because this one was not reachable yet.
     if (numbering.isGuest && shard.cluster.healthy.length > 0) numbering.lost(numbering.current!);
+    // A session from before a merge may end at its first write to the new slots, even with other writes in doubt.
+    if (shard.merges > 0 && shard.merges !== this.#merges.get(shard)) {
+      this.#merges.set(shard, shard.merges);
+      if (numbering.current !== undefined) numbering.lost(numbering.current);
+    }
     write.numberedIn = shard;
     numbering.number(write);
   }

@@ -37,19 +37,20 @@ export function slotRefusal(state: State, command: Command, args: Arguments, db:
 
 /**
  * Returns the error for a script's command that would silently miss the keys of other shards, or "". With
- * `redirect moved`, a command on all keys concerns one shard by definition, as in Redis Cluster.
+ * `coversOneShard` or `redirect moved`, a command on all keys concerns one shard, as in Redis Cluster.
  */
 export function partialRefusal(
   { shard, rules }: State,
   command: Command,
   args: Arguments,
   db: number,
+  coversOneShard: boolean,
 ): string {
   if (command.isPlain || !shard.isSharded || !rules.scriptsRejectPartialCommands) return "";
   const scope = shardScopeOf(command, db);
   if (scope === "home" && shard.ownership.shard !== homeShard)
     return `ERR ${nameOf(command)} needs the databases 1 to 15, which are in shard 0: select one of them before you run the script`;
-  if (scope !== "shards" || shard.record(redirectRecord) === "moved") return "";
+  if (scope !== "shards" || coversOneShard || shard.record(redirectRecord) === "moved") return "";
   const at = command.sharding.patternAt?.(args) ?? 0;
   const slot = at === 0 || args.lengthOf(at) > limits.keyBytesMax ? -1 : slotOfPattern(args.copyOf(at));
   if (slot >= shard.ownership.first && slot <= shard.ownership.last) return "";

@@ -64,3 +64,9 @@ function isReading(state: State, { script: namedBy, flags }: Command, script: st
     flags.includes("readonly") || scriptPrograms.find(name, rulesOf(state))?.flags.has("no-writes") === true
   );
 }
+
+/**
+ * Follows the user's name in KVORUM AS if the client runs the script in each shard itself, so that commands such as
+ * KEYS may cover only this one. No user name contains a space.
+ */
+export const oneShardSuffix = " shard";

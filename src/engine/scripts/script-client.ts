@@ -48,6 +48,8 @@ export class ScriptClient {
   isMemoryFull = false;
   /** Whether a command that adds data aborts the script, even after its first write. */
   isMemoryExhausted = false;
+  /** Whether the caller expects commands such as KEYS to cover only this shard. */
+  coversOneShard = false;
   /** Whether LEASE GRANT is rejected. */
   hasTooManyLeases = false;
   /** The net growth caused by the script, if its log entry has a `GrowthLimit`. */
@@ -264,7 +266,7 @@ export class ScriptClient {
   /** Rejects keys of other shards. A client would follow MOVED or TRYAGAIN, and run the whole script again. */
   #refusalOfSlots(command: Command): string {
     const refusal = slotRefusal(this.state, command, this.args, this.db);
-    if (refusal === "") return partialRefusal(this.state, command, this.args, this.db);
+    if (refusal === "") return partialRefusal(this.state, command, this.args, this.db, this.coversOneShard);
     return refusal.startsWith("ERR ") ? refusal : nonLocalKey;
   }
 

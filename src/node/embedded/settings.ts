@@ -35,6 +35,16 @@ export interface NodeSettings {
    */
   readonly peerAnnounce?: OptionValue<"peerAnnounce">;
   /**
+   * `cluster-client-listen HOST:PORT`: address to which a sharded cluster directs Redis Cluster clients;
+   * empty: with --shards, the client port + 5555
+   */
+  readonly clusterClientListen?: OptionValue<"clusterClientListen">;
+  /**
+   * `cluster-client-announce HOST:PORT`: address to advertise for --cluster-client-listen, such as a
+   * published container port
+   */
+  readonly clusterClientAnnounce?: OptionValue<"clusterClientAnnounce">;
+  /**
    * `etcd-listen HOST:PORT`: address for etcd clients, such as 127.0.0.1:2379; empty: disabled
    */
   readonly etcdListen?: OptionValue<"etcdListen">;
@@ -383,6 +393,7 @@ export type SingleNodeOption =
   | "id"
   | "announce"
   | "peerAnnounce"
+  | "clusterClientAnnounce"
   | "etcdAnnounce"
   | "httpAnnounce"
   | "sentinelAnnounce"

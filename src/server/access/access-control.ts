@@ -1,8 +1,9 @@
-import { runsScript } from "../../engine/scripts/route.ts";
+import { oneShardSuffix, runsScript } from "../../engine/scripts/route.ts";
 import type { Denial } from "../../engine/state/users/permissions.ts";
 import { denialOf, noUser, type User, userOf } from "../../engine/state/users/user.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
@@ -256,13 +257,30 @@ export class AccessControl {
    * Prefixes a script call with `KVORUM AS user`, so that every member checks the script's commands against
    * that user's ACL. If memory is full, the prefix is `KVORUM FULL user`, which also rejects those that need
    * memory; `KVORUM NOLEASE user` rejects only lease grants. Other commands are returned unchanged, as are the
-   * scripts of unrestricted users while no limit is reached.
+   * scripts of unrestricted users while no limit is reached. A script without keys from the port for cluster clients
+   * always gets a prefix, with `oneShardSuffix`.
    */
-  named(user: string, command: Command, args: Arguments, isMemoryFull: boolean = false): Arguments {
+  named(
+    { user, port }: ClientState,
+    command: Command,
+    args: Arguments,
+    isMemoryFull: boolean = false,
+  ): Arguments {
     const at = command.wrappedCommandAt ?? 0;
     const { budget, replica } = this.#server;
     const refusesLeases = command.isLogged && budget.hasTooManyLeases && replica.store.settings.hasBudgets;
-    if (!isMemoryFull && !refusesLeases && (this.#isOpen || this.users.get(user)?.isAll === true))
+    const isOneShard =
+      port.isForClusterClients === true &&
+      runsScript(command) &&
+      args.is(2, "0") &&
+      replica.store.shard.isSharded &&
+      rulesAt(replica.store.version).clusterClientPorts;
+    if (
+      !isMemoryFull &&
+      !refusesLeases &&
+      !isOneShard &&
+      (this.#isOpen || this.users.get(user)?.isAll === true)
+    )
       return args;
     const inner = at === 0 ? command : findCommand(args, at);
     if (inner === undefined || !runsScript(inner)) return args;
@@ -271,7 +289,7 @@ export class AccessControl {
     const isExhausted = isMemoryFull && replica.store.settings.hasBudgets && budget.isExhausted;
     let mode = refusesLeases ? "NOLEASE" : "AS";
     if (isMemoryFull) mode = isExhausted ? "EXHAUSTED" : "FULL";
-    for (const word of ["KVORUM", mode, user]) prefixed.addText(word);
+    for (const word of ["KVORUM", mode, isOneShard ? user + oneShardSuffix : user]) prefixed.addText(word);
     prefixed.addArguments(args, at, args.count);
     return prefixed.toCommand();
   }
@@ -282,7 +300,9 @@ export class AccessControl {
    */
   admit(client: ClientContext, queued: BulkList): BulkList | string {
     const mayBeFull = this.#server.settings.maxmemoryBytes > 0 || this.#server.replica.store.isFull;
-    if (this.users.size > 0 && this.#isOpen && !mayBeFull) return queued;
+    const { port, transaction } = client.state;
+    const mayCoverOneShard = port.isForClusterClients && transaction?.slot === -1;
+    if (this.users.size > 0 && this.#isOpen && !mayBeFull && !mayCoverOneShard) return queued;
     const args = new Arguments();
     let refusal = "";
     /** A copy of the commands so far. It is only made once a command has to be changed. */
@@ -299,7 +319,7 @@ export class AccessControl {
       if (refusal !== "") return false;
       const isFull =
         runsScript(command) && command.isWrite && this.#server.admission.isOverMemory(command, args);
-      const named = this.named(client.state.user, command, args, isFull);
+      const named = this.named(client.state, command, args, isFull);
       if (named !== args) admitted ??= queued.copyOfFirst(index);
       admitted?.add(named.bytes, named.from, named.to);
       return true;

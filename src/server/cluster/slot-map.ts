@@ -1,6 +1,6 @@
 import { type Address, parseAddress } from "../../base/address.ts";
 import { slotCount } from "../../protocol/key-slot.ts";
-import type { ShardInfo } from "../../protocol/shard-map.ts";
+import { ownerOf, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { ServerContext } from "../context.ts";
 import { type MemberInfo, nodeName, reachable, type Topology } from "./topology.ts";
 
@@ -8,6 +8,7 @@ import { type MemberInfo, nodeName, reachable, type Topology } from "./topology.
 export interface SlotMap {
   /** Sorted by first slot. Together they have every slot exactly once. */
   readonly shards: readonly RedisShard[];
+  /** This member's shard, or the one into which it was merged. */
   readonly own: RedisShard;
 }
 
@@ -26,7 +27,7 @@ export interface RedisShard {
   readonly size: number;
 }
 
-export type RedisNode = Pick<MemberInfo, "id" | "name" | "peerPort" | "index" | "link"> & {
+export type RedisNode = Pick<MemberInfo, "id" | "name" | "clusterClient" | "peerPort" | "index" | "link"> & {
   readonly client: Address;
 };
 
@@ -39,13 +40,14 @@ export function shardedSlotMap(
   map: readonly ShardInfo[],
   topology: Topology,
 ): SlotMap {
-  const ownNumber = server.replica.store.shard.ownership.shard;
+  const { ownership } = server.replica.store.shard;
   const shards = map.map((info): RedisShard => {
-    const isOwn = info.shard === ownNumber;
+    const isOwn = info.shard === ownership.shard;
     const { term, leader } = isOwn ? { term: topology.term, leader: topology.leader?.id ?? "" } : info;
     // An in-memory shard has no Raft configuration, so only the map has its addresses.
-    const nodes =
+    const known =
       isOwn && server.replica.status !== undefined ? nodesOf(topology) : remoteNodesOf(server, info);
+    const nodes = known.map((node) => ({ ...node, client: server.clusterClients.addressOf(node) }));
     const voters = nodes.filter(({ id }) => info.members.some((one) => one.id === id && one.isVoter));
     const master =
       nodes.find(({ id }) => id === leader) ?? voters.find(({ id }) => id === topology.self.id) ?? voters[0];
@@ -53,7 +55,7 @@ export function shardedSlotMap(
     const isUp = leader !== "" && isReachable;
     return { first, last, term, isUp, master, nodes: masterFirst(nodes, master), size: members.length };
   });
-  return { shards, own: shards[map.findIndex(({ shard }) => shard === ownNumber)]! };
+  return { shards, own: ownerOf(shards, ownership.first)! };
 }
 
 /** Returns the slot map of a cluster that was never split: the leader is the master of all slots. */
@@ -75,11 +77,21 @@ function nodesOf({ members }: Topology): RedisNode[] {
 }
 
 function remoteNodesOf({ parts }: ServerContext, { members }: ShardInfo): RedisNode[] {
-  return members.flatMap(({ id, client: address, peer }) => {
+  return members.flatMap(({ id, client: address, clusterClient, peer }) => {
     const client = reachable(address);
     if (client === undefined) return [];
     const peerPort = parseAddress(peer)?.port ?? 0;
-    return [{ id, name: nodeName(parts.clusterId(), id), client, peerPort, index: 0, link: "online" }];
+    return [
+      {
+        id,
+        name: nodeName(parts.clusterId(), id),
+        client,
+        clusterClient: reachable(clusterClient),
+        peerPort,
+        index: 0,
+        link: "online",
+      },
+    ];
   });
 }
 

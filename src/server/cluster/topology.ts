@@ -32,6 +32,8 @@ export interface MemberInfo {
   readonly isVoter: boolean;
   /** Address for clients; undefined if this node does not know it. */
   readonly client: Address | undefined;
+  /** Address for Redis Cluster clients; undefined if the member has no separate one. */
+  readonly clusterClient?: Address | undefined;
   /** Address for clients of etcd's API; undefined if the member has none, or this node does not know it. */
   readonly etcd: Address | undefined;
   /** Address for clients of Sentinel; undefined if the member has none, or this node does not know it. */
@@ -122,6 +124,7 @@ function memberInfo(server: ServerContext, status: NodeStatus, member: Member): 
     isVoter,
     name: nodeName(server.parts.clusterId(), id),
     client: addresses.client ?? (isSelf ? ownAddress(server) : undefined),
+    clusterClient: isSelf ? ownAddress(server.clusterClients.address) : addresses.clusterClient,
     etcd: addresses.etcd,
     sentinel: addresses.sentinel,
     http: addresses.http,
@@ -133,7 +136,7 @@ function memberInfo(server: ServerContext, status: NodeStatus, member: Member): 
   };
 }
 
-type Addresses = Pick<MemberInfo, "client" | "etcd" | "sentinel" | "http" | "peer"> & {
+type Addresses = Pick<MemberInfo, "client" | "clusterClient" | "etcd" | "sentinel" | "http" | "peer"> & {
   readonly isSplitLearner: boolean;
 };
 
@@ -149,6 +152,7 @@ function addressesOf(member: Member): Addresses {
   const joined = about?.incarnation === "" ? undefined : about;
   addresses = {
     client: reachable(joined?.client),
+    clusterClient: reachable(joined?.clusterClient),
     etcd: reachable(joined?.etcd),
     sentinel: reachable(joined?.sentinel),
     http: reachable(joined?.http),
@@ -174,8 +178,8 @@ export function reachable(text: string | undefined): Address | undefined {
   return address === undefined || isWildcardHost(address.host) ? undefined : address;
 }
 
-function ownAddress({ host, port }: ServerContext): Address | undefined {
-  return isWildcardHost(host) ? undefined : { host, port };
+function ownAddress(own: Address | undefined): Address | undefined {
+  return own === undefined || isWildcardHost(own.host) ? undefined : { host: own.host, port: own.port };
 }
 
 /**

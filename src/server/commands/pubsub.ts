@@ -1,6 +1,7 @@
 import { Glob, patternTooLong } from "../../base/glob.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { keySlot } from "../../protocol/key-slot.ts";
 import { ChannelMatcher } from "../../pubsub/channel-matcher.ts";
 import type { TopicKind } from "../../pubsub/contract.ts";
 import type { PubSubHub } from "../../pubsub/hub.ts";
@@ -154,7 +155,9 @@ function listing(kind: TopicKind): LocalHandler {
       return;
     }
     const glob = args.count === 3 ? new Glob(args.copyOf(2)) : undefined;
-    const topics = isCountedElsewhere(client) ? [] : [...server.messages.topics[kind].all()];
+    const topics = [...server.messages.topics[kind].all()].filter(
+      ({ name }) => !isCountedElsewhere(client, kind === "shard" ? name : undefined),
+    );
     const matcher = new ChannelMatcher();
     const matches = topics.map(({ name }) => glob === undefined || matcher.matches(glob, name));
     if (matches.includes(undefined)) {
@@ -171,10 +174,13 @@ function listing(kind: TopicKind): LocalHandler {
 function counting(kind: TopicKind): LocalHandler {
   return (client, args) => {
     const { out, server } = client;
-    const isElsewhere = isCountedElsewhere(client);
     out.array(2 * (args.count - 2));
     for (const name of textsFrom(args, 2)) {
       out.bulkText(name);
+      const isElsewhere = isCountedElsewhere(
+        client,
+        kind === "shard" ? Buffer.from(name, "latin1") : undefined,
+      );
       out.integer(isElsewhere ? 0 : (server.messages.topics[kind].find(name)?.count ?? 0));
     }
   };
@@ -184,8 +190,14 @@ function counting(kind: TopicKind): LocalHandler {
  * Whether PUBSUB must report no subscribers to this client, to avoid double counting. Every member knows all
  * subscribers in the cluster, but Redis Cluster clients sum the replies of all nodes, and some ask only
  * masters. So the leader reports all, and followers report none to clients that have sent READONLY or are
- * redirected with MOVED. With MOVED, members know only the subscribers of their own shard, so the sum is right too.
+ * redirected with MOVED. With `redirect moved`, members know only the subscribers of their own shard. On the port
+ * for cluster clients, a shard channel is reported by its owner, and everything else by shard 0.
  */
-function isCountedElsewhere({ state, server }: ClientContext): boolean {
+function isCountedElsewhere({ state, server }: ClientContext, shardChannel?: Buffer): boolean {
+  if (state.port.isForClusterClients) {
+    const { first, last } = server.replica.store.shard.ownership;
+    const slot = shardChannel === undefined ? 0 : keySlot(shardChannel);
+    return !server.replica.leads || slot < first || slot > last;
+  }
   return !server.replica.leads && (state.isReadonly || server.settings.redirect === "moved");
 }

@@ -63,6 +63,8 @@ export class ClientState {
   routing: Routing | undefined;
   /** Whether the client has sent CLIENT CAPA redirect. */
   followsRedirects = false;
+  /** Whether the client has sent KVORUM STATUS NOTIFY. */
+  followsTopology = false;
   noEvict = false;
   noTouch = false;
   /** Whether the client has sent MONITOR. */

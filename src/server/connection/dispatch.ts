@@ -114,7 +114,7 @@ function route(connection: Connection, command: Command, args: Arguments): boole
     command.wrappedCommandAt === undefined ? command : commandOf(args, command.wrappedCommandAt);
   const isMemoryFull = isScript(wrapped) && server.admission.isOverMemory(wrapped, args);
   const named = server.access.named(
-    state.user,
+    state,
     command,
     withSessionOwner(connection, command, args),
     isMemoryFull,

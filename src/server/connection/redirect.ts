@@ -3,24 +3,38 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { firstKeyOf } from "../../protocol/commands/keys.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { redisTopologyOf, topologyOf } from "../cluster/topology.ts";
-import type { ClientContext } from "../context.ts";
+import type { ClientContext, ServerContext } from "../context.ts";
+import type { ClientState } from "./client-state.ts";
+
+/** Whether this member is a follower that redirects a client's commands instead of forwarding them. */
+export function isSentToLeader(
+  { settings, replica }: ServerContext,
+  { port, watched }: ClientState,
+): boolean {
+  // A client that follows MOVED would repeat its transaction without the WATCH.
+  if (port.isForClusterClients) return !replica.leads && watched.heldBytes === 0;
+  return settings.redirect === "moved" && !replica.leads && !port.neverRedirects;
+}
 
 /**
- * With `redirect: moved`, clients connect to the leader themselves. Returns "MOVED slot host:port" for a
+ * Redis Cluster clients connect to the leader themselves. Returns "MOVED slot host:port" for a
  * command with keys that needs the leader, otherwise "". Commands without keys are still forwarded. While no
  * leader is known, commands wait for the election, and are refused with CLUSTERDOWN if it takes too long.
  */
 export function redirection(client: ClientContext, command: Command, args: Arguments): string {
   const { server, state, request } = client;
-  if (server.settings.redirect !== "moved" || server.replica.leads || state.port.neverRedirects) return "";
+  if (!isSentToLeader(server, state)) return "";
   // A message published at any member reaches the subscribers of all members.
   if (command.group === "pubsub") return "";
   const slot = command.insideMulti === "commit" ? (state.transaction?.slot ?? -1) : slotOf(command, args);
   if (slot < 0) return "";
-  if (!command.isLogged && state.transaction === undefined && request.readMode !== "linearizable") return "";
+  const isLocalRead =
+    !command.isLogged && state.transaction === undefined && request.readMode !== "linearizable";
+  if (isLocalRead && !server.clusterClients.isLeaving) return "";
   const { leader, self } = topologyOf(server) ?? {};
   if (leader?.client === undefined || leader === self) return "";
-  return `MOVED ${slot} ${leader.client.host}:${leader.client.port}`;
+  const { host, port } = server.clusterClients.addressOf(leader)!;
+  return `MOVED ${slot} ${host}:${port}`;
 }
 
 /** Returns the error for a subcommand of CLUSTER that reads keys, if this node is not a cluster; otherwise "". */

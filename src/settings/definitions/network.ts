@@ -64,6 +64,22 @@ export class NetworkSettings {
     perMember: "announce",
     help: "address to advertise for --peer-listen, if members reach it at a different one, such as a published container port",
   };
+  readonly clusterClientListen: Definition<Address | ""> = {
+    name: "cluster-client-listen",
+    type: types.optionalAddress,
+    default: "",
+    scope: "start",
+    perMember: "listen",
+    help: "address to which a sharded cluster directs Redis Cluster clients; empty: with --shards, the client port + 5555",
+  };
+  readonly clusterClientAnnounce: Definition<Address | ""> = {
+    name: "cluster-client-announce",
+    type: types.optionalAddress,
+    default: "",
+    scope: "start",
+    perMember: "announce",
+    help: "address to advertise for --cluster-client-listen, such as a published container port",
+  };
   readonly etcdListen: Definition<Address | ""> = {
     name: "etcd-listen",
     type: types.optionalAddressOrPort,

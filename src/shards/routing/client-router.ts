@@ -109,8 +109,8 @@ export class ClientRouter implements Routing {
     // Admission control refuses the command, and must not reveal the layout first.
     if (server.mustAuthenticate(state) || server.replica.unavailability?.everything !== undefined)
       return this.forwarding?.isBusy ? WAIT : EXECUTE;
-    const redirects = this.#isRedirected;
-    if (redirects && isShardChannelCommand(command)) {
+    const redirects = this.#redirects(place);
+    if (this.#isRedirected && isShardChannelCommand(command)) {
       const refusal = clusterRefusal(this.#parts, place.span.addCommand(command, args));
       place.span.clear();
       if (refusal !== undefined) return this.#refuse(command, args, refusal);
@@ -157,7 +157,7 @@ export class ClientRouter implements Routing {
     const isEarly = this.forwarding?.isBusy === true && command.route !== "local";
     if (isOwn && (bound !== undefined || !(isMoving || isEarly || repeats)))
       return this.#direct(command, args);
-    const spreads = maySpread(place.command) && !this.#isRedirected;
+    const spreads = maySpread(place.command) && !this.#redirects(place);
     const isDivided = !isOwn && !spreads && max > ownerOf(directory.map, min)!.last;
     if (isDivided && !place.isNumbered) return this.#refuse(command, args, crossSlot);
     if (bound !== undefined)
@@ -217,8 +217,19 @@ export class ClientRouter implements Routing {
 
   /** Whether a command such as DBSIZE concerns all shards. Redis Cluster clients add up the replies of all shards. */
   #spansShards({ command }: Placement): boolean {
-    const isSummed = this.#connection.state.isClusterAware && isSummedByClients(command);
-    return !this.#isRedirected && !isSummed;
+    if (this.#isRedirected) return false;
+    if (!this.#connection.state.isClusterAware || !isSummedByClients(command)) return true;
+    // Only if cluster clients share the client port is a request for the slot map taken as a sign of one.
+    const { clusterClients } = this.#parts.server;
+    return clusterClients.address !== undefined && clusterClients.arePortsAdvertised;
+  }
+
+  /**
+   * Whether the rules of Redis Cluster apply to a command's keys. The port for cluster clients still accepts keys
+   * of several slots, because a split sends applications there that have used them so far.
+   */
+  #redirects({ span }: Placement): boolean {
+    return this.#isRedirected && !(span.min < span.max && this.#connection.state.port.isForClusterClients);
   }
 
   /** Whether all shards must repeat a command of the transaction, such as SCRIPT LOAD. */

@@ -5,7 +5,16 @@ import type { ShardParts } from "../parts.ts";
 
 /** Returns the error that sends a client to the leader of a slot's shard, or to a member if none is known. */
 export function movedError(map: readonly ShardInfo[], slot: number): string {
-  const address = ownerOf(map, slot)?.members[0]?.client;
+  return movedTo(ownerOf(map, slot)?.members[0]?.client, slot);
+}
+
+/** Like `movedError`, with the address that the slot map advertises to Redis Cluster clients. */
+export function movedForCluster({ server, directory }: ShardParts, slot: number): string {
+  const member = ownerOf(directory.map, slot)?.members[0];
+  return movedTo(member && server.clusterClients.addressOf(member), slot);
+}
+
+function movedTo(address: string | undefined, slot: number): string {
   return address === undefined ? "CLUSTERDOWN Hash slot not served" : `MOVED ${slot} ${address}`;
 }
 
@@ -14,12 +23,13 @@ export function movedError(map: readonly ShardInfo[], slot: number): string {
  * use several slots, because it may be the retry of one that was applied before the first split.
  */
 export function clusterRefusal(
-  { own, directory }: ShardParts,
+  parts: ShardParts,
   { min, max, isEmpty }: SlotSpan,
   isNumbered: boolean = false,
 ): string | undefined {
+  const { own } = parts;
   const { first, last } = own.state.ownership;
   if (isEmpty || !own.state.isSharded) return undefined;
   if (min !== max && !isNumbered) return crossSlot;
-  return min < first || min > last ? movedError(directory.map, min) : undefined;
+  return min < first || min > last ? movedForCluster(parts, min) : undefined;
 }

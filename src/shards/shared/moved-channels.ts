@@ -3,7 +3,7 @@ import { PushMessage } from "../../protocol/push-message.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 
 /**
- * With `redirect moved`, ends the subscriptions to shard channels whose slots a split has moved. As in Redis, the
+ * Ends the subscriptions of Redis Cluster clients to shard channels whose slots have moved. As in Redis, the
  * client gets a `sunsubscribe` message, upon which it subscribes at the new owner.
  */
 export class MovedChannels implements ShardTask {
@@ -19,11 +19,11 @@ export class MovedChannels implements ShardTask {
   tick(): void {
     const { own, server } = this.#parts;
     const { last } = own.state.ownership;
-    if (last === this.#lastSlot || server.settings.redirect !== "moved") return;
+    if (last === this.#lastSlot) return;
     this.#lastSlot = last;
     for (const client of server.clients.values()) {
-      const { subscriptions } = client.state;
-      if (subscriptions === undefined) continue;
+      const { subscriptions, hasClusterSemantics } = client.state;
+      if (subscriptions === undefined || !hasClusterSemantics) continue;
       for (const name of subscriptions.names("shard")) {
         if (keySlot(Buffer.from(name, "latin1")) <= last) continue;
         subscriptions.remove("shard", name);

@@ -3,7 +3,7 @@ import { commandNamed } from "../../../protocol/commands/table.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { client } from "../../scripts/redis-library.ts";
-import { runsScript } from "../../scripts/route.ts";
+import { oneShardSuffix, runsScript } from "../../scripts/route.ts";
 
 /**
  * Internal commands that run a script for a user with restricted permissions. The cluster member that the
@@ -39,7 +39,10 @@ function runAs(x: Execution): void {
     out.error("ERR KVORUM AS runs scripts and functions only");
     return;
   }
-  client.user = state.users.permissionsOf(args.text(2), state.version);
+  const name = args.text(2);
+  client.coversOneShard = state.rules.clusterClientPorts && name.endsWith(oneShardSuffix);
+  const user = client.coversOneShard ? name.slice(0, -oneShardSuffix.length) : name;
+  client.user = state.users.permissionsOf(user, state.version);
   client.hasTooManyLeases = args.is(1, "nolease");
   client.isMemoryFull = !args.is(1, "as") && !client.hasTooManyLeases;
   client.isMemoryExhausted = args.is(1, "exhausted");
@@ -47,6 +50,7 @@ function runAs(x: Execution): void {
     x.work += x.executor.executeInside(command, inner, db, out);
   } finally {
     client.user = undefined;
+    client.coversOneShard = false;
     client.isMemoryFull = false;
     client.isMemoryExhausted = false;
     client.hasTooManyLeases = false;

@@ -4,6 +4,7 @@ import { isShardLocation, lastSlotOf, type ShardLocation } from "../../../protoc
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { parseJson } from "../../state/shard/ownership.ts";
+import { clusterClientPortsRecord } from "../../state/shard/shard-state.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { readCount } from "../shared/arguments.ts";
@@ -103,6 +104,7 @@ function assign(x: Execution): void {
   const isValid = at >= 0 && !state.shard.isActive && state.keyspaces[0]!.records === 0;
   if (isValid) {
     state.shard.setLocations(locations);
+    if (state.rules.clusterClientPorts) state.shard.setRecord(clusterClientPortsRecord, "1");
     const { first } = locations[at]!;
     state.shard.update({ shard, first, last: lastSlotOf(locations, at), sessionFloor: 0 });
   }

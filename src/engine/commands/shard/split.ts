@@ -3,6 +3,7 @@ import { SlotSpan } from "../../../protocol/commands/slot-span.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { slotsMoving, streamsMoving } from "../../executor/slot-check.ts";
 import { isFreeze, parseJson, type Split } from "../../state/shard/ownership.ts";
+import { clusterClientPortsRecord } from "../../state/shard/shard-state.ts";
 import type { State } from "../../state/state.ts";
 import type { Waiter } from "../../state/waiters/waiter.ts";
 import { syntaxError } from "../shared/errors.ts";
@@ -47,6 +48,8 @@ function prepare({ state, args }: Execution, ticket: number): boolean | string {
     return `ERR shard ${ownership.shard} has the slots ${ownership.first} to ${ownership.last}: split it at a slot after the first`;
   const obstacle = splitObstacle(state);
   if (obstacle !== "") return obstacle;
+  if (state.rules.clusterClientPorts && !state.shard.isSharded)
+    state.shard.setRecord(clusterClientPortsRecord, "1");
   state.shard.update({ lastTicket: ticket, split: { ticket, shard, first } });
   return true;
 }

@@ -8,6 +8,8 @@ import { type Ownership, phaseOf, type ShardPhase, type Split, unsplit } from ".
 
 /** The name of the record that is "moved" while the shard's leader has `redirect moved`. */
 export const redirectRecord = "redirect";
+/** The name of the record that is set if the slot map names the members' ports for Redis Cluster clients. */
+export const clusterClientPortsRecord = "cluster-client-ports";
 
 /** What the layers above the engine may read of a shard's state. */
 export type ShardView = Pick<

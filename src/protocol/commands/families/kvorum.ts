@@ -29,9 +29,11 @@ export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster",
       help("KVORUM"),
       {
         name: "status",
-        arity: 2,
+        arity: -2,
+        syntax: "[NOTIFY]",
         flags: [...flags, "loading", "stale"],
-        summary: "Returns the state of this node, the members and, on the leader, their replication lag",
+        summary:
+          "Returns the state of this node, the members and, on the leader, their replication lag; NOTIFY: also pushes changes of members or slots (RESP3)",
         complexity: "O(N) where N is the number of members",
       },
       {

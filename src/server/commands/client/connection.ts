@@ -63,6 +63,7 @@ function reset(connection: ClientContext): void {
   state.db = 0;
   state.noTouch = false;
   state.isClusterAware = false;
+  state.followsTopology = false;
   state.name = "";
   server.access.assignInitialUser(state);
   // A CLIENT REPLY SKIP right before RESET still suppresses the reply to RESET.

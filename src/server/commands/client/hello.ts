@@ -15,7 +15,7 @@ export interface LoginDialect {
   /** The error of HELLO for a client that is not authenticated. */
   readonly notAuthenticated: string;
   /** The fields of the HELLO reply that describe the server. */
-  describe(server: ServerContext): Readonly<Record<string, string>>;
+  describe(server: ServerContext, state: ClientContext["state"]): Readonly<Record<string, string>>;
 }
 
 /** AUTH and HELLO: a client authenticates and selects its protocol. */
@@ -33,12 +33,12 @@ export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandle
   notAuthenticated:
     "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
     "option can be used to authenticate the client and select the RESP protocol version at the same time",
-  describe(server) {
+  describe(server, state) {
     const topology = redisTopologyOf(server);
     return {
       mode: topology?.isCluster ? "cluster" : "standalone",
       role: isLedBySelf(topology) ? "master" : "replica",
-      ...slotsOf(server),
+      ...slotsOf(server, state),
     };
   },
 });
@@ -119,7 +119,7 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
       out.protocol = protocol;
       // RESP2 has no push messages.
       if (protocol === 2) state.endKeyWatches();
-      writeHelloReply(client, dialect.describe(server));
+      writeHelloReply(client, dialect.describe(server, client.state));
     }
   });
 }
@@ -159,9 +159,9 @@ function applyOptions(
 }
 
 /** Returns the field `slots` if commands such as SCAN cover only this shard. Every user may read it with HELLO. */
-function slotsOf({ replica, settings }: ClientContext["server"]): { slots?: string } {
+function slotsOf({ replica }: ClientContext["server"], state: ClientContext["state"]): { slots?: string } {
   const { isSharded, ownership } = replica.store.shard;
-  return isSharded && settings.redirect === "moved" ? { slots: `${ownership.first}-${ownership.last}` } : {};
+  return isSharded && state.hasClusterSemantics ? { slots: `${ownership.first}-${ownership.last}` } : {};
 }
 
 function writeHelloReply(

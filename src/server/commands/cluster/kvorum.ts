@@ -119,8 +119,13 @@ function errorReplyOf(failure: Error, { server }: ClientContext): string {
   return leader === "" ? "CLUSTERDOWN no leader is known, try again" : `NOT_LEADER leader=${leader}`;
 }
 
-/** KVORUM STATUS: returns the node's status as a map, in which `alarms` and `members` are lists of maps. */
-function status({ out, server }: ClientContext): void {
+/** KVORUM STATUS [NOTIFY]: returns the node's status as a map, in which `alarms` and `members` are lists of maps. */
+function status({ out, server, state: client }: ClientContext, args: Arguments): void {
+  if (args.count > 3 || (args.count === 3 && !args.is(2, "notify"))) {
+    out.error("ERR syntax error");
+    return;
+  }
+  client.followsTopology ||= args.count === 3;
   const { replica, parts } = server;
   const { persistence, administration, unavailability } = replica;
   const state = replica.status;
@@ -157,6 +162,8 @@ function status({ out, server }: ClientContext): void {
       ["shards", JSON.stringify(server.shards?.map ?? [])],
     );
   if (server.settings.redirect === "moved") fields.push(["redirect", "moved"]);
+  if (server.settings.shards > 0) fields.push(["notify", Number(client.followsTopology)]);
+  if (client.port.isForClusterClients) fields.push(["plain_port", (server.settings.announce || server).port]);
   out.map(fields.length + 2);
   for (const [name, value] of fields) writeField(out, name, value);
   out.bulkText("members");

@@ -55,7 +55,10 @@ export function stepsFor(client: ClientContext, changes: SettingChanges): Step[]
 }
 
 /** Returns the step that moves the client port, if `bind` or `port` changes. */
-function listenerSteps({ clientPort, parts }: ServerContext, changes: SettingChanges): Step[] {
+function listenerSteps(
+  { clientPort, clusterClients, parts }: ServerContext,
+  changes: SettingChanges,
+): Step[] {
   const previous = clientPort.binding;
   const { bind = previous.bind, port = previous.port } = changes;
   if (bind === previous.bind && port === previous.port) return [];
@@ -76,7 +79,13 @@ function listenerSteps({ clientPort, parts }: ServerContext, changes: SettingCha
     });
     parts.logger.info(`listening for clients on ${where}`);
   };
-  return [{ name, run: () => moveTo({ bind, port }), undo: () => moveTo(previous) }];
+  const step: Step = { name, run: () => moveTo({ bind, port }), undo: () => moveTo(previous) };
+  if (bind === previous.bind) return [step];
+  const rebind = (to: string): Promise<void> =>
+    clusterClients.rebind(to).catch((error: Error) => {
+      throw new Error(setFailure(name, error.message));
+    });
+  return [step, { name, run: () => rebind(bind), undo: () => rebind(previous.bind) }];
 }
 
 async function setFsync(server: ServerContext, fsync: Persistence["fsync"]): Promise<void> {

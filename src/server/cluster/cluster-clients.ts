@@ -1,0 +1,111 @@
+import { type Address, isWildcardHost } from "../../base/address.ts";
+import { limits } from "../../base/limits.ts";
+import { clusterClientPortsRecord } from "../../engine/state/shard/shard-state.ts";
+import { pause } from "../../platform/clock.ts";
+import type { ClientPort } from "../client-port.ts";
+import type { ServerContext } from "../context.ts";
+
+export interface ClusterClientPlan {
+  readonly listen: Address;
+  /** The parts of the advertised address that differ from the listen address. */
+  readonly announce: Partial<Address>;
+}
+
+/**
+ * The port for Redis Cluster clients. They send commands such as DBSIZE to every master, whereas a plain client
+ * expects one node to cover all shards. Only the address tells them apart: cluster clients take it from the slot map.
+ */
+export class ClusterClients {
+  /** The advertised address; undefined if the port is not open. */
+  address: Address | undefined;
+  readonly #server: ServerContext;
+  readonly #port: ClientPort;
+  #announce: Partial<Address> = {};
+  /** Until when READONLY clients are redirected too, in monotonic ms. */
+  #leavingUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(server: ServerContext, port: ClientPort) {
+    this.#server = server;
+    this.#port = port;
+  }
+
+  /**
+   * Whether the slot map and MOVED name the members' ports for cluster clients. A cluster that 0.2.0 has split
+   * needs the setting, because its firewall may admit only the client ports.
+   */
+  get arePortsAdvertised(): boolean {
+    const { replica, settings } = this.#server;
+    const { shard } = replica.store;
+    return (
+      shard.isSharded &&
+      (settings.clusterClientListen !== "" || shard.record(clusterClientPortsRecord) !== "")
+    );
+  }
+
+  /** Whether this member is about to stop or to be removed. */
+  get isLeaving(): boolean {
+    return this.#server.coarseMs < this.#leavingUntilMs;
+  }
+
+  /** Returns the address at which cluster clients should reach a member. */
+  addressOf<T>(member: { readonly client: T; readonly clusterClient?: T | undefined }): T {
+    return member.clusterClient !== undefined && this.arePortsAdvertised
+      ? member.clusterClient
+      : member.client;
+  }
+
+  /** Opens the port. If neither of its addresses is configured and the default port is in use, any free one will do. */
+  async listen({ listen: { host, port }, announce }: ClusterClientPlan): Promise<void> {
+    const { settings, clientPort, parts } = this.#server;
+    const bind = settings.clusterClientListen === "" ? clientPort.binding.bind : host;
+    await this.#port.open(host, port, bind).catch(async (error: Error) => {
+      if (settings.clusterClientListen !== "" || settings.clusterClientAnnounce !== "") throw error;
+      await this.#port.open(host, 0, bind);
+      parts.logger.error(
+        `Redis Cluster clients are served on port ${this.#port.binding.port}: ${error.message}`,
+      );
+    });
+    this.#announce = announce;
+    this.address = { host, port: this.#port.binding.port, ...announce };
+  }
+
+  /** Follows a change of the setting `bind`, unless the port has an address of its own. */
+  async rebind(bind: string): Promise<void> {
+    if (this.address === undefined || this.#server.settings.clusterClientListen !== "") return;
+    await this.#port.move({ bind });
+    const { host } = this.#port;
+    if (!isWildcardHost(host)) this.address = { ...this.address, host, ...this.#announce };
+  }
+
+  /**
+   * Resolves once active cluster clients have been redirected, since some libraries fail the commands of a
+   * connection that closes. Leadership must have been transferred, unless the shard has no slots left.
+   */
+  async leave(): Promise<void> {
+    const { clock, clients, replica } = this.#server;
+    const startMs = clock.monotonicMs();
+    // A repeated call does not prolong the wait.
+    if (!this.isLeaving) this.#leavingUntilMs = startMs + limits.clusterClientsRedirectedMs;
+    const endMs = this.#leavingUntilMs - limits.clusterClientsRedirectedMs + limits.clusterClientsLeaveMsMax;
+    const isInUse = (): boolean =>
+      [...clients.values()].some(
+        ({ state }) =>
+          state.hasClusterSemantics &&
+          clock.monotonicMs() - state.lastActiveMs < limits.clusterClientsQuietMs,
+      );
+    const { isSharded, ownership } = replica.store.shard;
+    if (!isSharded || (replica.leads && ownership.last >= ownership.first)) return;
+    while (clock.monotonicMs() < endMs && isInUse()) await pause(clock, pollMs);
+  }
+
+  /** Undoes `leave`. */
+  stay(): void {
+    this.#leavingUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
+  close(): Promise<void> {
+    return this.#port.close();
+  }
+}
+
+const pollMs = 50;

@@ -1,0 +1,164 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { test } from "node:test";
+import { GlideClusterClient, Logger } from "@valkey/valkey-glide";
+import { Cluster } from "ioredis";
+import { formatAddress } from "../../src/base/address.ts";
+import { KvClient } from "../../src/client/index.ts";
+import { clusterClientPortFor } from "../../src/peers/about.ts";
+import { keySlot } from "../../src/protocol/key-slot.ts";
+import type { Reply } from "../../src/protocol/reply.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { callAt } from "../support/sharded-tools.ts";
+import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { until } from "../support/until.ts";
+
+Logger.init("off");
+const [low, high] = [keysInSlots(0, 4_095)[0]!, keysInSlots(12_288, 16_383)[0]!];
+const supervised = { shards: "1" };
+const countKeys = "return redis.call('DBSIZE')";
+
+function addressOf(cluster: ShardedCluster, id: string): { host: string; port: number } {
+  const { host, port } = cluster.addressOf(id);
+  return { host, port: clusterClientPortFor(port) };
+}
+
+function connect(cluster: ShardedCluster, id: string): Promise<RawClient> {
+  const { host, port } = addressOf(cluster, id);
+  return RawClient.connect(port, host);
+}
+
+async function masterPorts(client: RawClient): Promise<Reply[]> {
+  return ((await client.call("CLUSTER", "SLOTS")) as Reply[][][]).map((range) => range[2]![1]!);
+}
+
+function errorOf(reply: Reply): string {
+  assert.match(String(reply), /^-/);
+  return String(reply).slice(1);
+}
+
+test("plain and cluster clients are both right after a split", async (t) => {
+  await using cluster = await ShardedCluster.start(1, supervised);
+  const plain = await cluster.client("n1");
+  await plain.call("MSET", low, "l", high, "h");
+  await cluster.split();
+  const masters = [await connect(cluster, "n1"), await connect(cluster, "n1.1")] as const;
+  const atEach = (...words: string[]): Promise<Reply[]> =>
+    Promise.all(masters.map((one) => one.call(...words)));
+
+  await t.test("the slot map and MOVED name the ports for cluster clients", async () => {
+    for (const client of [plain, ...masters]) assert.deepEqual(await masterPorts(client), [12_555, 12_556]);
+    const moved = `MOVED ${keySlot(Buffer.from(high))} ${formatAddress(addressOf(cluster, "n1.1"))}`;
+    assert.equal(errorOf(await masters[0].call("GET", high)), moved);
+    assert.equal(errorOf(await masters[0].call("SSUBSCRIBE", high)), moved);
+    assert.deepEqual(await masters[0].call("MGET", high, low), ["h", "l"]);
+    assert.match(errorOf(await masters[0].call("MSET", high, "1", low, "1")), /^CROSSSLOT/);
+  });
+
+  await t.test("each key counts once, whatever the connection has sent before", async () => {
+    assert.equal(await plain.call("DBSIZE"), 2);
+    assert.deepEqual(await atEach("KEYS", "*"), [[low], [high]]);
+    assert.deepEqual(await atEach("EVAL", countKeys, "0"), [1, 1]);
+    await atEach("MULTI");
+    await atEach("DBSIZE");
+    await atEach("EVAL", countKeys, "0");
+    assert.deepEqual((await atEach("EXEC")).flat(), [1, 1, 1, 1]);
+    assert.match(errorOf(await plain.call("EVAL", countKeys, "0")), /needs all shards/);
+  });
+
+  await t.test("each subscriber counts once", async () => {
+    const subscriber = await cluster.client("n1");
+    await subscriber.call("SUBSCRIBE", "news");
+    await subscriber.call("SSUBSCRIBE", high);
+    assert.deepEqual((await atEach("PUBSUB", "NUMSUB", "news")).flat(), ["news", 1, "news", 0]);
+    assert.deepEqual(await atEach("PUBSUB", "SHARDCHANNELS"), [[], [high]]);
+  });
+
+  await t.test("KvClient covers all shards although its seed is a port for cluster clients", async () => {
+    await using client = new KvClient(formatAddress(addressOf(cluster, "n1.1")));
+    assert.equal(await client.call("DBSIZE"), 2);
+    assert.deepEqual(await client.getMany([low, high]), ["l", "h"]);
+  });
+
+  await t.test("a member whose default port is in use advertises another", async () => {
+    await cluster.kill("n1.1");
+    const other = createServer().listen(addressOf(cluster, "n1.1")).unref();
+    await once(other, "listening");
+    await (await cluster.startNode("n1.1")).ready;
+    await until(async () => (await masterPorts(plain))[1] !== 12_556, 20);
+    const client = await RawClient.connect(
+      Number((await masterPorts(plain))[1]),
+      cluster.addressOf("n1").host,
+    );
+    assert.deepEqual(await client.call("KEYS", "*"), [high]);
+    other.close();
+  });
+
+  await t.test("the port has the passwords, permissions and addresses of the client port", async () => {
+    await plain.call("ACL", "SETUSER", "app", "on", ">secret", "+eval");
+    await plain.call("CONFIG", "SET", "requirepass", "password");
+    const client = await connect(cluster, "n1");
+    assert.match(errorOf(await client.call("GET", high)), /^NOAUTH/);
+    await client.call("AUTH", "app", "secret");
+    assert.match(errorOf(await client.call("EVAL", countKeys, "0")), /can't run|no permissions/);
+    assert.equal(await plain.call("CONFIG", "SET", "bind", cluster.addressOf("n2").host), "OK");
+    await assert.rejects(connect(cluster, "n1"), { code: "ECONNREFUSED" });
+    assert.match(errorOf(await (await connect(cluster, "n2")).call("PING")), /^NOAUTH/);
+  });
+});
+
+/** Increments counters of both shards with ioredis, valkey-glide and KvClient during `steps`, which must cause no error. */
+async function underLoad(cluster: ShardedCluster, ...steps: (() => Promise<unknown>)[]): Promise<void> {
+  const seed = cluster.addressOf("n1");
+  const glide = await GlideClusterClient.createClient({ addresses: [seed], requestTimeout: 30_000 });
+  const ioredis = new Cluster([seed], { slotsRefreshTimeout: 10_000 });
+  await using own = new KvClient(formatAddress(seed), { timeout: 30_000, refreshInterval: 3_600_000 });
+  const counters = [glide, ioredis, { incr: (key: string) => own.increment(key) }].flatMap((client, at) =>
+    [low, high].map((tag) => ({ client, key: `{${tag}}${at}`, count: 0 })),
+  );
+  let isRunning = true;
+  const load = Promise.all(
+    counters.map((one) =>
+      until(async () => {
+        assert.equal(await one.client.incr(one.key), ++one.count, one.key);
+        return !isRunning;
+      }, 2),
+    ),
+  );
+  const progress = (): Promise<void> => {
+    const before = counters.map(({ count }) => count);
+    return until(() => !isRunning || counters.every(({ count }, at) => count > before[at]! + 5), 10);
+  };
+  try {
+    for (const step of [progress, ...steps]) await Promise.race([load, step().then(progress)]);
+    assert.deepEqual([await glide.dbsize(), await own.call("DBSIZE")], [6, 6]);
+    isRunning = false;
+    await load;
+  } finally {
+    isRunning = false;
+    glide.close();
+    ioredis.disconnect();
+  }
+}
+
+test("cluster clients see no error when a leader stops", async () => {
+  await using cluster = await ShardedCluster.start(3, supervised);
+  await cluster.split();
+  await underLoad(cluster, async () => cluster.nodes.get(await cluster.leaderOf(1))!.stop());
+});
+
+test("an idle KvClient learns of the member that replaces its only seed", async () => {
+  await using cluster = await ShardedCluster.start(1, supervised);
+  await using client = new KvClient(formatAddress(cluster.addressOf("n1")), { refreshInterval: 3_600_000 });
+  await client.set(low, "kept");
+  await cluster.startNode("n2", { join: cluster.peerOf("n1") });
+  await until(
+    async () => !String(await callAt(cluster, "n1", "KVORUM", "TRANSFER", "n2")).startsWith("-"),
+    50,
+  );
+  await until(() => client.nodes.length === 2);
+  await until(async () => (await callAt(cluster, "n2", "KVORUM", "REMOVE", "n1")) === "OK", 50);
+  await cluster.kill("n1");
+  assert.equal(await client.get(low), "kept");
+});
