@@ -4,6 +4,7 @@ import { checkFile } from "./history/check.ts";
 import { simLimits } from "./limits.ts";
 import { type MutantsOptions, runMutants } from "./mutants/report.ts";
 import { runSeeds, type SeedsOptions } from "./run/seeds.ts";
+import { stepFaultNames } from "./shards/control/faults.ts";
 import { aimedFaultNames } from "./shards/faults.ts";
 import { type StormFault, stormFaults } from "./world/knobs.ts";
 
@@ -40,7 +41,7 @@ program
   )
   .option(
     "--aims <list>",
-    'with --shards, only these faults, such as "crash at freeze,pause at adopt"',
+    'with --shards or --operations, only these faults, such as "crash at freeze,pause at adopt"',
     aimsOf,
   )
   .option(
@@ -151,8 +152,9 @@ function mutantsOf(options: SeedOptions): MutantsOptions {
 
 function aimsOf(list: string): string[] {
   const aims = list.split(",").map((aim) => aim.trim());
-  if (aims.every((aim) => aimedFaultNames.includes(aim))) return aims;
-  throw new InvalidArgumentError(`known are ${aimedFaultNames.join(", ")}`);
+  const known = [...aimedFaultNames, ...stepFaultNames];
+  if (aims.every((aim) => known.includes(aim))) return aims;
+  throw new InvalidArgumentError(`known are ${known.join(", ")}`);
 }
 
 function faultsOf(list: string): StormFault[] {

@@ -34,7 +34,7 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
     stalls,
     operations,
     clients: options.clients ?? (stalls > 0 ? 0 : 8),
-    seconds: options.seconds ?? usualSeconds,
+    seconds: options.seconds ?? Math.max(usualSeconds, operations * (options.aims?.length ? 30 : 5)),
     isCalm: options.isCalm ?? (drawn.isCalm || stalls > 0),
     faults: {
       kinds: splitFaults.filter((fault) => fault === "snapshot" || allowed.includes(fault)),

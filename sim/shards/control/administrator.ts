@@ -3,6 +3,7 @@ import type { ShardOperation } from "../../../src/protocol/shard-operation.ts";
 import { fieldsOf } from "../../health/stall-phase.ts";
 import type { FaultCounts } from "../../world/fault-counts.ts";
 import type { ClientParts } from "../clients/client.ts";
+import { Connection } from "../clients/connection.ts";
 import { RedisClient } from "../clients/redis-client.ts";
 import type { Plan } from "../plan.ts";
 import type { Host } from "./host.ts";
@@ -60,7 +61,11 @@ export class Administrator extends RedisClient {
   }
 
   protected async work(): Promise<void> {
-    await this.execute(firstOrders[this.#executed] ?? this.random.pick(firstOrders));
+    const order = firstOrders[this.#executed] ?? this.random.pick(firstOrders);
+    const { aims } = this.#parts.plan.faults;
+    const isAimedAt = aims.some((aim) => aim.includes(order.kind) && aim.endsWith("undo") === order.cancels);
+    // The other operations need the first split.
+    if (aims.length === 0 || this.#executed === 0 || isAimedAt) await this.execute(order);
     if (++this.#executed >= this.#parts.plan.operations) this.leave();
   }
 
@@ -97,6 +102,19 @@ export class Administrator extends RedisClient {
     if (kind === "split" || state !== "done" || moves > 0)
       reached.count(`${drained ? "drain" : kind} ${state}`);
     return status;
+  }
+
+  /** Resolves once each member has reported that it is ready and has no alarm. */
+  async untilHealthy(): Promise<void> {
+    const { nodes, sockets } = this.#parts;
+    for (const { id, client } of nodes.filter(({ isInCluster }) => isInCluster))
+      for (; ; await this.pause(pollMs)) {
+        const connection = new Connection(sockets.dialerOf(this.process), client);
+        const { not_ready = "", alarms } = fieldsOf(await connection.send(["KVORUM", "STATUS"]));
+        connection.close();
+        this.lastReply = `${id}: ${not_ready} ${alarms}`;
+        if (not_ready === "" && (alarms as Reply[]).length === 0) break;
+      }
   }
 
   #wordsOf({ kind, machine }: Order): string[] {

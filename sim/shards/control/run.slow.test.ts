@@ -4,6 +4,7 @@ import { testSize } from "../../../test/support/test-size.ts";
 import { SeedPool } from "../../run/pool.ts";
 import { describeFailure } from "../../run/seeds.ts";
 import { Totals } from "../../run/totals.ts";
+import { stepFaultNames } from "./faults.ts";
 import { controlEvents } from "./run.ts";
 
 const pool = new SeedPool(1);
@@ -14,12 +15,15 @@ test("a seed with supervisors always has the same trace", async () => {
   assert.deepEqual(await pool.run(1, options), await pool.run(1, options));
 });
 
-test("the controller and the supervisors complete and cancel every kind of operation under faults", async () => {
-  const runs = testSize(3, 100);
+test("the controller and the supervisors complete and cancel every kind of operation with a crash, partition and disk error at every step", async () => {
+  const runs = testSize(1, 100);
   const totals = new Totals(controlEvents);
   for (let seed = 1; seed <= runs || totals.neverReached.length > 0; seed++) {
     assert.ok(seed <= runs + 20, `never reached: ${totals.neverReached.join(", ")}`);
-    const options = { operations: 6, clients: seed % 4 === 1 ? 8 : 1 };
+    // After the runs with random faults, the others aim at the combinations that are left.
+    const aims = totals.neverReached.filter((name) => stepFaultNames.includes(name));
+    const size = seed <= runs ? { clients: seed % 4 === 1 ? 8 : 1 } : { clients: 1, voters: 3, aims };
+    const options = { operations: 6, ...size };
     const result = await pool.run(seed, options);
     assert.equal(result.violations.length, 0, describeFailure(result, options));
     totals.add(result);

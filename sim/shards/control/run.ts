@@ -8,6 +8,7 @@ import type { StormFault } from "../../world/knobs.ts";
 import { Auditor } from "../clients/auditor.ts";
 import type { Client } from "../clients/client.ts";
 import { createClients } from "../clients/kinds.ts";
+import { LeavingClient } from "../clients/queue-client.ts";
 import { ScriptClient } from "../clients/script-client.ts";
 import { TtlClient } from "../clients/ttl-client.ts";
 import { permanentKeys, queueKeys, workloadKeys } from "../clients/workload.ts";
@@ -15,14 +16,16 @@ import { NodesRun } from "../nodes-run.ts";
 import { isSettled, ShardObserver } from "../observer.ts";
 import { Administrator } from "./administrator.ts";
 import { Directories } from "./directories.ts";
-import { HostFaults, hostFaults } from "./faults.ts";
+import { HostFaults, hostFaults, stepFaultNames } from "./faults.ts";
 import { Host } from "./host.ts";
 import { HostedNode } from "./hosted-node.ts";
+import { OperationSteps } from "./steps.ts";
 
 /** What a series of runs must reach. */
 export const controlEvents: readonly string[] = [
   ...["split", "rebalance", "drain"].flatMap((kind) => [`${kind} done`, `${kind} canceled`]),
-  ...["canceled copy erased", "removed member erased"],
+  ...["canceled copy erased", "removed member erased", "dead machine drained"],
+  ...stepFaultNames,
 ];
 
 /** The time for the operations that remain after the faults. */
@@ -45,8 +48,7 @@ export class ControlRun extends NodesRun {
   readonly #auditor: Auditor;
   readonly #directories = new Directories();
   readonly #reached = new FaultCounts();
-  /** The steps of splits and moves that some member has applied. */
-  readonly #steps = new Set<string>();
+  readonly #steps = new OperationSteps((step, node) => this.#aimAt(step, node));
 
   constructor(seed: number, options: RunOptions, progress?: Progress) {
     super(seed, options, progress);
@@ -85,6 +87,7 @@ export class ControlRun extends NodesRun {
       ...createClients(plan.clients, plan.flags.redirect === "forward", parts),
       new ScriptClient("script", parts),
       new TtlClient("ttl", parts),
+      ...(plan.clients > 1 ? [new LeavingClient("leaving", parts)] : []),
     ];
     this.description = [
       `${plan.operations} operations on ${ids.length} machines, ${plan.members} of them founders`,
@@ -106,7 +109,10 @@ export class ControlRun extends NodesRun {
   }
 
   protected findings(): Pick<RunResult, "violations" | "reached"> {
-    return { violations: this.#directories.finish(), reached: this.#reached.all };
+    return {
+      violations: this.#directories.finish(),
+      reached: [...this.#reached.all, ...this.#faults.aimed.all],
+    };
   }
 
   async #operate(): Promise<boolean> {
@@ -114,7 +120,7 @@ export class ControlRun extends NodesRun {
     const { scheduler, trace } = this.world;
     const administrator = this.#administrator;
     for (const client of [...clients, administrator]) client.begin();
-    this.#faults.begin(plan.faults.every);
+    this.#faults.begin(plan.faults.every, plan.faults.aims);
     await this.until(() => administrator.isDone, scheduler.nowMs + plan.seconds * 1000);
     scheduler.after(0, () => {
       trace.note("the faults end");
@@ -137,6 +143,7 @@ export class ControlRun extends NodesRun {
     const { scheduler } = this.world;
     const founder = this.#hosts[0]!;
     if (!(await this.#settle())) return false;
+    if (this.plan.faults.aims.length > 0) return true;
     // A supervisor may still be waiting for a leader that has died.
     await this.until(() => false, scheduler.nowMs + limits.machineSilenceMsMax);
     const mayDie =
@@ -168,13 +175,14 @@ export class ControlRun extends NodesRun {
   async #audit(): Promise<void> {
     const shards = this.#shards;
     for (const members of shards)
-      if (members.length < Math.max(3, this.plan.members))
+      if (members.length < Math.max(this.plan.faults.aims.length > 0 ? 1 : 3, this.plan.members))
         this.violations.add(`Shard ${members[0]!.shard} has only ${members.length} voters.`);
     this.observer.settled(
       shards.map(([node]) => node!.ownership!.first),
       permanentKeys,
       [...workloadKeys, ...queueKeys],
     );
+    await this.#complete("a member is not ready, or has an alarm", () => this.#administrator.untilHealthy());
     this.#auditor.begin();
     await this.expect(() => (this.#auditor.isDone ? "" : "a key cannot be read"));
   }
@@ -206,15 +214,16 @@ export class ControlRun extends NodesRun {
     return this.expect(() => (isDone ? "" : `${problem} (${this.#administrator.lastReply})`));
   }
 
-  /** Aims faults at the first member that applies a step of a split or a change of members. */
   #look(node: HostedNode): void {
     this.#directories.look(node);
-    const { member } = node;
-    if (member === undefined) return;
-    const { ticket, split, parent } = member.store.shard.ownership;
-    const step = `${ticket} ${member.placed.index} ${split?.ticket} ${split?.founders?.length} ${parent}`;
-    if (!this.#steps.has(step)) this.#faults.aim(node.host, this.plan.faults.aimChance / 3);
-    this.#steps.add(step);
+    this.#steps.look(node);
+  }
+
+  #aimAt(step: string, { id, host, shard }: HostedNode): void {
+    this.world.trace.note(`${step} at ${id}`);
+    // A member that is being erased has no process.
+    const process = (host.childOf(shard) ?? host.service!).process;
+    this.#faults.aimAtStep(step, host, process, this.plan.faults.aimChance / 5);
   }
 
   /** Often pauses the leader of a shard, so that the supervisors learn of a cancellation before it does. */
@@ -231,6 +240,7 @@ export class ControlRun extends NodesRun {
     if (changes) this.#faults.aim(host, aimChance / 30);
     const directory = call === "remove" && /^(.*)\/(?:hard-state|identity\.json|wal\/.*)$/.exec(path)?.[1];
     const node = this.nodes.find((one) => one.host === host && one.directory === directory);
+    if (node !== undefined) this.#steps.erasing(node);
     const reason = node && this.#directories.erasing(node);
     if (reason !== undefined && path.endsWith("identity.json")) this.#reached.count(`${reason} erased`);
   }
