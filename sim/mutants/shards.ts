@@ -89,7 +89,7 @@ export const shards: readonly Mutant[] = [
     bug: "A guest session that has ended is opened again, without the replies of its writes.",
     rule: "A shard opens no guest at or below the highest ID of its origin that has ended there.",
     ...inShards,
-    file: "engine/state/shard/shard-state.js",
+    file: "engine/state/shard/ownership.js",
     right: " && id > (endedSessions?.[origin] ?? 0)",
     wrong: "",
   },

@@ -115,6 +115,8 @@ export const introducedIn = {
    * of other clients.
    */
   isolatedLimits: 9,
+  /** A shard can be merged into its lower neighbor. */
+  shardMerges: 9,
   /** Limits on memory follow the smallest member (replicated-limits.ts). */
   memoryBudgets: 9,
   /** The first split enables the ports for Redis Cluster clients, whose scripts may cover a single shard. */

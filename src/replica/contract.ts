@@ -1,5 +1,6 @@
 import type { Histogram } from "../base/histogram.ts";
 import type { Growth } from "../engine/executor/growth.ts";
+import type { ShardExport } from "../engine/snapshot/merge/export.ts";
 import type { Changes } from "../engine/state/changes.ts";
 import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
@@ -380,6 +381,8 @@ export interface Store {
   readonly users: Users;
   /** The slots of this shard, and the last known addresses of the others. */
   readonly shard: ShardView;
+  /** Starts to read this shard for a merge into one whose cluster time is `offsetMs` ahead. */
+  exportShard(offsetMs: number): ShardExport;
   /** Whether memory is exhausted. Commands that may need more are then rejected with OOM. */
   readonly isFull: boolean;
   /** Maximum size of an element or Pub/Sub message that all members accept, given the engine version. */

@@ -3,6 +3,7 @@ import type { Engine } from "../engine/engine.ts";
 import { Growth } from "../engine/executor/growth.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
 import { isReadOnlyScript } from "../engine/scripts/route.ts";
+import { ShardExport } from "../engine/snapshot/merge/export.ts";
 import { datasetDigest, valueDigest } from "../engine/snapshot/redis-digest.ts";
 import { reloadFault } from "../engine/snapshot/reload.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
@@ -162,6 +163,10 @@ export class EngineStore implements Store {
 
   sessionTtlMs(id: number): number | undefined {
     return this.#engine.sessions.find(id)?.ttlMs;
+  }
+
+  exportShard(offsetMs: number): ShardExport {
+    return new ShardExport(this.#engine, offsetMs);
   }
 
   stateHash(): string {

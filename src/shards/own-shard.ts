@@ -92,6 +92,12 @@ export class OwnShard {
     return (await this.call("KVORUM", "SHARD", action, ...encoded)) === 1;
   }
 
+  /** Logs an entry, and resolves with its cluster time and the offset of wall time from it. */
+  async clusterTime(): Promise<{ readonly timeMs: number; readonly wallAheadMs: number }> {
+    const [timeMs, wallAheadMs] = (await this.call("KVORUM", "SHARD", "TIME")) as [number, number];
+    return { timeMs, wallAheadMs };
+  }
+
   /** Establishes `isCurrent` for a member whose group was not created by a split, but by a recovery. */
   tick(): void {
     const { group } = this.#network.self;

@@ -2,6 +2,8 @@ import type { Address } from "../base/address.ts";
 import type { Timer } from "../platform/clock.ts";
 import { controlTasks } from "./control/tasks.ts";
 import { Directory } from "./directory.ts";
+import { MergeSource } from "./merge-source.ts";
+import { MergeTarget } from "./merge-target.ts";
 import { OwnShard } from "./own-shard.ts";
 import type { ShardParts, ShardTask } from "./parts.ts";
 import { ShardRequests } from "./requests.ts";
@@ -47,6 +49,8 @@ export class ShardService {
       own,
       new SplitChild(parts, onCanceled),
       new SplitParent(parts),
+      new MergeSource(parts),
+      new MergeTarget(parts),
       directory,
       new Sweeper(parts),
       ...routingTasks(parts),

@@ -104,7 +104,8 @@ export class SplitParent {
   /** Cancels a split that is overdue, and removes the learners of those that have ended. */
   async #clean(phaseMs: number): Promise<void> {
     const { own, server } = this.#parts;
-    const { split, lastTicket } = own.state.ownership;
+    const { lastTicket, exporting } = own.state.ownership;
+    const split = exporting === undefined ? own.state.ownership.split : undefined;
     if (split !== undefined && own.state.phase === "frozen" && phaseMs > limits.splitFrozenMsMax)
       await this.#cancel(split.ticket, "the new shard did not elect a leader in time", false);
     else if (split !== undefined && phaseMs > limits.splitPreparedMsMax)
@@ -150,7 +151,7 @@ export class SplitParent {
     if (!(await this.#areCaughtUp(ticket, learners))) return;
     if (!(await own.change("PREPARE", ticket, shard, first))) return;
     await own.call("KVORUM", "SPLITTABLE");
-    await this.#untilReady([...own.info.members, ...learners]);
+    await untilReady(this.#parts, [...own.info.members, ...learners]);
     await pause(server.clock, linkingMs);
     if (!(await this.#areCaughtUp(ticket, learners))) return;
     const { info } = own;
@@ -168,18 +169,6 @@ export class SplitParent {
       child: { shard, first, ticket, members },
     };
     await own.change("FREEZE", ticket, JSON.stringify(freeze));
-  }
-
-  /** Resolves when all nodes have executed `#getReady` or failed to, or after `readyMsMax`. */
-  async #untilReady(nodes: readonly { readonly peer: string }[]): Promise<void> {
-    const { requests, server } = this.#parts;
-    const replies = nodes.map(async ({ peer }, at) => {
-      await pause(server.clock, at * staggerMs);
-      const ask = (): Promise<unknown> => requests.ask([peer], undefined, "get-ready", {});
-      // The first attempt may have used a connection from before the node's restart.
-      await ask().catch(ask);
-    });
-    await Promise.race([Promise.allSettled(replies), pause(server.clock, readyMsMax)]);
   }
 
   /**
@@ -236,4 +225,18 @@ export class SplitParent {
     const { reason = "an earlier leader canceled it", isRefused = false } = known ?? {};
     return { phase: "canceled", reason, isRefused };
   }
+}
+
+/** Resolves when all nodes have executed the action "get-ready" or failed to, or after `readyMsMax`. */
+export async function untilReady(
+  { requests, server }: ShardParts,
+  nodes: readonly { readonly peer: string }[],
+): Promise<void> {
+  const replies = nodes.map(async ({ peer }, at) => {
+    await pause(server.clock, at * staggerMs);
+    const ask = (): Promise<unknown> => requests.ask([peer], undefined, "get-ready", {});
+    // The first attempt may have used a connection from before the node's restart.
+    await ask().catch(ask);
+  });
+  await Promise.race([Promise.allSettled(replies), pause(server.clock, readyMsMax)]);
 }

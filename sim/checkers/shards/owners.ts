@@ -28,12 +28,12 @@ export class Owners implements Checker {
     const own = { shard, index, first, last: split?.founders === undefined ? last : split.first - 1 };
     this.#served.delete(ticket);
     for (const other of this.#served.values())
-      if (other.first <= own.last && own.first <= other.last)
+      if (Math.max(other.first, own.first) <= Math.min(other.last, own.last))
         this.#violations.add(`Two shards serve the same slots: ${show(other)}, and ${show(own)}.`);
     this.#served.set(ticket, own);
   }
 
-  /** Checks that every slot is served. To be called when no split is in progress. */
+  /** Checks that every slot is served. To be called when no split or merge is in progress. */
   settled(): void {
     let next = 0;
     const ranges = [...this.#served.values()].sort((a, b) => a.first - b.first);

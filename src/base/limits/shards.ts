@@ -23,6 +23,19 @@ export const shardLimits = {
    * of the database reads about 10 million keys per second.
    */
   splitPreparedMsMax: 60_000,
+  /** The data of a merge in one request and log entry. In base64, it must fit in `peerAnswerBytesMax`. */
+  mergePartBytes: 131_072, // 128 KiB
+  /** The memory for the names of keys that await another copy during a merge: about 400,000 short ones. */
+  mergeChangedBytesMax: 33_554_432, // 32 MiB
+  /** A merge is canceled if copying the latest changes keeps taking longer, because its freeze would too. */
+  mergeLastRoundMsMax: 500,
+  /** How long the target of a merge may be unavailable during the copy. It allows for a restart of all members. */
+  mergeStalledMsMax: 30_000,
+  /**
+   * The number of imported keys that are kept past their TTL until a merge ends, which takes about 2 µs for each.
+   * Further keys expire without an event from the target. A change needs a new engine version.
+   */
+  mergeDeferredKeysMax: 65_536,
   /** How often the controller attempts a split that is canceled for a transient reason, such as a crash. */
   splitAttemptsMax: 5,
   /**

@@ -91,9 +91,7 @@ function collect(state: State, command: Command, args: Arguments, db: number): s
   const { phase } = shard;
   if (command.sharding.needsUnsplitDatabase?.(args, db, state.etcdDatabase))
     return shard.isSharded ? needsOneShard(command) : slotsMoving;
-  // The new shard copies the state as of the freeze, and would undo such a change.
-  if (changesWholeShardById[command.id] && (phase === "frozen" || phase === "awaitingRelease"))
-    return slotsMoving;
+  if (changesWholeShardById[command.id] && isHandingOver(shard, command, db)) return slotsMoving;
   if (db === 0) {
     span.addCommand(command, args);
     return phase === "awaitingRelease" ? slotsMoving : "";
@@ -101,6 +99,32 @@ function collect(state: State, command: Command, args: Arguments, db: number): s
   const isAway = shard.ownership.shard !== homeShard;
   const usesKeys = isAway && (command.sharding.isOrdered || !other.clear().addCommand(command, args).isEmpty);
   return usesKeys ? moved(shard, 0) : "";
+}
+
+/**
+ * Whether a command that changes the whole shard must wait. The new owner of frozen slots would undo the change, and
+ * a flush at the target of a merge would delete keys that the source may already have released.
+ */
+function isHandingOver({ phase, ownership }: ShardState, command: Command, db: number): boolean {
+  if (phase !== "serving") return phase !== "preparing";
+  const isFlush = command.fullName === "flushall" || (command.fullName === "flushdb" && db === 0);
+  return isFlush && ownership.importing?.status === "ready";
+}
+
+/** Whether a numbered write uses slots for which a merge could not preserve its session. See `SessionSlots`. */
+export function exceedsSessionSlots(
+  state: State,
+  id: number,
+  command: Command,
+  args: Arguments,
+  db: number,
+): boolean {
+  const slots = state.shard.sessionSlots.get(id);
+  if (slots === undefined) return false;
+  span.clear();
+  collect(state, command, args, db);
+  // Databases 1 to 15 are in the shard of slot 0.
+  return span.isEmpty ? db !== 0 && slots[0] > 0 : span.min < slots[0] || span.max > slots[1];
 }
 
 function collectTransaction(state: State, item: Arguments): string {
@@ -120,6 +144,7 @@ function refusalOfSlots(shard: ShardState, min: number, max: number): string {
   const { first, last, split } = shard.ownership;
   if (shard.phase === "awaitingRelease") return slotsMoving;
   if (min >= first && max <= last) return shard.phase === "frozen" && max >= split!.first ? slotsMoving : "";
+  if (min >= first && shard.isArriving(max)) return slotsMoving;
   return ownerOf(shard.locations, min) === ownerOf(shard.locations, max) ? moved(shard, min) : crossSlot;
 }
 

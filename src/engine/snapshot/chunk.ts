@@ -98,9 +98,15 @@ export function savedLength(arena: Arena, handle: number): number {
 export const headBytesMax: number = fixedBytes + deadlineBytes + historyBytes;
 
 /** Writes the header of a record (the fields before its key). Returns its length in bytes. */
-export function writeHead(into: Buffer, at: number, db: number, arena: Arena, handle: number): number {
+export function writeHead(
+  into: Buffer,
+  at: number,
+  db: number,
+  arena: Arena,
+  handle: number,
+  deadline: number = deadlineOf(arena, handle),
+): number {
   const view = viewOf(into);
-  const deadline = deadlineOf(arena, handle);
   const created = createdOf(arena, handle);
   const modified = modifiedOf(arena, handle);
   const version = versionOf(arena, handle);
@@ -288,6 +294,16 @@ interface RecordLocation {
   keyFrom: number;
   keyTo: number;
   valueTo: number;
+}
+
+/** Parses the record at `at`. The result is valid until the next record is read. Throws KvorumError if it is damaged. */
+export function parseRecord(
+  chunk: Buffer,
+  at: number,
+  revision: number,
+): { readonly metadata: RecordMetadata; readonly location: RecordLocation } {
+  readRecord(chunk, at, revision);
+  return { metadata, location };
 }
 
 /**

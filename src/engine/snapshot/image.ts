@@ -185,6 +185,8 @@ class Part implements Saver {
   #left: number;
   /** Iterators over large collections whose record has been saved but whose elements have not. */
   readonly #walks: TreeWalk[] = [];
+  /** See `Saver.finishHash`. */
+  readonly #finishedHashes = new Set<number>();
 
   constructor(keyspace: Keyspace, db: number, revision: number, chunks: ChunkQueue) {
     this.keyspace = keyspace;
@@ -259,8 +261,17 @@ class Part implements Saver {
     return this.#chunks.hasLent(bytes);
   }
 
+  finishHash(hash: number): void {
+    if (hash < this.from) return;
+    this.keyspace.walk(hash, 1, (handle, found) => {
+      if (found === hash && modifiedOf(this.keyspace.arena, handle) <= this.revision) this.save(handle);
+    });
+    this.#finishedHashes.add(hash);
+  }
+
   save(handle: number): boolean {
     const { arena } = this.keyspace;
+    if (this.#finishedHashes.size > 0 && this.#finishedHashes.has(this.keyspace.hashOf(handle))) return false;
     this.#left--;
     const isLarge = arena.isLarge(handle);
     if (isLarge) this.#chunks.addLarge(this.#db, arena, handle);

@@ -46,9 +46,10 @@ export class Databases {
    * a long-running read or an uncommitted transaction needs the old keys, the database gets a new keyspace.
    */
   clear(db: number): boolean {
-    const { history, leases, changes, waiters } = this.#parts;
+    const { history, leases, changes, waiters, shard } = this.#parts;
     const keyspace = this.keyspaces[db]!;
     if (keyspace.records === 0) return false;
+    if (db === 0) shard.updateImport({ status: "invalid", keys: 0 });
     if (history.isKept(db)) history.clears(keyspace);
     if (leases.hasKeysIn(db)) leases.detachAll(db);
     this.#saveMapping();

@@ -2,6 +2,7 @@ import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { removeExpiredFields } from "../structures/collections/field-expiry.ts";
 import { type ChangeNames, type Changes, defaultRemovalEvent, expiry } from "./changes.ts";
 import type { Leases } from "./leases.ts";
+import type { ShardState } from "./shard/shard-state.ts";
 
 /**
  * Removes the keys, hash fields and leases that have expired by cluster time (the timestamp of log entries),
@@ -15,11 +16,13 @@ export class Expiry {
   readonly #keyspaces: readonly Keyspace[];
   readonly #leases: Leases;
   readonly #changes: Changes;
+  readonly #shard: ShardState;
 
-  constructor(keyspaces: readonly Keyspace[], leases: Leases, changes: Changes) {
+  constructor(keyspaces: readonly Keyspace[], leases: Leases, changes: Changes, shard: ShardState) {
     this.#keyspaces = keyspaces;
     this.#leases = leases;
     this.#changes = changes;
+    this.#shard = shard;
   }
 
   /** Whether an expired key or field with an absolute deadline (EXPIREAT) still awaits removal. */
@@ -39,6 +42,10 @@ export class Expiry {
     let movedBytes = 0;
     while (removed < limit) {
       const first = this.#firstToExpire();
+      if (this.#defersNext(first)) {
+        removed++;
+        continue;
+      }
       const fields = this.removeFields(first, limit - removed);
       if (fields === 0) {
         if (!first.removeExpired()) break;
@@ -61,6 +68,15 @@ export class Expiry {
     if (earliest > keyspace.context.now || earliest >= keyspace.deadlines.earliest) return 0;
     if (this.#changes.isHeard) this.#changes.namedBy(fieldsExpired);
     return removeExpiredFields(keyspace, limit);
+  }
+
+  /** If the next key or hash to expire is being imported by a merge, defers its expiry and returns true. */
+  #defersNext(keyspace: Keyspace): boolean {
+    const shard = this.#shard;
+    if (!shard.hasForeignKeys || keyspace.earliestDeadline > keyspace.context.now) return false;
+    const { deadlines, expiring } = keyspace;
+    const handle = expiring.earliest < deadlines.earliest ? expiring.first() : deadlines.first();
+    return shard.isImported(keyspace, handle) && shard.deferredExpiry.add(handle);
   }
 
   #firstToExpire(): Keyspace {

@@ -162,7 +162,7 @@ export class State {
     this.longArguments = new LongArguments(context, pages);
     this.databases = new Databases(this, hashKey);
     this.keyspaces = this.databases.keyspaces;
-    this.expiry = new Expiry(this.keyspaces, this.leases, this.changes);
+    this.expiry = new Expiry(this.keyspaces, this.leases, this.changes, this.shard);
   }
 
   /** Resident memory of the state, in bytes. */
@@ -480,6 +480,8 @@ export class State {
     this.functions.reload();
     for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();
     this.settings.reload();
+    this.shard.deferredExpiry.reload();
+    this.shard.sessionSlots.reload();
     this.shard.reload();
   }
 

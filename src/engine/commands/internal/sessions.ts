@@ -8,7 +8,7 @@ import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { slotsMoving } from "../../executor/slot-check.ts";
+import { exceedsSessionSlots, slotsMoving } from "../../executor/slot-check.ts";
 import { keepReply } from "../../state/sessions/keep-reply.ts";
 import type { Session } from "../../state/sessions/session.ts";
 import { takeOver } from "../../state/waiters/replies.ts";
@@ -36,7 +36,10 @@ function open(x: Execution): void {
   }
   const { state } = x;
   // If the split is canceled, the next attempt gets the same shard number and could issue the same IDs.
-  const refusal = state.shard.phase !== "awaitingRelease" ? state.sessions.openRefusal : slotsMoving;
+  // The target of a merge would not learn of a session that its source opens after the freeze.
+  const { phase, ownership } = state.shard;
+  const isLeaving = phase === "merged" || (phase === "frozen" && ownership.exporting !== undefined);
+  const refusal = phase === "awaitingRelease" || isLeaving ? slotsMoving : state.sessions.openRefusal;
   if (refusal !== "") {
     x.out.error(refusal);
     return;
@@ -75,7 +78,9 @@ function numbered(x: Execution): void {
   }
   const { sessions } = x.state;
   const session = sessions.find(id);
-  if (session === undefined) {
+  const isLost = exceedsSessionSlots(x.state, id, x.command, x.args, x.db) && !session?.replies.has(sequence);
+  if (session === undefined || isLost) {
+    if (session !== undefined) sessions.close(session);
     reached("session-unknown");
     x.out.error(`NOSESSION session ${id} is unknown or has expired: the write may have been applied before`);
     return;

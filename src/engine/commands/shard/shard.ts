@@ -5,15 +5,27 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { parseJson } from "../../state/shard/ownership.ts";
 import { clusterClientPortsRecord } from "../../state/shard/shard-state.ts";
+import type { State } from "../../state/state.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { introducedIn } from "../../version.ts";
 import { readCount } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
-import { splitSteps } from "./split.ts";
+import { mergeSteps } from "./merge.ts";
+import { type Step, splitSteps } from "./split.ts";
 
 /** The internal command with which members change the replicated state of their shard. */
 export const shardCommands: EngineCommands = {
-  "kvorum|shard": { run: changeShard, since: 8, allocates: "request", event: ["silent", "flushdb"] },
+  "kvorum|shard": {
+    run: changeShard,
+    since: 8,
+    newArguments: {
+      since: introducedIn.shardMerges,
+      areIn: (args) => args.is(2, "export") || args.is(2, "import") || args.is(2, "merged"),
+    },
+    allocates: "request",
+    event: ["silent", "flushdb"],
+  },
 };
 
 const actions: ReadonlyMap<string, readonly [arity: number, run: Handler]> = new Map([
@@ -28,14 +40,17 @@ function changeShard(x: Execution): void {
   const name = x.args.text(2).toLowerCase();
   const action = actions.get(name);
   if (action?.[0] === x.args.count) action[1](x);
-  else if (Object.hasOwn(splitSteps, name) && x.args.count > 3) runSplitStep(x, name);
+  else if (Object.hasOwn(splitSteps, name) && x.args.count > 3) runStep(x, splitSteps[name]!);
+  else if (!x.state.rules.shardMerges) x.out.error(syntaxError);
+  else if (Object.hasOwn(mergeSteps, name) && x.args.count > 3) runStep(x, mergeSteps[name]!);
+  else if (name === "time") time(x);
   else x.out.error(syntaxError);
 }
 
-function runSplitStep(x: Execution, name: string): void {
+function runStep(x: Execution, step: Step): void {
   const ticket = readCount(x, 3, 1, syntaxError);
   if (ticket === undefined) return;
-  const result = splitSteps[name]!(x, ticket);
+  const result = step(x, ticket);
   if (typeof result === "string") x.out.error(result);
   else finish(x, result);
 }
@@ -45,15 +60,25 @@ function finish(x: Execution, isDone: boolean): void {
   x.out.integer(Number(isDone));
 }
 
+/** TIME: replies with the cluster time of this entry, and the offset of wall time from it. */
+function time({ state, out }: Execution): void {
+  out.array(2);
+  out.integer(state.now);
+  out.integer(state.wallAheadMs);
+}
+
 /** SWEEP: deletes some of the keys that a split has moved to another shard. Replies 1 if more may be left. */
 function sweep(x: Execution): void {
-  const { shard, keyspaces } = x.state;
+  const { shard } = x.state;
+  x.changed = shard.phase !== "awaitingRelease" && shard.ownership.sweepAt !== undefined;
+  if (x.changed) sweepSome(x.state);
+  x.out.integer(Number(x.changed && shard.ownership.sweepAt !== undefined));
+}
+
+/** Continues the deletion of foreign keys, which must be in progress. */
+export function sweepSome({ shard, keyspaces }: State): void {
   const keyspace = keyspaces[0]!;
-  let hash = shard.phase !== "awaitingRelease" ? (shard.ownership.sweepAt ?? -1) : -1;
-  if (hash < 0) {
-    x.out.integer(0);
-    return;
-  }
+  let hash = shard.ownership.sweepAt!;
   const foreign: Buffer[] = [];
   const key = new Span();
   let [keys, bytes] = [0, 0];
@@ -69,8 +94,8 @@ function sweep(x: Execution): void {
     keyspace.defragment();
   }
   shard.update({ sweepAt: hash < 0 ? undefined : hash });
-  x.changed = true;
-  x.out.integer(hash < 0 ? 0 : 1);
+  // A restored backup may have exempt keys from a merge that was in progress.
+  if (hash < 0) shard.deferredExpiry.resume();
 }
 
 /** The number of keys that SWEEP examines before it checks its limits. */
@@ -79,14 +104,15 @@ const keysPerStep = 16;
 /**
  * LOCATE json: stores the members of a shard that serves its slots, so that it can be found after a restart.
  * If this shard still claims those slots, it was recovered from a member that had missed their release, and
- * gives them up now.
+ * gives them up now. A shard with a tombstone is ignored: the report is from before its merge.
  */
 function locate(x: Execution): void {
   const { shard, revision } = x.state;
-  const { first, last, parent, lastTicket, sessionFloor = revision } = shard.ownership;
+  const { first, last, parent, lastTicket, merged, sessionFloor = revision } = shard.ownership;
   const location = parseJson(x.args.copyOf(3).toString(), isShardLocation);
   const isReleased = location !== undefined && location.first > first && location.first <= last;
-  const isValid = location !== undefined && parent === undefined && (shard.isSharded || isReleased);
+  const exists = location !== undefined && merged?.[location.shard] === undefined;
+  const isValid = exists && parent === undefined && (shard.isSharded || isReleased);
   if (isValid) shard.locate(location);
   if (isValid && isReleased) {
     const known = { lastTicket: Math.max(lastTicket, location.ticket), sessionFloor };

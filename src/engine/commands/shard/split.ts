@@ -2,11 +2,14 @@ import { limits } from "../../../base/limits.ts";
 import { SlotSpan } from "../../../protocol/commands/slot-span.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { slotsMoving, streamsMoving } from "../../executor/slot-check.ts";
-import { isFreeze, parseJson, type Split } from "../../state/shard/ownership.ts";
+import { isChanging, isFreeze, parseJson, type Split } from "../../state/shard/ownership.ts";
 import { clusterClientPortsRecord } from "../../state/shard/shard-state.ts";
 import type { State } from "../../state/state.ts";
 import type { Waiter } from "../../state/waiters/waiter.ts";
 import { syntaxError } from "../shared/errors.ts";
+
+/** A step of a split or merge. Returns whether it has taken effect, or an error. */
+export type Step = (x: Execution, ticket: number) => boolean | string;
 
 /**
  * The steps of a split, each executed as KVORUM SHARD <step> ticket …. The parent alone decides, with RELEASE
@@ -15,7 +18,7 @@ import { syntaxError } from "../shared/errors.ts";
  *     parent   PREPARE ─► FREEZE ─┬─► RELEASE or CANCEL
  *     child                       └─► FORK ─► ADOPT, once the parent has released the slots
  */
-export const splitSteps: Readonly<Record<string, (x: Execution, ticket: number) => boolean | string>> = {
+export const splitSteps: Readonly<Record<string, Step>> = {
   prepare,
   freeze,
   release,
@@ -40,9 +43,8 @@ function prepare({ state, args }: Execution, ticket: number): boolean | string {
   const [shard, first] = [Number(args.integer(4)), Number(args.integer(5))];
   if (ticket > limits.splitsMax) return `ERR a cluster may attempt ${limits.splitsMax} splits`;
   if (ticket <= ownership.lastTicket) return ticket === ownership.split?.ticket;
-  if ((ownership.split ?? ownership.parent) !== undefined)
-    return "BUSY another split of this shard is in progress";
-  const isNew = shard > 0 && !state.shard.locations.some((known) => known.shard === shard);
+  if (isChanging(ownership)) return "BUSY another split or merge of this shard is in progress";
+  const isNew = shard > 0 && !state.shard.isNumberUsed(shard);
   if (!isNew || shard >= limits.shardsMax) return `ERR ${shard} is not available as the number of a shard`;
   if (!(first > ownership.first && first <= ownership.last))
     return `ERR shard ${ownership.shard} has the slots ${ownership.first} to ${ownership.last}: split it at a slot after the first`;
@@ -81,14 +83,21 @@ function release({ state: { shard } }: Execution, ticket: number): boolean | str
   return true;
 }
 
-/** CANCEL ticket: serves the split's slots again. A split that has not begun yet never will. */
+/** CANCEL ticket: serves the slots of a split or merge again. One that has not begun yet never will. */
 function cancel({ state: { shard } }: Execution, ticket: number): boolean {
-  const { split, lastTicket } = shard.ownership;
+  const { split, lastTicket, exporting, merged } = shard.ownership;
+  if (exporting?.ticket === ticket) {
+    if (shard.phase !== "merged") shard.update({ exporting: undefined, split: undefined });
+    return shard.phase !== "merged";
+  }
   if (shard.locations.some((known) => known.ticket === ticket)) return false;
   if (ticket > lastTicket) shard.update({ lastTicket: ticket });
   if (split?.ticket !== ticket) return true;
   if (!shard.isSharded) shard.setLocations([]);
-  shard.update({ split: undefined, ...(!shard.isSharded && { sessionFloor: undefined }) });
+  shard.update({
+    split: undefined,
+    ...(!shard.isSharded && merged === undefined && { sessionFloor: undefined }),
+  });
   return true;
 }
 
@@ -131,7 +140,7 @@ function waitsForMovedKey({ db, args, firstKey, endKey }: Waiter, { first }: Spl
 }
 
 /** Ends a blocked command with an error. Its session stores no reply, so that it can be retried with its number. */
-function dismiss({ waiters }: State, waiter: Waiter): void {
+export function dismiss({ waiters }: State, waiter: Waiter): void {
   const { args, endKey } = waiter;
   const error = args.is(0, "xread") ? streamsMoving + args.copiesOf().slice(endKey).join(" ") : slotsMoving;
   waiters.remove(waiter);

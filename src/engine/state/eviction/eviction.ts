@@ -13,6 +13,7 @@ import {
   recordLength,
 } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
+import { isTree } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import type { ActiveSnapshot, State } from "../state.ts";
@@ -77,8 +78,11 @@ export class Eviction {
    * Whether a key may be evicted. Keys written through the etcd API, keys in a database reserved for it and keys with
    * a lease are exempt, since their owners rely on them. With `isVolatile`, so are keys without a TTL.
    */
-  mayGo({ arena, db }: Keyspace, handle: number, isVolatile: boolean): boolean {
-    const { leases } = this.#state;
+  mayGo(keyspace: Keyspace, handle: number, isVolatile: boolean): boolean {
+    const { arena, db } = keyspace;
+    const { leases, shard } = this.#state;
+    // A merge updates a large collection by its differences.
+    if (shard.isImported(keyspace, handle) && isTree(arena, handle)) return false;
     if (this.#state.isReservedForEtcd(db)) return false;
     if (isEtcdKey(arena, handle) || (isVolatile && deadlineOf(arena, handle) === 0)) return false;
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
@@ -213,7 +217,7 @@ export class Eviction {
     return this.#state.keyspaces.map((keyspace) => {
       const upTo = keyspace.db === 0 && unmarked > 0 && this.servesEtcd() ? unmarked : 0;
       return {
-        name: `${isVolatile} ${upTo}`,
+        name: `${isVolatile} ${upTo} ${this.#state.shard.ownership.importing?.ticket}`,
         allows: (handle) =>
           !mayBeEtcdKey(keyspace.arena, handle, upTo) && this.mayGo(keyspace, handle, isVolatile),
       };

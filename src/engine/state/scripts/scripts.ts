@@ -50,6 +50,10 @@ export class Scripts {
     return this.#loadedBytes + this.#evaluatedBytes;
   }
 
+  all(): Iterable<readonly [name: string, script: { readonly isLoaded: boolean }]> {
+    return this.#known;
+  }
+
   has(name: string): boolean {
     return this.#known.has(name);
   }

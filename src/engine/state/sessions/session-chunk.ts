@@ -17,11 +17,16 @@ export function sessionLength({ replies }: Session): number {
 }
 
 /** Serializes a session at offset `at`. Returns the end offset. */
-export function writeSession(into: Buffer, at: number, session: Session): number {
+export function writeSession(
+  into: Buffer,
+  at: number,
+  session: Session,
+  deadline: number = session.deadline,
+): number {
   writeU48(into, at, session.id);
   writeU32(into, at + 6, session.ttlMs);
-  writeU32(into, at + 10, session.deadline % 2 ** 32);
-  writeU32(into, at + 14, Math.floor(session.deadline / 2 ** 32));
+  writeU32(into, at + 10, deadline % 2 ** 32);
+  writeU32(into, at + 14, Math.floor(deadline / 2 ** 32));
   writeU48(into, at + 18, session.low);
   writeU32(into, at + 24, session.replies.size);
   let end = at + headBytes;

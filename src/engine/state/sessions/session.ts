@@ -176,6 +176,7 @@ export class Sessions {
   close(session: Session): void {
     this.saver?.save(session);
     this.#remove(session);
+    this.#onEnded(session.id);
   }
 
   /** Adds `pauseMs` to the deadlines of the open sessions that expire by the cluster time `until`. */
@@ -249,6 +250,20 @@ export class Sessions {
     return true;
   }
 
+  /** Adds a session of another shard. If it is open here too, it gets the replies of both. */
+  merge(other: Session): void {
+    const own = this.#byId.get(other.id);
+    if (own !== undefined) {
+      this.saver?.save(own);
+      this.#remove(own);
+      other.deadline = Math.max(other.deadline, own.deadline);
+      other.low = Math.max(other.low, own.low);
+      for (const [sequence, reply] of own.replies) other.replies.set(sequence, reply);
+      for (const sequence of other.replies.keys()) if (sequence < other.low) other.replies.delete(sequence);
+    }
+    this.restore(other);
+  }
+
   clear(): void {
     this.#byId.clear();
     this.#interrupted.clear();
@@ -266,7 +281,6 @@ export class Sessions {
   #remove(session: Session): void {
     this.#byId.delete(session.id);
     this.#interrupted.delete(session.id);
-    this.#onEnded(session.id);
     this.#queue.remove(session);
     this.#replyBytes -= session.replyBytes;
   }

@@ -39,8 +39,10 @@ export class ForeignSize {
 
   measure(keyspace: Keyspace, ownership: Ownership): { readonly keys: number; readonly bytes: number } {
     const { records } = keyspace;
-    if (ownership.sweepAt === undefined || records === 0) return { keys: 0, bytes: 0 };
-    const keys = Math.min(records, Math.round(this.#count(keyspace, ownership)));
+    if (records === 0) return { keys: 0, bytes: 0 };
+    const { sweepAt, importing } = ownership;
+    const count = sweepAt === undefined ? (importing?.keys ?? 0) : this.#count(keyspace, ownership);
+    const keys = Math.min(records, Math.round(count));
     return { keys, bytes: Math.round((keyspace.usedBytes * keys) / records) };
   }
 

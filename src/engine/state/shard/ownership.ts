@@ -1,3 +1,4 @@
+import { limits } from "../../../base/limits.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
 import { homeShard, isShardLocation, type ShardLocation } from "../../../protocol/shard-map.ts";
 
@@ -9,7 +10,7 @@ export interface Ownership {
   readonly last: number;
   /** The number of the split that created the shard; 0 if none did. */
   readonly ticket: number;
-  /** The highest number of a split that was begun or canceled here. No number is accepted twice. */
+  /** The highest number of a split or merge that was begun or canceled here. No number is accepted twice. */
   readonly lastTicket: number;
   /** The split of this shard that is in progress. */
   readonly split?: Split | undefined;
@@ -21,6 +22,27 @@ export interface Ownership {
   readonly sessionFloor?: number | undefined;
   /** By shard, the highest ID of its sessions that has ended here. No lower ID becomes a guest session. */
   readonly endedSessions?: Readonly<Record<number, number>> | undefined;
+  /** The merge of this shard into its lower neighbor, unless it was canceled. */
+  readonly exporting?: { readonly ticket: number; readonly into: number } | undefined;
+  /** The merge of the upper neighbor into this shard that is in progress. */
+  readonly importing?: Import | undefined;
+  /** Tombstones: for each shard that no longer exists, the shard into which it was merged. */
+  readonly merged?: Readonly<Record<number, number>> | undefined;
+  /** The shard that was last merged into this one. */
+  readonly lastMerged?: number | undefined;
+}
+
+/** A merge at its target, which receives the slots up to `last` from `shard`. */
+export interface Import {
+  readonly ticket: number;
+  readonly shard: number;
+  readonly last: number;
+  /** The sequence number of the next part of the data. */
+  readonly next: number;
+  /** The approximate number of imported keys. */
+  readonly keys: number;
+  /** "ready" once the data is complete; "invalid" if some was lost, as by FLUSHALL. */
+  readonly status: "copying" | "ready" | "invalid";
 }
 
 /**
@@ -29,17 +51,33 @@ export interface Ownership {
  *     serving ─PREPARE─► preparing ─FREEZE─► frozen ─RELEASE─► serving              the parent
  *                                              └─FORK─► awaitingRelease ─ADOPT─► serving   the new shard
  *
- * CANCEL returns the parent to `serving`.
+ * CANCEL returns the parent to `serving`. The source of a merge has the phases of a parent, but ends as `merged`,
+ * with an empty range of slots. Its target is always `serving`.
  */
-export type ShardPhase = "serving" | "preparing" | "frozen" | "awaitingRelease";
+export type ShardPhase = "serving" | "preparing" | "frozen" | "awaitingRelease" | "merged";
 
-export function phaseOf({ split, parent }: Ownership): ShardPhase {
+export function phaseOf({ split, parent, first, last }: Ownership): ShardPhase {
+  if (last < first) return "merged";
   if (parent !== undefined) return "awaitingRelease";
   if (split === undefined) return "serving";
   return split.founders === undefined ? "preparing" : "frozen";
 }
 
-/** A split that moves the slots from `first` on to the new shard `shard`. */
+/** Whether the shard takes part in a split or merge, and so cannot begin another. */
+export function isChanging({ split, parent, exporting, importing }: Ownership): boolean {
+  return (split ?? parent ?? exporting ?? importing) !== undefined;
+}
+
+/**
+ * Whether a session of another shard may be opened in this one as a guest. It may not if it could have been here
+ * before, because a write that it made then would be applied again.
+ */
+export function mayHostSession({ shard, sessionFloor, endedSessions }: Ownership, id: number): boolean {
+  const origin = id % limits.shardsMax;
+  return id > (sessionFloor ?? id) && origin !== shard && id > (endedSessions?.[origin] ?? 0);
+}
+
+/** A split that moves the slots from `first` on to the new shard `shard`. A merge moves all slots, and has no founders. */
 export interface Split {
   readonly ticket: number;
   readonly shard: number;

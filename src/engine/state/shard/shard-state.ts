@@ -3,8 +3,18 @@ import type { ShardLocation } from "../../../protocol/shard-map.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
+import { DeferredExpiry } from "./deferred-expiry.ts";
 import { ForeignSize, slotOfRecord } from "./foreign-size.ts";
-import { type Ownership, phaseOf, type ShardPhase, type Split, unsplit } from "./ownership.ts";
+import {
+  type Import,
+  mayHostSession,
+  type Ownership,
+  phaseOf,
+  type ShardPhase,
+  type Split,
+  unsplit,
+} from "./ownership.ts";
+import { SessionSlots } from "./session-slots.ts";
 
 /** The name of the record that is "moved" while the shard's leader has `redirect moved`. */
 export const redirectRecord = "redirect";
@@ -17,6 +27,7 @@ export type ShardView = Pick<
   | "ownership"
   | "phase"
   | "isStable"
+  | "isArriving"
   | "locations"
   | "isSharded"
   | "isActive"
@@ -40,10 +51,12 @@ export class ShardState {
   isSharded = false;
   /** Whether the cluster has several shards or its first split is in progress, so that slots must be checked. */
   isActive = false;
-  /** Whether database 0 may still contain keys that a split has moved to another shard. */
+  /** Whether database 0 may contain keys of another shard, which a split has moved or a merge is importing. */
   hasForeignKeys = false;
   /** Local: the split whose slots a command has just frozen, until `takeFrozen` is called. */
   justFrozen: Split | undefined;
+  readonly deferredExpiry: DeferredExpiry;
+  readonly sessionSlots: SessionSlots;
   readonly #database: () => Keyspace;
   readonly #foreignSize = new ForeignSize();
   readonly #rows: TextRows;
@@ -55,6 +68,8 @@ export class ShardState {
   /** `database` returns database 0. */
   constructor(store: Tables, database: () => Keyspace) {
     this.#database = database;
+    this.deferredExpiry = new DeferredExpiry(store, database);
+    this.sessionSlots = new SessionSlots(store);
     this.#rows = new TextRows(store, tables.shard);
     this.#records = new TextRows(store, tables.shardRecords);
   }
@@ -82,6 +97,25 @@ export class ShardState {
     this.setLocations([...this.locations.filter(({ shard }) => shard !== location.shard), location]);
   }
 
+  /** Changes the merge into this shard, if one is in progress. */
+  updateImport(changes: Partial<Import>): void {
+    const { importing } = this.ownership;
+    if (importing !== undefined) this.update({ importing: { ...importing, ...changes } });
+  }
+
+  /** Records that `source` was merged into another shard. Listeners see that together with `changes`. */
+  addTombstone(source: number, into: number, changes: Partial<Ownership> = {}): void {
+    this.#rows.set("locations", JSON.stringify(this.locations.filter(({ shard }) => shard !== source)));
+    this.update({ ...changes, merged: { ...this.ownership.merged, [source]: into } });
+  }
+
+  /** Whether a shard with this number exists, or has existed. */
+  isNumberUsed(number: number): boolean {
+    return (
+      this.ownership.merged?.[number] !== undefined || this.locations.some(({ shard }) => shard === number)
+    );
+  }
+
   /** Returns a value that members have stored with KVORUM SHARD RECORD; "" if there is none. */
   record(name: string): string {
     return this.#records.get(name);
@@ -104,6 +138,18 @@ export class ShardState {
   isStable(slot: number): boolean {
     const { first, last, split } = this.ownership;
     return slot >= first && slot < (split?.first ?? last + 1) && this.phase !== "awaitingRelease";
+  }
+
+  /** Whether a merge has copied a slot to this shard, which is about to serve it. */
+  isArriving(slot: number): boolean {
+    const { importing, last } = this.ownership;
+    return importing?.status === "ready" && slot > last && slot <= importing.last;
+  }
+
+  /** Whether a record belongs to the merge into this shard that is in progress. */
+  isImported(keyspace: Keyspace, handle: number): boolean {
+    const { importing, sweepAt } = this.ownership;
+    return importing !== undefined && sweepAt === undefined && this.isForeign(keyspace, handle);
   }
 
   /** Whether a record is a copy of a key that now belongs to another shard. Readers must ignore it. */
@@ -138,17 +184,12 @@ export class ShardState {
     return sessionFloor === undefined || id <= sessionFloor ? undefined : id % limits.shardsMax;
   }
 
-  /**
-   * Whether a session of another shard may be opened here as a guest. It may not if it could have been here
-   * before, because a write that it made then would be applied again.
-   */
   mayHostSession(id: number): boolean {
-    const { shard, endedSessions } = this.ownership;
-    const origin = this.shardOfSession(id);
-    return origin !== undefined && origin !== shard && id > (endedSessions?.[origin] ?? 0);
+    return mayHostSession(this.ownership, id);
   }
 
   sessionEnded(id: number): void {
+    this.sessionSlots.set(id, undefined);
     if (!this.mayHostSession(id)) return;
     this.update({ endedSessions: { ...this.ownership.endedSessions, [id % limits.shardsMax]: id } });
   }
@@ -160,11 +201,11 @@ export class ShardState {
     if (texts[1] !== this.#loaded[1]) this.locations = texts[1] === "" ? [] : JSON.parse(texts[1]);
     this.ownership = texts[0] === "" ? unsplit : JSON.parse(texts[0]);
     this.#loaded = texts;
-    const { first, last, split, sweepAt } = this.ownership;
+    const { first, last, split, sweepAt, importing } = this.ownership;
     this.phase = phaseOf(this.ownership);
     this.isSharded = first !== unsplit.first || last !== unsplit.last;
     this.isActive = this.isSharded || split !== undefined;
-    this.hasForeignKeys = sweepAt !== undefined;
+    this.hasForeignKeys = (sweepAt ?? importing) !== undefined;
     this.#notify();
   }
 

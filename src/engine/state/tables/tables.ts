@@ -57,6 +57,10 @@ export const tables = {
   shardRecords: 23,
   /** The bytes that scripts and copies have added under maxmemory: ../scripts/growth-limit.ts. */
   scriptGrowth: 24,
+  /** Imported keys whose expiry awaits the end of a merge: ../shard/deferred-expiry.ts. */
+  deferredExpiry: 26,
+  /** The slots to which a merge has restricted a session: ../shard/session-slots.ts. */
+  sessionSlots: 27,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

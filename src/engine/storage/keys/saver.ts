@@ -14,6 +14,8 @@ export interface Saver {
   hasLent(bytes: Buffer): boolean;
   /** Saves a record that is about to change. Returns true if it is read in place rather than copied. */
   save(handle: number): boolean;
+  /** Saves the records with this hash now, and ignores it from then on. For changes that assign no new revision. */
+  finishHash(hash: number): void;
 }
 
 /**

@@ -218,7 +218,7 @@ export class Nodes {
     const { context, saver } = this.#readers;
     const { upTo } = this.#held;
     if (!context.isUndoable && saver === undefined && upTo < 0) return false;
-    const revision = this.#revisionOf(handle);
+    const revision = this.revisionOf(handle);
     if (context.isUndoable && revision !== context.revision) return true;
     return revision <= upTo || (saver !== undefined && revision <= saver.revision);
   }
@@ -295,12 +295,13 @@ export class Nodes {
   /** Frees a node, unless a snapshot or (if `mayBeRead`) a long-running read still needs it. */
   #free(handle: number, mayBeRead: boolean = this.isHeld): void {
     const { saver } = this.#readers;
-    if (saver !== undefined && this.#revisionOf(handle) <= saver.revision) this.#heldBySnapshot.push(handle);
-    else if (mayBeRead && this.#revisionOf(handle) <= this.#held.upTo) this.#held.add(handle);
+    if (saver !== undefined && this.revisionOf(handle) <= saver.revision) this.#heldBySnapshot.push(handle);
+    else if (mayBeRead && this.revisionOf(handle) <= this.#held.upTo) this.#held.add(handle);
     else this.#arena.free(handle);
   }
 
-  #revisionOf(handle: number): number {
+  /** Returns the revision of the write that created a node. */
+  revisionOf(handle: number): number {
     const view = this.#arena.views[handle >>> 17]!;
     const start = firstByte(handle);
     return view.getUint32(start, true) + view.getUint16(start + 4, true) * 2 ** 32;

@@ -1,0 +1,292 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Chance } from "../../../../test/support/chance.ts";
+import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { loadedCopy, startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
+import { limits } from "../../../base/limits.ts";
+import { ShardExport } from "../../snapshot/merge/export.ts";
+import { stateHash } from "../../snapshot/state-hash.ts";
+import { mergeOffline } from "./merge-offline.ts";
+
+const locations = [0, 1].map((shard) => ({
+  ...{ shard, first: shard * 8192, ticket: 0 },
+  members: [{ id: `s${shard}`, isVoter: true, client: `s${shard}:1`, peer: `s${shard}:2` }],
+}));
+
+function step(client: EngineClient, ...words: Word[]): string {
+  return client.run("KVORUM", "SHARD", ...words);
+}
+
+/** Two shards. The target has the keys with the hash tag {b}, and the source those with {a}. */
+class Pair {
+  target = newestClient();
+  readonly source = newestClient();
+  sentBytes = 0;
+  #data!: ShardExport;
+  #sequence = 0;
+
+  /** The target's cluster time is `offsetMs` ahead. Both have the same wall time. */
+  constructor(offsetMs = 0) {
+    this.target.now += offsetMs;
+    this.target.engine.setWallAhead(-offsetMs);
+    for (const [shard, client] of [this.target, this.source].entries())
+      step(client, "ASSIGN", shard, JSON.stringify(locations));
+  }
+
+  begin(): void {
+    step(this.source, "EXPORT", 1, 0);
+    assert.equal(step(this.target, "IMPORT", 1, 1, 8192, 16_383, ++this.#sequence), "1");
+    while (step(this.target, "SWEEP") === "1");
+    this.#data = new ShardExport(this.source.engine, this.target.now - this.source.now);
+  }
+
+  round(isLast = false, afterPart: () => void = () => {}): void {
+    for (const batch of this.#data.round(isLast))
+      for (let at = 0; at < batch.length; at += limits.mergePartBytes) {
+        const bytes = batch.subarray(at, at + limits.mergePartBytes);
+        const part = ["PART", 1, this.#sequence++, batch.length, at, bytes];
+        assert.deepEqual([step(this.target, ...part), step(this.target, ...part)], ["1", "0"]);
+        this.sentBytes += bytes.length;
+        afterPart();
+      }
+  }
+
+  freeze(): void {
+    for (const name of ["MERGE-PREPARE", "MERGE-FREEZE"]) assert.equal(step(this.source, name, 1), "1");
+    this.round(true);
+    this.#data.close();
+  }
+
+  release(): void {
+    assert.deepEqual(
+      [step(this.source, "MERGE-RELEASE", 1), step(this.target, "MERGE-ADOPT", 1)],
+      ["1", "1"],
+    );
+  }
+
+  merge(): void {
+    this.begin();
+    this.freeze();
+    this.release();
+  }
+
+  pass(ms: number): void {
+    for (const client of [this.source, this.target]) {
+      client.now += ms;
+      client.engine.advance(client.now, 1_000_000);
+    }
+  }
+}
+
+/** Returns a random write to the source. Collections of all types grow to many leaves. */
+function anyWrite(chance: Chance, wallMs: number): Word[] {
+  const key = (type: string): string => `{a}${type}${chance.below(2)}`;
+  const text = (): string => String(chance.below(600)).padEnd(60, "x");
+  const many = (make: () => Word[]): Word[] => Array.from({ length: chance.pick([1, 2, 120]) }, make).flat();
+  const type = chance.pick(["l", "s", "h", "z", "x", "v"]);
+  const ttl = chance.pick([5, 50, 1_000_000]);
+  const rare: Word[][] = [
+    ["DEL", key(type)],
+    ["RENAME", key(type), key(type)],
+    ["COPY", key(type), key(type), "REPLACE"],
+    ["PEXPIRE", key(type), ttl],
+    ["PEXPIREAT", key(type), wallMs + ttl],
+    ["SETRANGE", key("v"), 400_000, text()],
+    ["HSET", key("h"), text(), Buffer.alloc(150_000, "v")],
+    ["XTRIM", key("x"), "MAXLEN", 20],
+  ];
+  const frequent: (() => Word[])[] = [
+    () => ["SET", `{a}v${chance.below(300)}`, text(), "PX", ttl],
+    () => [chance.pick(["LPUSH", "RPUSH"]), key("l"), ...many(() => [text()])],
+    () => ["LPOP", key("l"), chance.below(30)],
+    () => ["LSET", key("l"), chance.below(100), text()],
+    () => [chance.pick(["SADD", "SADD", "SREM"]), key("s"), ...many(() => [text()])],
+    () => ["HSET", key("h"), ...many(() => [text(), text()])],
+    () => ["HSETEX", key(chance.pick(["h", "hsmall"])), "PX", ttl, "FIELDS", 1, text(), "v"],
+    () => ["ZADD", key("z"), ...many(() => [chance.below(100), text()])],
+    () => ["ZPOPMIN", key("z"), chance.below(30)],
+    () => ["XADD", key("x"), "*", ...many(() => ["f", text()])],
+    () => ["XGROUP", "CREATE", key("x"), "g", 0, "MKSTREAM"],
+    () => ["XREADGROUP", "GROUP", "g", type, "COUNT", 3, "CLAIM", ttl, "STREAMS", key("x"), ">"],
+  ];
+  return chance.percent(4) ? chance.pick(rare) : chance.pick(frequent)();
+}
+
+/** Returns everything that a client can read of the source's keys. */
+function contentsOf(client: EngineClient): string[] {
+  const keys = (client.reply("KEYS", "{a}*") as Buffer[]).map(String).sort();
+  return keys.flatMap((key) => {
+    const names = (...words: Word[]) => client.reply(...words) as Buffer[];
+    const reads: Word[][] = [
+      ["DUMP", key],
+      ["PTTL", key],
+      ["OBJECT", "ENCODING", key],
+      ["MEMORY", "USAGE", key],
+    ];
+    if (key[3] === "z")
+      reads.push(["ZMSCORE", key, ...names("ZRANGE", key, 0, -1)], ["ZSCAN", key, 0, "COUNT", 999]);
+    if (key[3] === "h") reads.push(["HPTTL", key, "FIELDS", client.run("HLEN", key), ...names("HKEYS", key)]);
+    if (key[3] === "x") reads.push(["XINFO", "STREAM", key, "FULL", "COUNT", 0]);
+    return reads.map((words) => `${words[0]} ${key} ${client.run(...words)}`);
+  });
+}
+
+test("a merge under writes, expiry, snapshots and restarts preserves all values, TTLs and revisions", () => {
+  for (let seed = 1; seed <= testSize(2, 100); seed++) {
+    const chance = new Chance(seed);
+    const pair = new Pair([0, 3_600_000, -77_000][seed % 3]);
+    const { source } = pair;
+    const write = (count: number): void => {
+      for (let i = 0; i < count; i++) source.reply(...anyWrite(chance, source.now));
+      pair.pass(chance.below(20));
+    };
+    let snapshot: ((records: number) => boolean) | undefined;
+    write(400);
+    pair.begin();
+    for (let round = 0; round < 25; round++) {
+      write(20);
+      pair.round(false, () => {
+        write(3);
+        snapshot ??= startSnapshot(pair.target.engine, () => {});
+        if (snapshot(150)) return;
+        snapshot = undefined;
+        const { engine, now } = pair.target;
+        const restarted = Object.assign(new EngineClient(loadedCopy(engine)), { now });
+        assert.equal(restarted.engine.earliestDeadline, engine.earliestDeadline);
+        pair.target = restarted;
+      });
+    }
+    assert.deepEqual([pair.target.run("DBSIZE"), pair.target.reply("KEYS", "*")], ["0", []]);
+    const unmerged = Object.assign(new EngineClient(loadedCopy(source.engine)), { now: source.now });
+    pair.freeze();
+    pair.release();
+    const { target } = pair;
+    while (snapshot?.(1_000));
+    for (const key of unmerged.reply("KEYS", "*") as Buffer[])
+      assert.equal(target.engine.revisionOf(0, key), unmerged.engine.revisionOf(0, key));
+    assert.ok(target.engine.revision > unmerged.engine.revision);
+    // Further writes use the indexes that reads do not show.
+    for (let i = 0; i < 100; i++) {
+      const words = anyWrite(chance, unmerged.now++);
+      target.now++;
+      assert.equal(target.run(...words), unmerged.run(...words), `seed ${seed}: ${words[0]}`);
+    }
+    const [actual, expected] = [contentsOf(target), contentsOf(unmerged)];
+    assert.equal(expected.find((line, at) => line !== actual[at])?.slice(0, 40), undefined, `seed ${seed}`);
+    assert.equal(actual.length, expected.length);
+  }
+});
+
+test("only the changed parts of a large collection are sent again", () => {
+  const pair = new Pair();
+  pair.source.run("RPUSH", "a", ...Array.from({ length: 20_000 }, (_, i) => `element ${i}`));
+  pair.begin();
+  pair.round();
+  pair.sentBytes = 0;
+  pair.source.run("LMOVE", "a", "a", "LEFT", "RIGHT");
+  pair.freeze();
+  pair.release();
+  assert.ok(pair.sentBytes < 4_000, `${pair.sentBytes} bytes`);
+  assert.equal(String(pair.target.reply("LINDEX", "a", 19_999)), "element 0");
+});
+
+test("the target reports no event for the import, and the expiry of keys and fields once it owns them", () => {
+  const pair = new Pair(5_000);
+  const events: string[] = [];
+  pair.target.engine.changes.listen((changes) =>
+    events.push(...changes.map(({ key, event }) => `${event} ${key}`)),
+  );
+  pair.source.run("SET", "a", 1, "PX", 10);
+  pair.source.run("HSETEX", "{a}h", "PX", 20, "FIELDS", 1, "f", "v");
+  pair.begin();
+  pair.round();
+  pair.source.run("HSET", "{a}h", "g", "v");
+  pair.freeze();
+  pair.pass(100);
+  pair.release();
+  assert.equal(events.join(), "");
+  pair.pass(0);
+  assert.deepEqual(events, ["expired a", "hexpired {a}h"]);
+});
+
+test("the first of MERGE-RELEASE and CANCEL decides, and a stale map cannot take the slots back", () => {
+  const [merged, canceled] = [new Pair(), new Pair()] as const;
+  for (const pair of [merged, canceled]) {
+    pair.source.run("SET", "a", 1);
+    pair.begin();
+    assert.equal(step(pair.target, "MERGE-ADOPT", 1), "0");
+    pair.freeze();
+    for (const shard of [pair.source, pair.target]) {
+      for (const words of [["GET", "a"], ["FLUSHALL"]]) assert.match(shard.run(...words), /^-TRYAGAIN/);
+      assert.match(step(shard, "PREPARE", 2, 2, 1), /^-BUSY/);
+    }
+  }
+  assert.deepEqual(
+    [step(canceled.source, "CANCEL", 1), step(canceled.source, "MERGE-RELEASE", 1)],
+    ["1", "0"],
+  );
+  step(canceled.target, "DISCARD", 1);
+  step(canceled.target, "SWEEP");
+  assert.deepEqual(
+    [canceled.source.run("INCR", "a"), canceled.target.engine.keyspaces[0]!.records],
+    ["2", 0],
+  );
+
+  const { source, target } = merged;
+  merged.release();
+  assert.deepEqual([step(source, "CANCEL", 1), source.run("GET", "a")], ["0", "-MOVED 15495 s0:1"]);
+  assert.equal(step(target, "LOCATE", JSON.stringify(locations[1])), "0");
+  assert.match(step(target, "PREPARE", 2, 1, 100), /not available/);
+  assert.deepEqual([target.engine.shard.isActive, target.run("INCR", "a")], [false, "2"]);
+});
+
+test("a flush or a damaged batch invalidates the import, and a new copy replaces it", () => {
+  for (const words of [["FLUSHALL"], ["KVORUM", "SHARD", "PART", 1, 2, 3, 0, "bad"]]) {
+    const pair = new Pair();
+    pair.source.run("MSET", "a", 1, "{a}deleted", 1);
+    pair.begin();
+    pair.round();
+    pair.target.run(...words);
+    assert.equal(pair.target.engine.shard.ownership.importing?.status, "invalid");
+    pair.source.run("DEL", "{a}deleted");
+    pair.merge();
+    assert.equal(String(pair.target.reply("KEYS", "*")), "a");
+  }
+});
+
+test("no numbered write is applied again after a merge, even if its session has ended in one shard", () => {
+  const pair = new Pair();
+  const { source, target } = pair;
+  const increment = (shard: EngineClient, id: string, sequence: number, key: string): string =>
+    shard.run("SESSION", "ID", id, sequence, 1, "INCR", `{${key}}${id}`);
+  const [inBoth, inTarget, inSource] = [0, 1, 2].map(() => {
+    const id = target.run("SESSION", "OPEN", 60_000);
+    step(source, "GUEST", id, 60_000, "");
+    assert.deepEqual([increment(source, id, 1, "a"), increment(target, id, 2, "b")], ["1", "1"]);
+    return id;
+  }) as [string, string, string];
+  const unshared = [source, target].map((shard) => shard.run("SESSION", "OPEN", 60_000));
+  source.run("SESSION", "CLOSE", inTarget);
+  target.run("SESSION", "CLOSE", inSource);
+  pair.merge();
+  const merged = new EngineClient(loadedCopy(target.engine));
+  assert.deepEqual([increment(merged, inBoth, 1, "a"), increment(merged, inBoth, 2, "b")], ["1", "1"]);
+  assert.deepEqual([increment(merged, inTarget, 3, "b"), increment(merged, inSource, 3, "a")], ["2", "2"]);
+  assert.match(increment(merged, inTarget, 1, "a"), /^-NOSESSION/);
+  assert.match(increment(merged, inSource, 2, "b"), /^-NOSESSION/);
+  for (const id of unshared)
+    assert.deepEqual([increment(merged, id, 1, "a"), increment(merged, id, 2, "b")], ["1", "1"]);
+  assert.match(source.run("SESSION", "OPEN", 60_000), /^-TRYAGAIN/);
+});
+
+test("an offline merge copies long values and cached scripts", () => {
+  const { source, target } = new Pair(1_000);
+  const value = new Chance(1).bytes(1_000).toString("hex").repeat(1_500);
+  source.run("SET", "a", value, "PX", 500);
+  const digest = source.reply("SCRIPT", "LOAD", "return 7") as Buffer;
+  mergeOffline(target.engine, source.engine);
+  assert.ok(String(target.reply("GET", "a")) === value);
+  assert.deepEqual([target.run("PTTL", "a"), target.run("EVALSHA", digest, 0)], ["500", "7"]);
+  assert.equal(stateHash(loadedCopy(target.engine)), stateHash(target.engine));
+});

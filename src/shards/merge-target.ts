@@ -1,0 +1,94 @@
+import { KvorumError } from "../base/errors.ts";
+import type { Import } from "../engine/state/shard/ownership.ts";
+import type { ShardParts, ShardTask } from "./parts.ts";
+
+/** The fields of the action "import-part". See PART in engine/commands/shard/merge.ts. */
+export type ImportPart = {
+  readonly ticket: number;
+  readonly sequence: number;
+  readonly total: number;
+  readonly offset: number;
+  /** The bytes in base64. */
+  readonly data: string;
+};
+
+/** The reply to "import-part". It is empty if the import has ended. */
+export type ImportPosition = Partial<Pick<Import, "next" | "status">>;
+
+const pollMs = 500;
+/** The share of maxmemory that an import leaves free, so that it fails before the writes of clients do. */
+const reservedShare = 0.02;
+
+/** The target's side of a merge. It logs the source's data, and adopts or discards it as the source decides. */
+export class MergeTarget implements ShardTask {
+  readonly #parts: ShardParts;
+  #isAsking = false;
+  #askedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+    const { requests, own } = parts;
+    requests.onLeaderAction("begin-import", async ({ ticket, shard, first, last, sequence }) => ({
+      isOpen: await own.change("IMPORT", ...[ticket, shard, first, last, sequence].map(Number)),
+      isSwept: own.state.ownership.sweepAt === undefined,
+    }));
+    requests.onLeaderAction("import-part", (part) => this.#addPart(part as ImportPart));
+    requests.onLeaderAction("cluster-time", () => own.clusterTime());
+    requests.onLeaderAction("end-import", async ({ ticket, isReleased }) => {
+      await this.#end(Number(ticket), isReleased === true);
+      return { merged: own.state.ownership.merged ?? {} };
+    });
+  }
+
+  /** Asks the source for the outcome, in case its leader has failed before it could send it. */
+  tick(): void {
+    const { own, server, directory } = this.#parts;
+    const { importing } = own.state.ownership;
+    if (importing === undefined || !own.leads || !own.isCurrent || this.#isAsking) return;
+    if (importing.status !== "ready" && server.coarseMs - this.#askedMs < pollMs) return;
+    const { ticket, shard } = importing;
+    this.#isAsking = true;
+    this.#askedMs = server.coarseMs;
+    directory
+      .ask(shard, "merge-outcome", { ticket })
+      .then(({ isReleased }) => (typeof isReleased === "boolean" ? this.#end(ticket, isReleased) : undefined))
+      .catch((error: Error) => server.parts.logger.debug(`merge ${ticket}: ${error.message}`))
+      .finally(() => {
+        this.#isAsking = false;
+      });
+  }
+
+  async #end(ticket: number, isReleased: boolean): Promise<void> {
+    const { own, server } = this.#parts;
+    if (!(await own.change(isReleased ? "MERGE-ADOPT" : "DISCARD", ticket)) || !isReleased) return;
+    const { shard, first, last, lastMerged } = own.state.ownership;
+    server.parts.logger.info(
+      `shard ${lastMerged} was merged into shard ${shard}, which has the slots ${first} to ${last}`,
+    );
+  }
+
+  async #addPart({ ticket, sequence, total, offset, data }: ImportPart): Promise<ImportPosition> {
+    const { own } = this.#parts;
+    if (offset === 0) this.#checkMemory(total);
+    await own.call("KVORUM", "SHARD", "PART", ticket, sequence, total, offset, Buffer.from(data, "base64"));
+    const { importing } = own.state.ownership;
+    return importing?.ticket === ticket ? { next: importing.next, status: importing.status } : {};
+  }
+
+  #checkMemory(bytes: number): void {
+    const { own, server } = this.#parts;
+    const { evictor, budget, replica } = server;
+    const { maxmemoryBytes } = server.settings;
+    if (evictor.isBehind) throw new KvorumError("BUSY", `shard ${own.number} is evicting keys`);
+    const fits =
+      maxmemoryBytes === 0 ||
+      (evictor.isOn
+        ? evictor.admits(bytes, false)
+        : budget.freeBytes() >= bytes + maxmemoryBytes * reservedShare);
+    if (!fits || replica.store.isFull)
+      throw new KvorumError(
+        "ERR",
+        `shard ${own.number} has too little memory for the keys of both shards: raise maxmemory, or delete keys`,
+      );
+  }
+}
