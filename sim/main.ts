@@ -49,6 +49,7 @@ program
     "check readiness and timeouts under this many long faults; 10 has all kinds",
     whole,
   )
+  .option("--failovers <number>", "check forwarded commands under this many faults; 6 has all kinds", whole)
   .option(
     "--operations <number>",
     "let the real controller and supervisors execute this many operations; 6 has all kinds",
@@ -104,6 +105,7 @@ interface SeedOptions {
   readonly seconds?: number;
   readonly shards?: number;
   readonly stalls?: number;
+  readonly failovers?: number;
   readonly operations?: number;
   readonly aims?: readonly string[];
   readonly voters?: number;
@@ -128,6 +130,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
     run: {
       ...(seconds !== undefined && { seconds }),
       ...(shards !== undefined && { shards }),
+      ...(options.failovers !== undefined && { failovers: options.failovers }),
       ...(options.stalls !== undefined && { stalls: options.stalls }),
       ...(options.operations !== undefined && { operations: options.operations }),
       ...(aims !== undefined && { aims }),

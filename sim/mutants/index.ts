@@ -3,6 +3,7 @@ import { collections } from "./collections.ts";
 import { coordination } from "./coordination.ts";
 import { elections } from "./elections.ts";
 import { etcd } from "./etcd.ts";
+import { forwarding } from "./forwarding.ts";
 import { health } from "./health.ts";
 import { liveness } from "./liveness.ts";
 import { membership } from "./membership.ts";
@@ -20,6 +21,7 @@ export const mutants: readonly Mutant[] = [
   ...elections,
   ...liveness,
   ...health,
+  ...forwarding,
   ...replication,
   ...storage,
   ...reads,

@@ -12,6 +12,8 @@ export interface RunOptions {
   readonly aims?: readonly string[];
   /** Selects a run of whole nodes that ends with this many long faults: see sim/health. */
   readonly stalls?: number;
+  /** Selects a run with shards that ends with this many faults that forwarding must hide: see sim/shards/forwarding. */
+  readonly failovers?: number;
   /** Selects a run in which the controller and the supervisors execute this many operations: see sim/shards/control. */
   readonly operations?: number;
   readonly voters?: number;
@@ -63,6 +65,7 @@ export function argumentsOf(options: RunOptions): string {
   const words = [
     shards === undefined ? "" : `--shards ${shards}`,
     options.operations ? `--operations ${options.operations}` : "",
+    options.failovers ? `--failovers ${options.failovers}` : "",
     options.stalls ? `--stalls ${options.stalls}` : "",
     seconds === undefined ? "" : `--seconds ${seconds}`,
     options.aims?.length ? `--aims "${options.aims.join(",")}"` : "",

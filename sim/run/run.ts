@@ -139,7 +139,17 @@ export class SimRun {
     const { programs = 0, applications = 0 } = this.#programs?.counts ?? {};
     return {
       ...{ seconds: this.#seconds, voters, learners, clients: this.#clients.length },
-      ...{ shards: 1, stalls: 0, operations: 0, aims: [], programs, applications, faults, isCalm },
+      ...{
+        shards: 1,
+        stalls: 0,
+        failovers: 0,
+        operations: 0,
+        aims: [],
+        programs,
+        applications,
+        faults,
+        isCalm,
+      },
     };
   }
 

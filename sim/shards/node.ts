@@ -48,6 +48,7 @@ export class ShardNode {
   /** Whether the node has stopped because it is no longer a member. */
   isRemoved = false;
   readonly #parts: NodeParts;
+  #onStopped: (() => void) | undefined;
 
   constructor(member: number, shard: number, parts: NodeParts) {
     this.id = shard === 0 ? `n${member}` : `n${member}.${shard}`;
@@ -91,6 +92,14 @@ export class ShardNode {
     if (this.machine.isUp) this.machine.crash(kind, { isMachineOn: kind === "process" });
   }
 
+  /** Stops the node as SIGTERM does. */
+  stop(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onStopped = resolve;
+      void this.running!.stop();
+    });
+  }
+
   /** Starts the node again, unless it is running or no longer part of the cluster. */
   restart(): void {
     if (!this.machine.isUp && this.entry !== undefined && !this.isRemoved) this.machine.start();
@@ -124,7 +133,8 @@ export class ShardNode {
     this.#parts.world.trace.note(`${this.id} has stopped: ${ending?.reason}`);
     this.crash("process");
     this.isRemoved = ending?.removal !== undefined;
-    if (!this.isRemoved) this.#parts.failed(`${this.id} has stopped: ${ending?.reason}`);
+    if (ending === undefined && this.#onStopped !== undefined) this.#onStopped();
+    else if (!this.isRemoved) this.#parts.failed(`${this.id} has stopped: ${ending?.reason}`);
   }
 
   get #logger(): Logger {

@@ -61,6 +61,7 @@ export abstract class NodesRun {
       shards,
       voters: members,
       stalls: this.plan.stalls,
+      failovers: this.plan.failovers,
       operations: this.plan.operations,
       clients,
       seconds,

@@ -13,6 +13,8 @@ export interface Plan {
   readonly clients: number;
   /** The number of long faults after the shards have settled. */
   readonly stalls: number;
+  /** The number of faults after that, which forwarding must hide. */
+  readonly failovers: number;
   /** The number of operations that the controller executes; 0 if the simulator takes its place. */
   readonly operations: number;
   /** The simulated time after which faults end, even if splits remain. */
@@ -25,17 +27,20 @@ export interface Plan {
 
 export function drawPlan(random: Prng, options: RunOptions): Plan {
   const drawn = { members: random.pick([1, 3, 3, 3]), isCalm: random.chance(0.5) };
-  const { stalls = 0, operations = 0 } = options;
+  const { stalls = 0, failovers = 0, operations = 0 } = options;
+  const isTimed = stalls + failovers > 0;
+  if (failovers > 0) drawn.members = 3;
   const { shards = operations > 0 ? 4 : stalls > 0 ? 1 : 2, voters: members = drawn.members } = options;
-  const allowed: readonly string[] = options.faults ?? (stalls > 0 ? [] : splitFaults);
+  const allowed: readonly string[] = options.faults ?? (isTimed ? [] : splitFaults);
   return {
     shards,
     members,
     stalls,
+    failovers,
     operations,
-    clients: options.clients ?? (stalls > 0 ? 0 : 8),
+    clients: options.clients ?? (isTimed ? 0 : 8),
     seconds: options.seconds ?? Math.max(usualSeconds, operations * (options.aims?.length ? 30 : 5)),
-    isCalm: options.isCalm ?? (drawn.isCalm || stalls > 0),
+    isCalm: options.isCalm ?? (drawn.isCalm || isTimed),
     faults: {
       kinds: splitFaults.filter((fault) => fault === "snapshot" || allowed.includes(fault)),
       aims: options.aims ?? [],
@@ -47,18 +52,18 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
       "read-mode": random.pick(["linearizable", "linearizable", "quorum"]),
       "election-timeout": random.pick(["200", "500"]),
       "write-timeout": random.pick(["1000", "5000"]),
-      ...(stalls > 0 && { redirect: "forward", "write-timeout": "5000" }),
+      ...(isTimed && { redirect: "forward", "write-timeout": "5000" }),
       ...(shards === 1 && random.chance(0.25) && { "write-quorum": String(members) }),
     },
   };
 }
 
 /** Draws the machines' parameters. Their disks sync fast enough for a learner to catch up with small segments. */
-export function drawMachines(random: Prng, { stalls, operations }: RunOptions): Knobs {
+export function drawMachines(random: Prng, { stalls, failovers, operations }: RunOptions): Knobs {
   const knobs = drawKnobs(random);
   // Deadlines are checked against simulated time, and no member may stall by chance.
   const quick = { minMs: 0.05, meanMs: 0.2 };
-  if (stalls) return { ...knobs, driftMax: 0, skewMsMax: 0, disk: { call: quick, sync: quick } };
+  if (stalls || failovers) return { ...knobs, driftMax: 0, skewMsMax: 0, disk: { call: quick, sync: quick } };
   const sync = { ...knobs.disk.sync, meanMs: Math.min(knobs.disk.sync.meanMs, 5) };
   // Clients check TTLs against simulated time.
   return { ...knobs, ...(operations && { driftMax: 0, skewMsMax: 10 }), disk: { ...knobs.disk, sync } };

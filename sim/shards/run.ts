@@ -8,6 +8,7 @@ import { createClients } from "./clients/kinds.ts";
 import { LeavingClient } from "./clients/queue-client.ts";
 import { permanentKeys, queueKeys, workloadKeys } from "./clients/workload.ts";
 import { Faults } from "./faults.ts";
+import { FailoverPhase } from "./forwarding/failover-phase.ts";
 import { type NodeParts, ShardNode } from "./node.ts";
 import { NodesRun } from "./nodes-run.ts";
 import { isSettled, ShardObserver } from "./observer.ts";
@@ -34,6 +35,7 @@ export class ShardRun extends NodesRun {
   readonly #operator: SplitOperator;
   readonly #auditor: Auditor;
   readonly #stallPhase: StallPhase | undefined;
+  readonly #failoverPhase: FailoverPhase | undefined;
 
   constructor(seed: number, options: RunOptions, progress?: Progress) {
     super(seed, options, progress);
@@ -65,13 +67,15 @@ export class ShardRun extends NodesRun {
       new LeavingClient("leaving", parts),
     ];
     if (plan.stalls > 0) this.#stallPhase = new StallPhase({ ...nodeParts, shards });
+    if (plan.failovers > 0) this.#failoverPhase = new FailoverPhase({ ...nodeParts, shards });
   }
 
   protected async runPhases(): Promise<void> {
     if (!(await this.#found())) return;
     await this.#split();
     await this.#settle();
-    await this.#stall();
+    await this.#repeat(this.#stallPhase, this.plan.stalls);
+    await this.#repeat(this.#failoverPhase, this.plan.failovers);
   }
 
   protected findings(): Pick<RunResult, "violations" | "reached"> {
@@ -119,11 +123,11 @@ export class ShardRun extends NodesRun {
     await this.expect(() => (this.#auditor.isDone ? "" : "a key cannot be read"));
   }
 
-  async #stall(): Promise<void> {
-    for (let number = 0; number < this.plan.stalls && this.violations.all.length === 0; number++) {
+  async #repeat(phase: StallPhase | FailoverPhase | undefined, count: number): Promise<void> {
+    for (let number = 0; number < count && this.violations.all.length === 0; number++) {
       let isDone = false;
       this.world.scheduler.after(0, async () => {
-        await this.#stallPhase!.run(number);
+        await phase!.run(number);
         isDone = true;
       });
       await this.expect(() => (isDone ? "" : "a request gets no reply"));

@@ -110,6 +110,8 @@ export const introducedIn = {
   appliedReports: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. */
   confirmedDelivery: 9,
+  /** Commands from another shard are numbered in the session of their link, so that each is applied once. */
+  linkSessions: 9,
   /**
    * A client that exhausts sessions, leases or the script cache does not affect members or the plain commands
    * of other clients.

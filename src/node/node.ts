@@ -244,7 +244,12 @@ export async function startNode(
     try {
       health.close();
       if (ending === undefined) await storage.handOver();
-      if (ending === undefined) await server.clusterClients.leave();
+      if (ending === undefined) await shards?.requests.askOwn("depart", {});
+      else if (ending.removal !== undefined) {
+        // A removed member receives no more entries, so its pending commands could only time out.
+        for (const client of server.clients.values()) if (client.mayWait) client.kill();
+        storage.abort();
+      }
       await etcd?.close();
       await sentinel?.close();
       await backups?.close();

@@ -169,6 +169,8 @@ export interface WaitingCommands {
    * served first, its element is put back, unless the client `isReading`.
    */
   leave(origin: Origin, isReading?: boolean): void;
+  /** Ends this origin's command, if it is blocked, by refusing it with `error`. It may still be served first. */
+  dismiss(origin: Origin, error: string): void;
 }
 
 /** A handle that stops a running `countHolders`. */
@@ -231,6 +233,10 @@ export interface Origin {
    * `onConnected` if the blocked client is still connected.
    */
   readonly probe?: ((onConnected: () => void) => void) | undefined;
+  /** Set by a link while it submits a numbered command. The command is logged after this `SESSION ID …`, even a read. */
+  readonly sessionPrefix?: Arguments | undefined;
+  /** Set by a link. Called when its XREAD has blocked, with the IDs that have replaced `$`, separated by spaces. */
+  readonly blockedAfter?: ((ids: string) => void) | undefined;
   /**
    * Executes a command that concerns the connection itself: WATCH, PUBLISH, or such a command within a
    * transaction. The replica calls it once the data is recent enough for a read at that position. For a

@@ -34,6 +34,7 @@ export class DurableReplica implements Replica {
     has: () => false,
     unblock: (_origin, _isError, ended) => ended(false),
     leave() {},
+    dismiss() {},
   };
   writeTimes: Histogram = new Histogram();
   administration: Administration;

@@ -120,11 +120,12 @@ export class Member implements Replica, Administration {
       origin.out.error(stopped);
       return DONE;
     }
-    request.command = routedScript(this.#engine, request.command, args);
+    const isNumbered = origin.sessionPrefix !== undefined;
+    if (!isNumbered) request.command = routedScript(this.#engine, request.command, args);
     const { command } = request;
     if (this.#reads.isBusyWith(origin)) return FULL;
     if (this.#writes.refuses(origin)) return this.#holdOrTimeOut(origin);
-    const isWrite = command.isLogged || mayWait(command, args);
+    const isWrite = command.isLogged || isNumbered || mayWait(command, args);
     const { held } = this.#pipeline;
     const wasHeld = held.has(origin);
     const followsFailure = wasHeld && held.followsFailure(origin);

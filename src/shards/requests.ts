@@ -22,7 +22,6 @@ export class ShardRequests {
     this.#own = own;
     this.#network = network;
     this.#clock = clock;
-    this.onAction("ping", () => ({}));
   }
 
   /** Registers an action that any member executes. */

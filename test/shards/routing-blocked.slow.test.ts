@@ -154,17 +154,14 @@ test("a blocked command outlasts freezes that are further apart than the write t
   assert.deepEqual(await reply, [key, "job"]);
 });
 
-test("after a lost link, an XREAD continues from an explicit ID, and fails rather than skip entries with $", async (t) => {
+test("after a lost link, an XREAD skips no entry, even with the ID $", async (t) => {
   using client = await cluster.client("n1");
   using admin = await cluster.client("n1.1");
-  for (const [id, expected] of [
-    ["0", /job/],
-    ["$", /^-CLUSTERDOWN the connection to shard 1 was lost/],
-  ] as const) {
+  for (const id of ["0", "$"]) {
     await admin.call("DEL", key);
     const reply = client.call("XREAD", "BLOCK", 30_000, "STREAMS", key, id);
     await untilBlocked(t, reply);
     await admin.pipeline([["CLIENT", "KILL", "TYPE", "normal"], append.split(" ")]);
-    assert.match(String(await reply), expected);
+    assert.match(String(await reply), /job/);
   }
 });

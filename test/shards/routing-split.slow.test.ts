@@ -223,15 +223,16 @@ test("with redirect moved, a split causes no error but MOVED, and fails a WATCH 
 });
 
 test("forwarding survives the loss of the member that it uses, and reports the loss of a shard", async () => {
-  await using cluster = await ShardedCluster.start(3, { "write-timeout": "2000" });
+  await using cluster = await ShardedCluster.start(3, { "write-timeout": "3000" });
   await cluster.split(0);
   using client = await cluster.client("n1");
   using blocked = await cluster.client("n1");
   assert.equal(await client.call("SET", high, 1), "OK");
   const popped = blocked.call("BLPOP", high2, 0);
   await cluster.kill(await blockingNode(cluster, cluster.idsOf(1)));
-  assert.match(String(await popped), /^-UNKNOWN_OUTCOME/);
   await until(async () => (await client.call("GET", high)) === "1");
+  assert.equal(await client.call("RPUSH", high2, "job"), 1);
+  assert.deepEqual(await popped, [high2, "job"]);
   for (const id of cluster.idsOf(1)) await cluster.kill(id);
   const [read, own] = await run(client, [
     ["GET", high],

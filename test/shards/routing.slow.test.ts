@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
 import { slotsMoving } from "../../src/engine/executor/slot-check.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
@@ -213,20 +214,53 @@ test("a forwarded blocking command is served, unblocked, or canceled by a discon
   assert.deepEqual(await run(other, `RPUSH ${b} y`, `LLEN ${b}`), [1, 1]);
 });
 
-test("when a link breaks, a read is sent again and a write has an unknown outcome", async () => {
+test("when a link breaks, blocked reads and writes continue on another", async () => {
   using client = await cluster.client("n1");
   const breakLink = async (): Promise<void> => {
     await until(() => hasBlockedClient("n1.1"));
     const [, id] = /^id=(\d+) .*name=kvorum-link .*flags=b/m.exec(await ask("n1.1", "CLIENT LIST"))!;
     assert.equal(await ask("n1.1", `CLIENT KILL ID ${id}`), "1");
   };
-  const read = client.call("XREAD", "BLOCK", 0, "STREAMS", b, 0);
+  const read = client.call("XREAD", "BLOCK", 0, "STREAMS", b, "$");
   await breakLink();
   await ask("n1.1", `XADD ${b} 1-1 f v`);
   assert.deepEqual(await read, [[b, [["1-1", ["f", "v"]]]]]);
   const popped = client.call("BLPOP", b2, 0);
   await breakLink();
-  assert.match(String(await popped), /^-UNKNOWN_OUTCOME the connection to shard 1 was lost/);
+  await ask("n1.1", `RPUSH ${b2} first second`);
+  assert.deepEqual(await popped, [b2, "first"]);
+  assert.equal(await client.call("LLEN", b2), 1);
+});
+
+test("numbering changes neither the replies nor the statistics of forwarded commands", async () => {
+  using client = await cluster.client("n1");
+  using subscriber = await cluster.client("n1");
+  await subscriber.call("SUBSCRIBE", "news");
+  await ask("n1.1", "CONFIG RESETSTAT");
+  const replies = await run(
+    client,
+    `ZADD ${b} 1 x`,
+    "MULTI",
+    `ZPOPMIN ${b} 1`,
+    "PUBLISH news first",
+    "ECHO y",
+    "EXEC",
+  );
+  assert.deepEqual(replies.at(-1), [["x", "1"], 1, "y"]);
+  await client.call("PUBLISH", "news", "second");
+  assert.equal(String(await subscriber.replies(2)), "message,news,first,message,news,second");
+  const statistics = await ask("n1.1", "INFO commandstats errorstats");
+  assert.match(statistics, /cmdstat_zpopmin:calls=1,/);
+  assert.doesNotMatch(statistics, /cmdstat_session|errorstat_ERR/);
+});
+
+test("a pipeline stays in order if the session of its link has ended", async () => {
+  using client = await cluster.client("n1");
+  assert.equal(await client.call("INCR", b), 1);
+  const { replica } = cluster.nodes.get("n1.1")!;
+  for (let id = 1; id <= replica.store.revision; id += limits.shardsMax)
+    if (replica.store.hasSession(id)) await call(replica, ["SESSION", "CLOSE", id]);
+  assert.deepEqual(await run(client, `INCR ${b}`, `GET ${b}`, `INCR ${b}`, `GET ${b}`), [2, "2", 3, "3"]);
 });
 
 test("a tracking client is told at once not to cache another shard's key", async () => {

@@ -65,6 +65,7 @@ export class LateReplica implements Replica {
       has: (origin) => waiting.has(this.#laneOf(origin)),
       unblock: (origin, isError, ended) => waiting.unblock(this.#laneOf(origin), isError, ended),
       leave: (origin) => waiting.leave(this.#laneOf(origin)),
+      dismiss: (origin, error) => waiting.dismiss(this.#laneOf(origin), error),
     };
   }
 

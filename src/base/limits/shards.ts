@@ -72,4 +72,11 @@ export const shardLimits = {
   linkDialsMax: 4,
   /** An unused link is closed after this time. Opening one costs a TCP handshake and three round trips. */
   linkIdleMs: 30_000,
+  /**
+   * The session of a link with a blocked command is renewed at this interval, and one that was not used for as long is
+   * replaced. Its TTL is the write timeout plus three intervals, so that a renewal may fail.
+   */
+  linkRenewalMs: 20_000,
+  /** A member that has departed serves links again after this time, in case its removal was abandoned. */
+  departureMs: 15_000,
 } as const;

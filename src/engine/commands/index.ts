@@ -26,6 +26,7 @@ import { hashDrawCommands } from "./hash/random-fields.ts";
 import { hyperloglogDebugCommands } from "./hyperloglog/debug.ts";
 import { hyperloglogCommands } from "./hyperloglog/hyperloglog.ts";
 import { extendCommands } from "./internal/extend.ts";
+import { linkSessionCommands } from "./internal/link-sessions.ts";
 import { longArgumentCommands } from "./internal/long-arguments.ts";
 import { sessionCommands } from "./internal/sessions.ts";
 import { settingCommands } from "./internal/settings.ts";
@@ -96,6 +97,7 @@ const engineCommands: EngineCommands = {
   ...databaseCommands,
   ...introspectCommands,
   ...sessionCommands,
+  ...linkSessionCommands,
   ...longArgumentCommands,
   ...userCommands,
   ...settingCommands,

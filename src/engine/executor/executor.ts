@@ -234,7 +234,7 @@ export class Executor implements NestedExecutor {
     return slice;
 
     function refuseLocal({ fullName }: Command): void {
-      out.error(`ERR '${fullName}' is a connection's own affair, and cannot be numbered`);
+      out.countedError(`ERR '${fullName}' is a connection's own affair, and cannot be numbered`);
     }
   }
 

@@ -19,7 +19,8 @@ export function skipCommand({ sessions }: State, args: Arguments): void {
   const session = sessions.find(id);
   if (session === undefined || !Number.isSafeInteger(sequence) || !(low <= sequence)) return;
   sessions.use(session, Math.floor(low));
-  if (sequence >= session.low && !session.replies.has(sequence) && sessions.writeRefusal(session) === "")
+  const hasSpace = session.link !== undefined || sessions.writeRefusal(session) === "";
+  if (sequence >= session.low && !session.replies.has(sequence) && hasSpace)
     sessions.keep(session, sequence, skippedReply);
 }
 

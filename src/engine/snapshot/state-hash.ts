@@ -131,7 +131,8 @@ function addSession(sums: Uint32Array, session: Session): void {
   fields[3] = session.deadline;
   fields[4] = session.low;
   addFields(sums);
-  for (const [sequence, reply] of session.replies) addReply(sums, session.id, sequence, reply);
+  for (const [sequence, reply] of session.replies)
+    addReply(sums, session.id, sequence, session.link ?? reply);
 }
 
 function addReply(sums: Uint32Array, id: number, sequence: number, reply: string | undefined): void {

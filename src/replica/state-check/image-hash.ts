@@ -93,7 +93,8 @@ export class SnapshotImageHash {
       const { session, end } = readSession(chunk, at);
       const seed = crcOfText(`${session.id} ${session.ttlMs} ${session.deadline} ${session.low}`);
       this.#add(seed);
-      for (const [sequence, reply] of session.replies) this.#add(crcOfText(`${sequence} ${reply}`, seed));
+      for (const [sequence, reply] of session.replies)
+        this.#add(crcOfText(`${sequence} ${session.link ?? reply}`, seed));
       at = end;
     }
   }

@@ -29,6 +29,8 @@ interface Client {
   readonly origin: Origin;
   /** The batch that contained the command. */
   readonly batch: Batch | undefined;
+  /** The refusal that the client gets once its waiter is removed. */
+  dismissal?: string;
 }
 
 /** A blocking command to resubmit, because it was removed while its member seemed to be down. */
@@ -107,6 +109,9 @@ export class WaitingClients implements Callers, WaitingCommands {
       this.#clients.set(id, { origin, batch });
       if (!origin.isGone && !this.#leaving.has(origin)) {
         this.#ids.set(origin, id);
+        const waiter = origin.blockedAfter && this.#parts.engine.waiters.find(id);
+        if (waiter?.args.is(0, "xread"))
+          origin.blockedAfter!(waiter.args.copiesOf().slice(waiter.endKey).join(" "));
         return;
       }
     } else if (this.#parts.engine.waiters.find(id)?.member !== this.#parts.id) return;
@@ -141,18 +146,34 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   answered(waiter: Waiter): void {
-    const { id, db, args, session } = waiter;
+    const { id } = waiter;
     this.confirmations.served(waiter);
     const client = this.#forget(id);
     if (client === undefined) return;
     const { origin, batch } = client;
     if (this.#hasLeft(origin, waiter)) {
-      const reply = this.#out.cut(0);
-      // A session keeps the reply until the client reconnects.
-      if (session === 0) for (const back of giveBack(args, reply)) this.#write(back, db);
+      this.#giveBack(waiter, this.#out.cut(0));
       if (!origin.isGone) origin.answered();
     } else if (this.#mayAnswer(client)) origin.answered();
     else this.#parts.kept!.keep(origin, batch!, this.#out.cut(0), this.#parts.clock.monotonicMs());
+  }
+
+  /** Puts back the elements of a client that has left. A client's own session keeps them until it reconnects. */
+  #giveBack({ db, args, session, sequence }: Waiter, reply: Buffer): void {
+    if (session !== 0 && this.#parts.engine.sessions.find(session)?.link === undefined) return;
+    const writes = giveBack(args, reply);
+    const writeAll = (): void => {
+      for (const write of writes) this.#write(write, db);
+    };
+    if (session === 0 || writes.length === 0) {
+      writeAll();
+      return;
+    }
+    // The sender of a link may still ask for the reply. This write drops it, or fails because the sender has it.
+    const first = command(["SESSION", "ID", session, sequence + 2, sequence + 2], writes.shift());
+    this.#write(first, db, (outcome) => {
+      if (!(outcome instanceof ReplyError)) writeAll();
+    });
   }
 
   /** Whether a client gets no reply. One that has closed only its own side gets those that cannot be undone. */
@@ -166,11 +187,16 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   removed({ id, db, args, deadline, session, sequence }: Waiter): void {
-    const origin = this.#forget(id)?.origin;
-    if (origin === undefined || origin.isGone) return;
+    const client = this.#forget(id);
+    if (client === undefined || client.origin.isGone) return;
+    const { origin, dismissal } = client;
     if (this.#leaving.has(origin)) {
       // The connection closes without a reply.
       origin.answered();
+      return;
+    }
+    if (dismissal !== undefined) {
+      this.refuse(client, dismissal);
       return;
     }
     // This node, or the one that forwarded the command, seemed to be down. Block again, invisibly to the client.
@@ -234,6 +260,13 @@ export class WaitingClients implements Callers, WaitingCommands {
     } else if (this.#resubmissions.delete(origin)) {
       if (!origin.isGone) origin.answered();
     } else if (!hadLeft) this.departures.doubt();
+  }
+
+  dismiss(origin: Origin, error: string): void {
+    const id = this.#ids.get(origin);
+    if (id === undefined) return;
+    this.#clients.get(id)!.dismissal = error;
+    if (!this.departures.has(id)) this.departures.add(id);
   }
 
   // Called by the replication layer

@@ -6,7 +6,7 @@ import { engineVersionMax } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { mayWait } from "../../protocol/commands/table.ts";
+import { commandNamed, mayWait } from "../../protocol/commands/table.ts";
 import type { Condition } from "../condition.ts";
 import { DONE, type Origin, type Request, type Verdict } from "../contract.ts";
 import { outOfMemory, tooFewReplicas } from "../errors.ts";
@@ -15,6 +15,7 @@ import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts
 import { versionForSize } from "./legacy-sizes.ts";
 import { LongWrites } from "./long-writes.ts";
 import { workSignatureOf } from "./pending-work.ts";
+import { Prefixer } from "./prefixer.ts";
 import { limitScripts } from "./script-limits.ts";
 import { splitOf } from "./split.ts";
 import type { VersionGate } from "./version-gate.ts";
@@ -44,6 +45,7 @@ export class Writes {
   readonly #waiting: WaitingClients;
   readonly #versionGate: VersionGate;
   readonly #longWrites: LongWrites;
+  readonly #prefixer = new Prefixer();
 
   constructor(parts: WritesParts) {
     this.#engine = parts.engine;
@@ -96,9 +98,17 @@ export class Writes {
     }
     if (!this.#queue.isFull) this.#waiting.departures.report(writeQuorum);
     const isBlocking = mayWait(command, args);
-    const logged = isBlocking ? this.#waiting.entryOf(args, origin) : args;
-    const split = splitOf(command, logged, this.#engine.version);
-    if (split !== undefined) return this.#longWrites.submit({ ...request, args: logged }, split, wanted);
+    const { sessionPrefix } = origin;
+    const whole = sessionPrefix === undefined ? args : this.#prefixer.join(sessionPrefix, args);
+    const outer = sessionPrefix === undefined ? command : sessionId;
+    const logged = isBlocking ? this.#waiting.entryOf(whole, origin) : whole;
+    const split = splitOf(outer, logged, this.#engine.version);
+    if (split !== undefined)
+      return this.#longWrites.submit(
+        { ...request, command: isBlocking ? command : outer, args: logged },
+        split,
+        wanted,
+      );
     if (!command.isPlain) {
       const signature = workSignatureOf(command, args);
       if (signature !== undefined && !this.#queue.work.admits(signature)) return this.#queue.later(origin);
@@ -154,3 +164,5 @@ export class Writes {
     return etcdRefusalWhileUpgrading(this.#engine, command, args);
   }
 }
+
+const sessionId: Command = commandNamed("session|id")!;

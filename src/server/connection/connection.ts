@@ -112,6 +112,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   readonly late: DeferredReply;
   wasHeld = false;
   probe: Origin["probe"] = undefined;
+  sessionPrefix: Origin["sessionPrefix"] = undefined;
+  blockedAfter: Origin["blockedAfter"] = undefined;
 
   readonly #port: Port;
   readonly #input: Input;

@@ -25,6 +25,8 @@ export class ClientReplies extends ReplyWriter {
   readonly #connection: Connection;
   /** Total reply bytes that server-handled commands such as INFO have written in the running transaction. */
   ownReplyBytes = 0;
+  /** The ID of the session in which a link numbers its commands; 0 for other connections. */
+  linkSession = 0;
   #isInTransaction = false;
   /** Whether the running command's key accesses are excluded from LRU/LFU tracking (CLIENT NO-TOUCH). */
   #mutesAccesses = false;
@@ -143,7 +145,15 @@ export class ClientReplies extends ReplyWriter {
     }
   }
 
+  /** Whether this is the SESSION ID that a link has added. The command within it is recorded by itself. */
+  #isLinkPrefix(command: Command, args: Arguments): boolean {
+    return (
+      command.wrappedCommandAt !== undefined && this.linkSession > 0 && args.integer(2) === this.linkSession
+    );
+  }
+
   override begins(command: Command, args: Arguments): void {
+    if (this.#isLinkPrefix(command, args)) return;
     this.#depth++;
     const { tracker, noTouch } = this.#connection.state;
     if (noTouch) this.#muteAccesses(true);
@@ -157,6 +167,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   override ends(command: Command, args: Arguments): void {
+    if (this.#isLinkPrefix(command, args)) return;
     this.#depth--;
     if (this.#mutesAccesses) this.#muteAccesses(false);
     // An internal command wraps the one that the client sent, which is recorded by itself.
@@ -243,6 +254,7 @@ export class ClientReplies extends ReplyWriter {
     args: Arguments,
     slice: (isGone?: boolean) => boolean,
   ): (isGone?: boolean) => boolean {
+    if (this.#isLinkPrefix(command, args)) return slice;
     const { clock } = this.#server;
     const savedArgs = args.copy();
     this.#depth--;

@@ -28,6 +28,8 @@ export interface Routing {
   answered?(): void;
   /** Offers the blocking command that the replica has refused. Returns true if routing will write its reply. */
   takeRefused?(error: string): boolean;
+  /** Returns whether the connection's commands can continue at another member. If so, ends the blocked one. */
+  depart?(): boolean;
 }
 
 /** The commands of one client that were sent to a shard through a link. */

@@ -85,8 +85,25 @@ async function dismiss(parts: ShardParts, id: string): Promise<MoveProgress> {
       `shard ${own.number} needs ${id} while ${down.join(", ")} cannot be reached`,
     );
   if (id === own.id) await administrationOf(parts).transferLeadership();
-  else await administrationOf(parts).changeMembers({ type: "remove", id });
+  else await departAndRemove(parts, id);
   return { phase: "switching" };
+}
+
+/** Moves a member's clients to the others before its removal. One that is down or too old for that is removed anyway. */
+async function departAndRemove(parts: ShardParts, id: string): Promise<void> {
+  const { network, requests } = parts;
+  const peers = network.isUp(id) ? [network.addressOf(id) ?? ""] : [];
+  const depart = (undo: boolean): Promise<unknown> =>
+    requests.ask(peers, undefined, "depart", { undo }).catch(() => {});
+  const { epoch } = parts.own;
+  await depart(false);
+  try {
+    // The checks of the caller are outdated if the members have changed meanwhile.
+    if (parts.own.epoch === epoch) await administrationOf(parts).changeMembers({ type: "remove", id });
+  } catch (error) {
+    void depart(true);
+    throw error;
+  }
 }
 
 function administrationOf({ server, own }: ShardParts): Administration {

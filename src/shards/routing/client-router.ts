@@ -22,7 +22,7 @@ import { boundCommandOf } from "./jobs/transaction.ts";
 import { isRetryable } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
 import { Placement } from "./placement.ts";
-import { clusterRefusal, movedError } from "./redirection.ts";
+import { clusterRefusal, movedError, movedForCluster } from "./redirection.ts";
 
 /** The components that the routers of all clients share. */
 interface RouterParts extends ShardParts {
@@ -100,6 +100,20 @@ export class ClientRouter implements Routing {
     job.resumeAfter(error);
     this.#forwarder().addRefused(describe(job, connection, place));
     place.clear();
+    return true;
+  }
+
+  /** A blocked cluster client is sent to the leader. A plain client has no other member to go to. */
+  depart(): boolean {
+    const { own, server, directory } = this.#parts;
+    const args = this.#blocked?.args;
+    if (args === undefined || !this.#isRedirected || !own.state.isSharded) return false;
+    if (own.leads || own.leaderPeer === undefined) return false;
+    // The cached map may still name this member as the leader.
+    void directory.refresh(own.number);
+    const { min } = placement.locate(this.#connection.state, commandOf(args), args);
+    placement.clear();
+    server.replica.waiting.dismiss(this.#connection, movedForCluster(this.#parts, min));
     return true;
   }
 

@@ -132,6 +132,10 @@ export class Forwarder implements Forwarding, LaneOwner {
 
   // Implementation of LaneOwner
 
+  get map(): readonly ShardInfo[] {
+    return this.#map;
+  }
+
   emptied({ shard }: Lane): void {
     this.#lanes.delete(shard);
   }
@@ -190,7 +194,7 @@ export class Forwarder implements Forwarding, LaneOwner {
       const { shard } = part;
       let lane = this.#lanes.get(shard);
       if (lane === undefined) {
-        lane = new Lane(shard, this, this.#links);
+        lane = new Lane(shard, this, this.#links, this.#parts);
         this.#lanes.set(shard, lane);
       }
       if (job.isWrite && shard !== this.#parts.own.number) this.writtenShards.add(shard);

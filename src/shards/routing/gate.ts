@@ -12,6 +12,8 @@ const leaderlessMsMax = 1_500;
 export class Gate implements ShardTask {
   /** The number of freezes that this member has applied since it started. */
   freezes = 0;
+  /** Until when this member refuses the commands of other members, in monotonic ms. See departure.ts. */
+  departsUntilMs: number = Number.NEGATIVE_INFINITY;
   readonly #parts: ShardParts;
   /** When each connection was first held. */
   readonly #held = new Map<Connection, number>();
@@ -32,9 +34,10 @@ export class Gate implements ShardTask {
     });
   }
 
-  /** Whether other shards should forward to another member, because this follower is cut off, loading, stalled or read-only. */
+  /** Whether other shards should forward to another member, because this one departs, or is a follower that cannot serve. */
   get isUnfit(): boolean {
     const { own, server } = this.#parts;
+    if (server.coarseMs < this.departsUntilMs) return true;
     const isCutOff = server.coarseMs - (this.#leaderlessSinceMs ?? server.coarseMs) > leaderlessMsMax;
     const { unavailability, stall } = server.replica;
     return (isCutOff || (unavailability ?? stall) !== undefined) && !own.leads && own.info.members.length > 1;

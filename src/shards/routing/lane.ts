@@ -1,12 +1,18 @@
 import { Fifo } from "../../base/fifo.ts";
+import type { ShardInfo } from "../../protocol/shard-map.ts";
+import type { ShardParts } from "../parts.ts";
 import type { Job, Part } from "./jobs/job.ts";
 import type { LinkUser, ShardLink } from "./link.ts";
 import { memberUnfit, slotsRequest } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
-import { errorOf, isRefusal, numberOf } from "./reply-frames.ts";
+import { type Entry, type Outcomes, Recovery, settleLost } from "./recovery.ts";
+import { errorOf, isError, isRefusal, numberOf } from "./reply-frames.ts";
+import { SlotCounts } from "./slot-counts.ts";
 
 /** Receives the outcomes of a lane's parts. */
 export interface LaneOwner {
+  /** The map by which the parts were planned. */
+  readonly map: readonly ShardInfo[];
   /** Called for each part that has its result, has failed, or must be sent again (`isRefused`). */
   finished(job: Job, shard: number, isRefused: boolean): void;
   /** Called before `finished` for the lane's last part. The lane is not used again. */
@@ -14,36 +20,69 @@ export interface LaneOwner {
   wantsMore(lane: Lane): boolean;
 }
 
+/** The errors that another member of the shard may not have. */
+const memberFailure = /^(CLUSTERDOWN|UNKNOWN_OUTCOME|LOADING) /;
+/** The errors that a read gets only because it was logged. */
+const writeFailure = /^(UNKNOWN_OUTCOME|UNDER_REPLICATED|NOREPLICAS) /;
+/** Another member is tried only before this fraction of the write timeout has passed. */
+const retryFractionMax = 4 / 5;
+/** Stored replies above this size are dropped when the link becomes idle, instead of by its next write. */
+const idleReplyBytesMax = 16_384;
+
 /** The outstanding parts of one client at one shard, in order, and the link that they use. */
 export class Lane implements LinkUser {
   readonly shard: number;
-  /** Undefined until a link is available. */
+  /** Undefined until a link is available, and after it is lost. */
   link: ShardLink | undefined;
   readonly #owner: LaneOwner;
   readonly #links: Links;
-  readonly #sent = new Fifo<{ readonly job: Job; readonly part: Part }>();
+  readonly #parts: ShardParts;
+  readonly #sent = new Fifo<Entry>();
+  readonly #unsent = new Fifo<Entry>();
   /** The number of replies that have arrived for the oldest part. */
   #replies = 0;
   /** The result of the oldest part, while the reply to LINK SLOTS is outstanding. */
   #result: Buffer | undefined;
+  /** The lowest sequence number whose reply may still be needed; 0 before the first. */
+  #low = 0;
+  #storedBytes = 0;
+  #hasReads = false;
+  #hasWrites = false;
+  #isOpeningSession = false;
   #wasRefused = false;
   #isCanceled = false;
+  /** Whether a command has reached its timeout, so that there is no time for another member. */
+  #isLate = false;
 
-  constructor(shard: number, owner: LaneOwner, links: Links) {
+  constructor(shard: number, owner: LaneOwner, links: Links, parts: ShardParts) {
     this.shard = shard;
     this.#owner = owner;
     this.#links = links;
+    this.#parts = parts;
   }
 
   /** The job of the oldest outstanding part. */
   get oldest(): Job | undefined {
-    return this.#sent.peek()?.job;
+    return (this.#sent.peek() ?? this.#unsent.peek())?.job;
+  }
+
+  /** A read such as EVAL_RO stays, because it may be what keeps the member from responding. */
+  get canMove(): boolean {
+    return (
+      this.link?.session !== undefined &&
+      this.#sent.every(({ job, sequence }) =>
+        job.isWrite ? sequence > 0 || !job.canBeNumbered : job.canBeNumbered || job.mayBlock,
+      )
+    );
   }
 
   send(job: Job, part: Part): void {
-    this.#sent.push({ job, part });
-    if (this.link !== undefined) write(this.link, job, part);
-    else if (this.#sent.size === 1) this.#links.lease(this.shard, job.startMs, (link) => this.#leased(link));
+    const isFirst = this.oldest === undefined;
+    this.#unsent.push({ job, part, sequence: 0, isAnswered: false });
+    if (job.isWrite) this.#hasWrites = true;
+    else this.#hasReads = true;
+    if (isFirst) this.#links.lease(this.shard, job.startMs, (link) => this.#leased(link));
+    else this.link?.flushSoon();
   }
 
   /** Cancels a blocking command. */
@@ -52,38 +91,59 @@ export class Lane implements LinkUser {
     this.link?.end();
   }
 
+  // Implementation of LinkUser
+
+  flushing(link: ShardLink): void {
+    const { session } = link;
+    const { coarseMs, settings } = this.#parts.server;
+    const first = this.#unsent.peek();
+    if (first === undefined || this.#isOpeningSession) return;
+    if (this.#sent.size === 0) this.#watch(link, first);
+    if (session !== undefined && this.#hasWrites && coarseMs > session.validUntilMs) {
+      if (this.#sent.size > 0) return;
+      this.#isOpeningSession = true;
+      link.actAs(first.job.settings);
+      link.send(session.openRequest(settings.writeTimeoutMs));
+    } else if (session?.id && this.#hasReads && this.#hasWrites) this.#writeMixed(link);
+    else while (this.#unsent.size > 0) this.#writeNext(link, this.#hasWrites);
+  }
+
   reply(reply: Buffer): void {
-    const { job, part } = this.#sent.peek()!;
+    if (this.#isOpeningSession) {
+      this.#sessionOpened(this.link!, reply);
+      return;
+    }
+    const entry = this.#sent.peek()!;
+    const { part } = entry;
     const beyond = this.#replies++ - (part.skipped ?? 0);
     if (beyond === 0) this.#result = reply;
     if (beyond < (part.asksSlots ? 1 : 0)) return;
     const result = this.#result!;
-    const isRefused = isRefusal(result) && job.retriesAfter(errorOf(result));
     this.#replies = 0;
     this.#result = undefined;
-    this.#sent.shift();
-    if (isRefused && errorOf(result) === memberUnfit) this.link!.target.avoid();
-    if (isRefused) this.#wasRefused = true;
-    else job.take(part, result, part.asksSlots ? numberOf(reply) : 0);
-    if (this.#sent.size === 0) this.#release(this.link!);
-    this.#owner.finished(job, this.shard, isRefused);
+    if (!(isError(result) && this.#abandons(this.link!, entry, result)))
+      this.#answered(entry, result, part.asksSlots ? numberOf(reply) : 0);
+  }
+
+  blockedAfter(ids: string): void {
+    this.oldest!.continueAfter(ids);
   }
 
   wantsMore(): boolean {
     return this.#owner.wantsMore(this);
   }
 
-  /** A write may have been executed. A read is sent again, unless it could then see a later write or skip data. */
   broken(): void {
-    const jobs = [...this.#sent].map(({ job }) => job);
-    const lastWrite = jobs.findLastIndex(({ isWrite }) => isWrite);
-    const lost = `the connection to shard ${this.shard} was lost`;
-    this.#owner.emptied(this);
-    for (const [at, job] of jobs.entries()) {
-      const isRepeated = at > lastWrite && !job.startsAtArrival;
-      if (job.isWrite) job.fail(`UNKNOWN_OUTCOME ${lost}: the write may or may not be applied`);
-      else if (!isRepeated) job.fail(`CLUSTERDOWN ${lost}: nothing was read, try again`);
-      this.#owner.finished(job, this.shard, isRepeated);
+    const { session } = this.link!;
+    const numbered = [...this.#sent].filter(({ sequence }) => sequence > 0);
+    const finish = (outcomes?: Outcomes): void =>
+      this.#end(settleLost([...this.#sent], outcomes, session !== undefined));
+    this.link = undefined;
+    if (numbered.length === 0 || this.#isCanceled || this.#isLate) finish();
+    else if (session!.id === 0) finish({ executed: new Map(), last: 0 });
+    else {
+      const info = this.#owner.map.find(({ shard }) => shard === this.shard)!;
+      void new Recovery(this.#parts, this.#links, info, numbered).seal(session!.id).then(finish);
     }
   }
 
@@ -91,34 +151,134 @@ export class Lane implements LinkUser {
     if (link !== undefined && !this.#isCanceled) {
       this.link = link;
       link.user = this;
-      for (const { job, part } of this.#sent) write(link, job, part);
-      const first = this.oldest!;
-      if (!first.mayBlock)
-        this.#links.watchIfDelayed(first.startMs, () => {
-          if (this.oldest === first) link.destroy();
-        });
+      link.flushSoon();
       return;
     }
-    if (link === undefined) this.#owner.emptied(this);
-    else this.#release(link);
-    for (const { job } of this.#sent) {
+    if (link !== undefined) this.#links.release(link);
+    this.#isLate = this.#links.exists(this.shard);
+    this.#end();
+  }
+
+  /** Closes the link at the deadline of a command that is sent late. */
+  #watch(link: ShardLink, entry: Entry): void {
+    if (entry.job.mayBlock) return;
+    this.#links.watchIfDelayed(entry.job.startMs, () => {
+      if (entry.isAnswered || link.user !== this) return;
+      this.#isLate = true;
+      link.destroy();
+    });
+  }
+
+  /**
+   * A read cannot be repeated once a later write on its slot is applied. It is therefore numbered too, so that its
+   * reply is stored. If it has been sent without a number, the write waits for its reply.
+   */
+  #writeMixed(link: ShardLink): void {
+    const [reads, writes] = [new SlotCounts(), new SlotCounts()];
+    for (const { job, sequence } of this.#sent) if (!job.isWrite && sequence === 0) reads.add(job.slot);
+    for (const { job } of this.#unsent) if (job.isWrite) writes.add(job.slot);
+    while (this.#unsent.size > 0) {
+      const { isWrite, slot, canBeNumbered } = this.#unsent.peek()!.job;
+      if (isWrite && reads.overlaps(slot)) return;
+      if (isWrite) writes.add(slot, -1);
+      else if (!canBeNumbered) reads.add(slot);
+      this.#writeNext(link, isWrite || writes.overlaps(slot));
+    }
+  }
+
+  #writeNext(link: ShardLink, needsNumber: boolean): void {
+    const entry = this.#unsent.shift()!;
+    const { job, part } = entry;
+    const { session } = link;
+    this.#sent.push(entry);
+    link.actAs(job.settings);
+    if (needsNumber && job.canBeNumbered && session?.id) {
+      entry.sequence = session.take(job.protocol, this.#parts.server.coarseMs);
+      this.#low ||= entry.sequence;
+      link.send(session.nextRequest(entry.sequence, this.#low));
+    }
+    link.send(part.request);
+    if (part.asksSlots) link.send(slotsRequest);
+    if (job.changesSettings) link.forgetSettings();
+  }
+
+  #sessionOpened(link: ShardLink, reply: Buffer): void {
+    this.#isOpeningSession = false;
+    if (isRefusal(reply) || (isError(reply) && memberFailure.test(errorOf(reply)))) {
+      this.#isLate = !isRefusal(reply) && !this.#hasTimeLeft();
+      link.target.avoid();
+      this.#release(link);
+      this.#end();
+      return;
+    }
+    // After an error such as NOREPLICAS, each command gets its own reply from the shard.
+    link.session!.opened(isError(reply) ? 0 : numberOf(reply), this.#parts.server.coarseMs);
+    link.flushSoon();
+  }
+
+  /** Closes the link, and returns true, if a command that has failed may succeed on another one. */
+  #abandons(link: ShardLink, { job, sequence }: Entry, reply: Buffer): boolean {
+    const error = errorOf(reply);
+    // A script can return the same text, but neither blocks nor is refused.
+    const hasExpired = sequence > 0 && error.startsWith("NOSESSION ") && (isRefusal(reply) || job.mayBlock);
+    if (hasExpired) link.session!.id = 0;
+    else if (memberFailure.test(error)) {
+      this.#isLate ||= !this.#hasTimeLeft();
+      if (this.#isLate || !this.canMove) return false;
+      link.target.avoid();
+    } else return false;
+    link.destroy();
+    return true;
+  }
+
+  #hasTimeLeft(): boolean {
+    const { clock, settings } = this.#parts.server;
+    return clock.monotonicMs() - this.oldest!.startMs < settings.writeTimeoutMs * retryFractionMax;
+  }
+
+  #answered(entry: Entry, result: Buffer, last: number): void {
+    const { job, part, sequence } = entry;
+    const link = this.link!;
+    const error = isError(result) ? errorOf(result) : "";
+    const isRefused = isRefusal(result) && job.retriesAfter(error);
+    this.#sent.shift();
+    entry.isAnswered = true;
+    if (sequence > 0) {
+      this.#low = sequence + 1;
+      this.#storedBytes += result.length;
+    }
+    if (error === "") this.#isLate = false;
+    if (isRefused && error === memberUnfit) link.target.avoid();
+    if (isRefused) this.#wasRefused = true;
+    else if (sequence > 0 && !job.isWrite && writeFailure.test(error))
       job.fail(
-        `CLUSTERDOWN no member of shard ${this.shard} can be reached: this was not applied, try again`,
+        `CLUSTERDOWN too few members of shard ${this.shard} have responded: nothing was read, try again`,
       );
-      this.#owner.finished(job, this.shard, false);
+    else job.take(part, result, last);
+    if (this.#unsent.size > 0) link.flushSoon();
+    else if (this.#sent.size === 0) {
+      this.#owner.emptied(this);
+      this.#release(link);
+    }
+    this.#owner.finished(job, this.shard, isRefused);
+  }
+
+  /** Ends a lane that has no link. The unsent parts are planned again, unless it is too late. */
+  #end(repeated?: ReadonlySet<Entry>): void {
+    this.#owner.emptied(this);
+    for (const entry of this.#sent) this.#owner.finished(entry.job, this.shard, repeated!.has(entry));
+    for (const { job } of this.#unsent) {
+      if (this.#isLate)
+        job.fail(
+          `CLUSTERDOWN no member of shard ${this.shard} can be reached: this was not applied, try again`,
+        );
+      this.#owner.finished(job, this.shard, !this.#isLate);
     }
   }
 
   #release(link: ShardLink): void {
     if (this.#wasRefused) link.acknowledgeFreeze();
-    this.#owner.emptied(this);
+    if (this.#storedBytes > idleReplyBytesMax) link.send(link.session!.forgetRequest());
     this.#links.release(link);
   }
-}
-
-function write(link: ShardLink, job: Job, { request, asksSlots }: Part): void {
-  link.actAs(job.settings);
-  link.send(request);
-  if (asksSlots) link.send(slotsRequest);
-  if (job.changesSettings) link.forgetSettings();
 }

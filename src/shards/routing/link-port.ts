@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
+import { crossSlot, slotsMoving, streamsMoving } from "../../engine/executor/slot-check.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -12,11 +12,13 @@ import { EXECUTE, type Routing, type RoutingVerdict, WAIT } from "../../server/c
 import type { ShardParts } from "../parts.ts";
 import type { Gate } from "./gate.ts";
 import type { Guests } from "./guests.ts";
+import type { LinkNumbering } from "./link-numbering.ts";
 import {
   isRetryable,
   linkCommand,
   linkService,
   memberUnfit,
+  positionFrame,
   probeFrame,
   refusalType,
 } from "./link-protocol.ts";
@@ -24,16 +26,24 @@ import type { Acceptor } from "./pipe.ts";
 import { Placement } from "./placement.ts";
 import { movedError } from "./redirection.ts";
 
+/** The components that the receiving ends of all links share. */
+interface ReceiverParts {
+  readonly gate: Gate;
+  readonly guests: Guests;
+  readonly numbering: LinkNumbering;
+}
+
 /** Accepts links on the peer port. Returns the acceptor, for links within the process. */
-export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Acceptor {
+export function serveLinks(parts: ShardParts, shared: ReceiverParts): Acceptor {
   const { server, network, requests } = parts;
   const accept = (stream: Stream, isRemote: boolean): Connection => {
-    const { connection } = new LinkPort(parts, { gate, guests }, stream, isRemote);
+    const { connection } = new LinkPort(parts, shared, stream, isRemote);
     connection.state.name = "kvorum-link";
     server.access.logIn(connection.state, defaultUser);
     return connection;
   };
   network.onTunnel(linkService, (stream) => accept(stream, true));
+  requests.onAction("ping", () => ({ runId: server.parts.runId }));
   requests.onAction("unblock", async ({ id, isError }) => {
     const link = server.clients.get(Number(id));
     if (!(link?.state.port instanceof LinkPort)) return { outcome: false };
@@ -45,11 +55,11 @@ export function serveLinks(parts: ShardParts, gate: Gate, guests: Guests): Accep
 
 /**
  * The receiving end of a link. It executes commands like any connection, but never forwards them. A command
- * that it refuses is sent again, so it must not execute a later command on the same key. MOVED is permanent, but
- * a freeze may be canceled. Two rules therefore apply:
+ * that it refuses is sent again, so it must not execute a later command on the same key. A freeze may be canceled,
+ * and a merge may bring the slots here. Two rules therefore apply:
  *
  * - During a split, each moving slot has at most one outstanding command.
- * - After a freeze or `memberUnfit`, all commands are refused until the sender has seen that and sends LINK RESUME.
+ * - After a freeze or a refusal, all commands are refused until the sender has seen that and sends LINK RESUME.
  */
 class LinkPort implements Port, Routing {
   readonly inlineProtocol = "redis";
@@ -62,6 +72,9 @@ class LinkPort implements Port, Routing {
   readonly #parts: ShardParts;
   readonly #gate: Gate;
   readonly #guests: Guests;
+  readonly #numbering: LinkNumbering;
+  /** The refusal with which a departure ends the blocked command. */
+  #dismissal: string = memberUnfit;
   /** Whether the sender is another member, which can choose a different receiver. */
   readonly #isRemote: boolean;
   /** Whether a command was refused with `memberUnfit`, and the sender has not acknowledged that yet. */
@@ -71,7 +84,7 @@ class LinkPort implements Port, Routing {
   /** The highest slot that the open transaction needs. With a command such as FLUSHALL, its keys do not show it. */
   #transactionSlot = 0;
   #user: string = defaultUser;
-  /** The value of `Gate.freezes` that the sender has acknowledged. */
+  /** The value of `Gate.freezes` that the sender has acknowledged; -1 after a refusal. */
   #freezes = 0;
   /** The moving slots that outstanding commands use; undefined if they may use any. */
   #busySlots: Set<number> | undefined;
@@ -83,7 +96,7 @@ class LinkPort implements Port, Routing {
 
   constructor(
     parts: ShardParts,
-    { gate, guests }: { gate: Gate; guests: Guests },
+    { gate, guests, numbering }: ReceiverParts,
     stream: Stream,
     isRemote: boolean,
   ) {
@@ -91,8 +104,10 @@ class LinkPort implements Port, Routing {
     this.#isRemote = isRemote;
     this.#gate = gate;
     this.#guests = guests;
+    this.#numbering = numbering;
     this.connection = parts.server.acceptLink(this, stream);
     this.connection.state.routing = this;
+    this.connection.blockedAfter = (ids) => this.#blockedAfter(ids);
   }
 
   dispatch(connection: Connection, args: Arguments): boolean {
@@ -100,7 +115,32 @@ class LinkPort implements Port, Routing {
     // The sender has authenticated the client, whatever this member would require of a new connection.
     connection.state.user = this.#user;
     connection.state.isAuthenticated = true;
-    return dispatch(connection, args);
+    this.#dismissal = memberUnfit;
+    const { sessionPrefix } = connection;
+    // Admission control then refuses all writes, and reads must not be logged either.
+    if (sessionPrefix && connection.state.transaction === undefined && this.#isReadOnly)
+      connection.sessionPrefix = undefined;
+    const isAccepted = dispatch(connection, args);
+    connection.sessionPrefix =
+      isAccepted && connection.state.transaction === undefined ? undefined : sessionPrefix;
+    return isAccepted;
+  }
+
+  get #isReadOnly(): boolean {
+    return this.#parts.server.replica.unavailability?.everyWrite !== undefined;
+  }
+
+  depart(): boolean {
+    if (this.#isRemote) this.#parts.server.replica.waiting.dismiss(this.connection, this.#dismissal);
+    return this.#isRemote;
+  }
+
+  #blockedAfter(ids: string): void {
+    const { connection } = this;
+    this.#dismissal = streamsMoving + ids;
+    if (connection.probe === undefined) return;
+    connection.out.raw(positionFrame(ids));
+    connection.progressed();
   }
 
   /** The sender of a blocked command sends nothing but answers to probes. */
@@ -124,7 +164,9 @@ class LinkPort implements Port, Routing {
   }
 
   encodeRefusal(error: string): Buffer | undefined {
-    return isRetryable(error) ? Buffer.from(`${refusalType}${error}\r\n`, "latin1") : undefined;
+    const { linkSession } = this.connection.out;
+    const hasExpired = linkSession > 0 && error.startsWith(`NOSESSION session ${linkSession} `);
+    return hasExpired || isRetryable(error) ? Buffer.from(`${refusalType}${error}\r\n`, "latin1") : undefined;
   }
 
   isDirect(slot: number): boolean {
@@ -141,6 +183,7 @@ class LinkPort implements Port, Routing {
     const isAnywhere = isQueued || place.isAnywhere;
     const verdict = this.#wasUnfit ? memberUnfit : isAnywhere ? EXECUTE : this.#check(connection, place);
     place.clear();
+    if (typeof verdict === "string" && isRetryable(verdict) && !connection.isWaiting) this.#freezes = -1;
     if (verdict !== EXECUTE) return verdict;
     if (!isAnywhere) this.#assertOrder(place.max);
     return this.#guests.admit(connection, command, args);
@@ -188,6 +231,15 @@ class LinkPort implements Port, Routing {
   }
 
   #control(connection: Connection, args: Arguments): boolean {
+    if (args.is(1, "next")) this.#numbering.number(connection, args);
+    else if (args.is(1, "forget")) this.#numbering.forget(connection, Number(args.text(2)));
+    else if (args.is(1, "session")) return this.#numbering.open(connection, args);
+    else if (args.is(1, "seal")) return this.#numbering.seal(connection, args);
+    else return this.#configure(connection, args);
+    return true;
+  }
+
+  #configure(connection: Connection, args: Arguments): boolean {
     if (args.is(1, "open")) {
       if (args.count > 3) connection.probe = (onConnected) => this.#probe(connection, [onConnected]);
       return this.#open(connection, Number(args.text(2)));
@@ -217,8 +269,10 @@ class LinkPort implements Port, Routing {
     if (isAboutToServe && this.#gate.hold(connection) === WAIT) return false;
     this.#freezes = this.#gate.freezes;
     this.#shard = shard;
-    if (isOwn && own.isCurrent) connection.out.integer(connection.state.id);
-    else connection.out.error(`LOADING ${own.id} does not serve shard ${shard} at the moment`);
+    const { out, state, probe } = connection;
+    if (!(isOwn && own.isCurrent)) out.error(`LOADING ${own.id} does not serve shard ${shard} at the moment`);
+    else if (probe === undefined) out.integer(state.id);
+    else out.simple(`${state.id} ${this.#parts.server.parts.runId}`);
     return true;
   }
 

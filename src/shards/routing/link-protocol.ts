@@ -13,9 +13,14 @@ import type { ClientContext } from "../../server/context.ts";
  *                               unlike MULTI cannot be refused
  *     LINK RESUME               no reply; accepts commands again after a freeze
  *     LINK SLOTS                replies with the shard's last slot, after all earlier replies
+ *     LINK SESSION ms           opens a session, and replies with its ID, or with 0 if the shard cannot
+ *     LINK NEXT id number low   no reply; numbers the next command or transaction, as SESSION ID does
+ *     LINK FORGET low           no reply; drops the stored replies below this number
+ *     LINK SEAL id number …     replies with the outcomes of the commands of a lost link
  *
  * Replies are RESP, with one more type for the refusal of a command's slots (`refusalType`). With PROBES, the
- * receiver may also send `probeFrame` while a command is blocked.
+ * receiver may also send `probeFrame` and `positionFrame` while a command is blocked. It then replies to LINK OPEN
+ * with a simple string that also has its process' run ID. Release 0.2.0 lacks all that, and the last four commands.
  */
 export const linkCommand = "link";
 
@@ -40,6 +45,11 @@ export const memberUnfit: string = `${slotsMoving} at another member`;
 export const probeFrame: Buffer = Buffer.from("@\r\n");
 /** The positive answer to a probe. It is an empty line, so it has no effect when it is decoded later. */
 export const probeAnswer: Buffer = Buffer.from("\n");
+
+/** Tells the sender after which IDs a blocked XREAD reads, so that it can continue on another link. */
+export function positionFrame(ids: string): Buffer {
+  return Buffer.from(`@${ids}\r\n`, "latin1");
+}
 
 /** Encodes a command. A string has one character per byte. */
 export function encode(...words: readonly CallArgument[]): Buffer {

@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
 import { encode, linkCommand, probeAnswer, probeFrame, resumeRequest } from "./link-protocol.ts";
+import type { LinkSession } from "./link-session.ts";
 import { ReplyFrames } from "./reply-frames.ts";
 
 /** The current user of a link. */
@@ -10,6 +11,12 @@ export interface LinkUser {
   /** Called after the replies of one read. Returns false to stop reading until `ShardLink.resume`. */
   wantsMore(): boolean;
   broken(): void;
+  /** Called before the link writes, so that the user can send what it has collected. */
+  flushing?(link: ShardLink): void;
+  /** Receives the IDs of `positionFrame`. */
+  blockedAfter?(ids: string): void;
+  /** Whether the outstanding commands would continue at another member if the link were closed. */
+  readonly canMove?: boolean;
 }
 
 /** The member at the other end of a link. */
@@ -31,9 +38,13 @@ export class ShardLink implements StreamHandler {
   user: LinkUser | undefined;
   /** The ID of the link among the clients of the other member. */
   clientId = 0;
+  /** The ID of the process at the other end, if it has reported one. */
+  runId: string | undefined;
   /** When the link last became idle. */
   idleSinceMs = 0;
   isOpen = true;
+  /** Undefined within the process, and for a member of release 0.2.0. */
+  session: LinkSession | undefined;
   readonly #stream: Stream;
   readonly #clock: Clock;
   readonly #frames = new ReplyFrames();
@@ -41,6 +52,7 @@ export class ShardLink implements StreamHandler {
   #settings = "";
   #unsent: Buffer[] = [];
   #unsentBytes = 0;
+  #isFlushing = false;
   #isPaused = false;
   #isEnding = false;
 
@@ -73,9 +85,14 @@ export class ShardLink implements StreamHandler {
 
   /** Sends bytes, which must not change afterwards, with one write per event loop iteration. */
   send(request: Buffer): void {
-    if (this.#unsent.length === 0) this.#clock.nextTurn(() => this.#flush());
+    this.flushSoon();
     this.#unsent.push(request);
     this.#unsentBytes += request.length;
+  }
+
+  flushSoon(): void {
+    if (!this.#isFlushing) this.#clock.nextTurn(() => this.#flush());
+    this.#isFlushing = true;
   }
 
   resume(): void {
@@ -124,6 +141,8 @@ export class ShardLink implements StreamHandler {
   readonly #onReply = (reply: Buffer): void => {
     const { user } = this;
     if (reply[0] !== probeFrame[0]) user?.reply(reply);
+    else if (reply.length > probeFrame.length)
+      user?.blockedAfter?.(reply.toString("latin1", 1, reply.length - 2));
     // The rest of this iteration's input may show that the client has disconnected, which ends the link.
     else
       this.#clock.nextTurn(() => {
@@ -132,6 +151,8 @@ export class ShardLink implements StreamHandler {
   };
 
   #flush(): void {
+    if (this.isReusable) this.user?.flushing?.(this);
+    this.#isFlushing = false;
     const requests = this.#unsent;
     const isShort = this.#unsentBytes <= limits.turnBytesMax;
     this.#unsent = [];

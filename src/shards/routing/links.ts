@@ -7,7 +7,7 @@ import type { ShardLink } from "./link.ts";
 import { MemberLinks } from "./member-links.ts";
 import type { Acceptor } from "./pipe.ts";
 
-/** Receives a link, or undefined if no member of the shard could be reached within the write timeout. */
+/** Receives a link, or undefined if the shard no longer exists or no member could be reached within the write timeout. */
 type Taker = (link: ShardLink | undefined) => void;
 
 interface ShardLinks {
@@ -56,7 +56,7 @@ export class Links implements ShardTask {
       take(idle);
       return;
     }
-    links.waiting.push({ take, deadlineMs: this.#deadlineOf(startMs) });
+    links.waiting.push({ take, deadlineMs: this.deadlineOf(startMs) });
     this.#dial(links);
   }
 
@@ -64,10 +64,15 @@ export class Links implements ShardTask {
   watchIfDelayed(startMs: number, onTimeout: () => void): void {
     const { clock, settings, coarseMs } = this.#parts.server;
     if (coarseMs - startMs > settings.writeTimeoutMs * dialFractionMin)
-      clock.after(this.#deadlineOf(startMs) - clock.monotonicMs(), onTimeout);
+      clock.after(this.deadlineOf(startMs) - clock.monotonicMs(), onTimeout);
   }
 
-  #deadlineOf(startMs: number): number {
+  /** Whether a shard is in the map. One that was merged into another is not. */
+  exists(shard: number): boolean {
+    return this.#parts.directory.map.some((known) => known.shard === shard);
+  }
+
+  deadlineOf(startMs: number): number {
     const { clock, settings } = this.#parts.server;
     const timeoutMs = settings.writeTimeoutMs;
     return Math.max(startMs + timeoutMs, clock.monotonicMs() + timeoutMs * dialFractionMin);
@@ -92,8 +97,10 @@ export class Links implements ShardTask {
     if (isRegular) this.#tickedMs = nowMs;
     this.#connectToLearners();
     for (const links of this.#shards.values()) {
-      if (isRegular) for (const member of links.members.values()) member.tick(tickMs);
-      expire(links, nowMs + tickMs / 2);
+      if (isRegular)
+        for (const member of links.members.values()) member.tick(tickMs, links.candidates.length > 1);
+      if (links.waiting.size > 0)
+        expire(links, this.exists(links.shard) ? nowMs + tickMs / 2 : Number.POSITIVE_INFINITY);
       this.#dial(links);
     }
   }
@@ -146,7 +153,7 @@ export class Links implements ShardTask {
 
   /**
    * Returns the members of another shard: the voter on this machine, then the leader, then the others. A member
-   * retries writes through a failover, whereas a link to a machine that fails leaves their outcome unknown.
+   * retries writes through a failover, which is quicker than detecting that another machine has failed.
    */
   #candidatesOf(links: ShardLinks): readonly MemberLinks[] {
     const { map } = this.#parts.directory;

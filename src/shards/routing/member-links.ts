@@ -4,11 +4,14 @@ import type { Stream } from "../../platform/net/net.ts";
 import type { ShardParts } from "../parts.ts";
 import { type LinkTarget, ShardLink } from "./link.ts";
 import { encode, linkCommand, linkService } from "./link-protocol.ts";
+import { LinkSession } from "./link-session.ts";
 import { type Acceptor, connectInProcess } from "./pipe.ts";
-import { isError, numberOf } from "./reply-frames.ts";
+import { isError } from "./reply-frames.ts";
 
 /** A member that has outstanding commands and is silent for this fraction of the write timeout is probed. */
 const probeFraction = 1 / 5;
+/** After this fraction, commands move to another member if they can, so that they still meet their timeout. */
+const moveFraction = 2 / 5;
 /** An attempt to open a link gets this fraction of the write timeout, so that two other members can be tried. */
 const dialFraction = 1 / 3;
 
@@ -30,6 +33,8 @@ export class MemberLinks implements LinkTarget {
   /** The number of ticks in a row with outstanding commands and no data from the member. */
   #silentTicks = 0;
   #isProbing = false;
+  /** The ID of the process that has responded last. */
+  #runId: unknown;
 
   constructor(parts: ShardParts, acceptLocal: Acceptor, shard: number, peer: string) {
     this.#parts = parts;
@@ -125,7 +130,7 @@ export class MemberLinks implements LinkTarget {
    * Called every `tickMs`. Silence is counted in ticks, so that a pause of this process does not count. A blocked
    * or long command is silent too, so only a member that also ignores probes is considered failed.
    */
-  tick(tickMs: number): void {
+  tick(tickMs: number, hasOthers: boolean): void {
     const { coarseMs, settings, clock } = this.#parts.server;
     while (coarseMs - (this.#idle[0]?.idleSinceMs ?? coarseMs) > limits.linkIdleMs) this.#idle[0]!.destroy();
     for (const link of this.#spare) if (coarseMs - link.idleSinceMs > limits.linkIdleMs) link.destroy();
@@ -136,6 +141,10 @@ export class MemberLinks implements LinkTarget {
       this.failedMs = clock.monotonicMs();
       this.close();
     } else if (silence >= probeFraction && !this.#isProbing) void this.#probe();
+    if (silence < moveFraction || !hasOthers) return;
+    this.avoid();
+    for (const link of [...this.#idle, ...this.#links])
+      if (link.user === undefined || link.user.canMove) link.destroy();
   }
 
   close(): void {
@@ -149,10 +158,18 @@ export class MemberLinks implements LinkTarget {
   async #probe(): Promise<void> {
     this.#isProbing = true;
     await this.#parts.requests.ask([this.peer], undefined, "ping", {}).then(
-      () => this.heard(),
+      ({ runId }) => this.#heardFrom(runId),
       () => {},
     );
     this.#isProbing = false;
+  }
+
+  /** Closes the links to an earlier process. After a power failure, nothing else shows that they are lost. */
+  #heardFrom(runId: unknown): void {
+    this.heard();
+    if (runId === undefined || runId === this.#runId) return;
+    this.#runId = runId;
+    for (const link of [...this.#idle, ...this.#links]) if ((link.runId ?? runId) !== runId) link.destroy();
   }
 
   /** Returns a function that cancels the attempt. */
@@ -168,8 +185,13 @@ export class MemberLinks implements LinkTarget {
     this.#spare.delete(link);
     this.#links.add(link);
     link.user = {
-      reply(reply) {
-        link.clientId = numberOf(reply);
+      reply: (reply) => {
+        const [id, runId] = isError(reply) ? [] : reply.toString("latin1", 1, reply.length - 2).split(" ");
+        link.clientId = Number(id);
+        link.runId = runId;
+        if (this.peer !== "" && runId !== undefined)
+          link.session = new LinkSession(this.#parts.random.uint32() >>> 4);
+        this.#heardFrom(runId);
         finish(!isError(reply));
       },
       wantsMore: () => true,

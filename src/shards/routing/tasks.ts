@@ -1,7 +1,9 @@
 import type { ShardParts, ShardTask } from "../parts.ts";
 import { ClientRouter } from "./client-router.ts";
+import { addDeparture } from "./departure.ts";
 import { Gate } from "./gate.ts";
 import { Guests } from "./guests.ts";
+import { LinkNumbering } from "./link-numbering.ts";
 import { serveLinks } from "./link-port.ts";
 import { Links } from "./links.ts";
 
@@ -9,8 +11,10 @@ import { Links } from "./links.ts";
 export function routingTasks(parts: ShardParts): ShardTask[] {
   const gate = new Gate(parts);
   const guests = new Guests(parts);
-  const links = new Links(parts, serveLinks(parts, gate, guests));
+  const numbering = new LinkNumbering(parts, gate);
+  const links = new Links(parts, serveLinks(parts, { gate, guests, numbering }));
   const shared = { ...parts, gate, guests, links };
   parts.server.createRouting = (connection) => new ClientRouter(shared, connection);
-  return [gate, guests, links];
+  addDeparture(parts, gate);
+  return [gate, guests, numbering, links];
 }

@@ -14,6 +14,7 @@ import type { Session } from "../../state/sessions/session.ts";
 import { takeOver } from "../../state/waiters/replies.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { notAnInteger } from "../shared/errors.ts";
+import { applyForLink } from "./link-sessions.ts";
 
 /** Commands for writes that are applied exactly once, even if a client retries them. */
 export const sessionCommands: EngineCommands = {
@@ -35,11 +36,7 @@ function open(x: Execution): void {
     return;
   }
   const { state } = x;
-  // If the split is canceled, the next attempt gets the same shard number and could issue the same IDs.
-  // The target of a merge would not learn of a session that its source opens after the freeze.
-  const { phase, ownership } = state.shard;
-  const isLeaving = phase === "merged" || (phase === "frozen" && ownership.exporting !== undefined);
-  const refusal = phase === "awaitingRelease" || isLeaving ? slotsMoving : state.sessions.openRefusal;
+  const refusal = state.shard.opensSessions ? state.sessions.openRefusal : slotsMoving;
   if (refusal !== "") {
     x.out.error(refusal);
     return;
@@ -78,11 +75,15 @@ function numbered(x: Execution): void {
   }
   const { sessions } = x.state;
   const session = sessions.find(id);
+  if (session?.link !== undefined) {
+    applyForLink(x, session, sequence, low);
+    return;
+  }
   const isLost = exceedsSessionSlots(x.state, id, x.command, x.args, x.db) && !session?.replies.has(sequence);
   if (session === undefined || isLost) {
     if (session !== undefined) sessions.close(session);
     reached("session-unknown");
-    x.out.error(`NOSESSION session ${id} is unknown or has expired: the write may have been applied before`);
+    x.out.refuse(`NOSESSION session ${id} is unknown or has expired: the write may have been applied before`);
     return;
   }
   sessions.use(session, low);

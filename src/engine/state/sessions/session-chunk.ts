@@ -9,8 +9,15 @@ const headBytes = 28;
 const replyHeadBytes = 10;
 /** The length that marks a reply which was too long to store. */
 const notKept = 0xffff_ffff;
+/** No write has this number, so `Session.link` is stored as its reply. */
+const linkSequence = 0;
 
-export function sessionLength({ replies }: Session): number {
+function repliesOf({ replies, link }: Session): Session["replies"] {
+  return link === undefined ? replies : new Map(replies).set(linkSequence, link);
+}
+
+export function sessionLength(session: Session): number {
+  const replies = repliesOf(session);
   let bytes = headBytes + replies.size * replyHeadBytes;
   for (const reply of replies.values()) bytes += reply?.length ?? 0;
   return bytes;
@@ -28,9 +35,10 @@ export function writeSession(
   writeU32(into, at + 10, deadline % 2 ** 32);
   writeU32(into, at + 14, Math.floor(deadline / 2 ** 32));
   writeU48(into, at + 18, session.low);
-  writeU32(into, at + 24, session.replies.size);
+  const replies = repliesOf(session);
+  writeU32(into, at + 24, replies.size);
   let end = at + headBytes;
-  for (const [sequence, reply] of session.replies) {
+  for (const [sequence, reply] of replies) {
     writeU48(into, end, sequence);
     writeU32(into, end + 6, reply?.length ?? notKept);
     end += replyHeadBytes;
@@ -68,9 +76,14 @@ function readReply(session: Session, chunk: Buffer, at: number): number {
   const from = at + replyHeadBytes;
   if (from > chunk.length) refuseChunk(at, "the chunk ends within a session");
   const sequence = readU48(chunk, at);
+  const length = readU32(chunk, at + 6);
+  const link = sequence === linkSequence ? chunk.toString("latin1", from, from + length) : "";
+  if (link === "open" || link === "sealed") {
+    session.link = link;
+    return from + link.length;
+  }
   if (sequence < session.low || session.replies.has(sequence))
     refuseChunk(at, `a reply to write ${sequence}`);
-  const length = readU32(chunk, at + 6);
   if (length === notKept) {
     session.replies.set(sequence, undefined);
     return from;

@@ -34,6 +34,11 @@ export class Session {
   readonly replies: Map<number, string | undefined> = new Map();
   /** Bytes of memory that `replies` take. */
   replyBytes = 0;
+  /**
+   * Set if the session belongs to a link between shards (link-replies.ts). A sealed one executes no more commands.
+   * Only the numbers of its replies are replicated state: their texts may differ between members.
+   */
+  link: "open" | "sealed" | undefined = undefined;
   /** The session's index in the SessionQueue heap. */
   heapIndex = 0;
 
@@ -71,6 +76,8 @@ const interruptionPrefix = "*01\r\n-";
 export class Sessions {
   /** Set while a snapshot in progress still needs sessions. */
   saver: SessionSaver | undefined = undefined;
+  /** Local: the memory of the replies of link sessions, which does not count toward the limit for clients. */
+  linkReplyBytes = 0;
 
   readonly #context: ApplyContext;
   readonly #state: { readonly rules: EngineRules };
@@ -98,7 +105,7 @@ export class Sessions {
   }
 
   get residentBytes(): number {
-    return this.#replyBytes + this.#byId.size * sessionBytes;
+    return this.#replyBytes + this.linkReplyBytes + this.#byId.size * sessionBytes;
   }
 
   /** All sessions, in no particular order. */
@@ -162,7 +169,8 @@ export class Sessions {
       limits.sessionBytesMax - session.replyBytes,
       limits.sessionsBytesMax - this.#replyBytes,
     );
-    const fits = replyBytes(reply) <= freeBytes || !this.#state.rules.isolatedLimits;
+    const fits =
+      session.link !== undefined || replyBytes(reply) <= freeBytes || !this.#state.rules.isolatedLimits;
     this.#store(session, sequence, fits ? reply : undefined);
   }
 
@@ -170,7 +178,7 @@ export class Sessions {
     const bytes = replyBytes(stored);
     session.replies.set(sequence, stored);
     session.replyBytes += bytes;
-    this.#replyBytes += bytes;
+    this.#count(session, bytes);
   }
 
   close(session: Session): void {
@@ -244,7 +252,7 @@ export class Sessions {
   restore(session: Session): boolean {
     if (this.#byId.has(session.id)) return false;
     for (const reply of session.replies.values()) session.replyBytes += replyBytes(reply);
-    this.#replyBytes += session.replyBytes;
+    this.#count(session, session.replyBytes);
     if (session.replies.get(session.low)?.startsWith(interruptionPrefix)) this.#interrupted.add(session.id);
     this.#add(session);
     return true;
@@ -258,6 +266,7 @@ export class Sessions {
       this.#remove(own);
       other.deadline = Math.max(other.deadline, own.deadline);
       other.low = Math.max(other.low, own.low);
+      if (own.link === "sealed") other.link = own.link;
       for (const [sequence, reply] of own.replies) other.replies.set(sequence, reply);
       for (const sequence of other.replies.keys()) if (sequence < other.low) other.replies.delete(sequence);
     }
@@ -269,6 +278,12 @@ export class Sessions {
     this.#interrupted.clear();
     this.#queue.clear();
     this.#replyBytes = 0;
+    this.linkReplyBytes = 0;
+  }
+
+  #count({ link }: Session, bytes: number): void {
+    if (link === undefined) this.#replyBytes += bytes;
+    else this.linkReplyBytes += bytes;
   }
 
   #add(session: Session): void {
@@ -282,14 +297,14 @@ export class Sessions {
     this.#byId.delete(session.id);
     this.#interrupted.delete(session.id);
     this.#queue.remove(session);
-    this.#replyBytes -= session.replyBytes;
+    this.#count(session, -session.replyBytes);
   }
 
   #forget(session: Session, sequence: number): void {
     const bytes = replyBytes(session.replies.get(sequence));
     if (!session.replies.delete(sequence)) return;
     session.replyBytes -= bytes;
-    this.#replyBytes -= bytes;
+    this.#count(session, -bytes);
   }
 }
 

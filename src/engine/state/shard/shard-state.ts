@@ -170,6 +170,16 @@ export class ShardState {
     if (split !== undefined) this.#foreignSize.sample(this.#database(), split.ticket, 0);
   }
 
+  /**
+   * Whether a session may be opened. If a split is canceled, the next attempt gets the same shard number and could issue
+   * the same IDs. The target of a merge would not learn of a session that its source opens after the freeze.
+   */
+  get opensSessions(): boolean {
+    const { phase, ownership } = this;
+    if (phase === "frozen") return ownership.exporting === undefined;
+    return phase !== "awaitingRelease" && phase !== "merged";
+  }
+
   /** Returns the ID for a new session: the lowest after `revision` that no other shard can issue. */
   nextSessionId(revision: number): number {
     const { shard, sessionFloor } = this.ownership;

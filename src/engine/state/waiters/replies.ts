@@ -1,6 +1,7 @@
 import { KeptReplyWriter } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { keepReply } from "../sessions/keep-reply.ts";
+import { LinkReply } from "../sessions/link-replies.ts";
 import type { State } from "../state.ts";
 import type { Waiter } from "./waiter.ts";
 
@@ -51,7 +52,15 @@ export function replyToWaiter(state: State, waiter: Waiter, write: (out: ReplyWr
     const session = sessions.find(waiter.session);
     if (session === undefined || sequence < session.low || session.replies.has(sequence))
       out.error("NOSESSION the session has expired, or has done with this command: nothing was taken for it");
-    else {
+    else if (session.link !== undefined) {
+      const reply = new LinkReply(session, sequence, out);
+      if (!reply.capture(write)) {
+        reply.release();
+        return false;
+      }
+      sessions.use(session, session.low);
+      reply.store(state);
+    } else {
       if (!write(kept)) return false;
       sessions.use(session, session.low);
       keepReply(sessions, session, sequence, kept, out);

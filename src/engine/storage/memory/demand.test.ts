@@ -198,6 +198,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "kvorum|evict",
     "kvorum|extend",
     "kvorum|forget",
+    "kvorum|link",
     "kvorum|part",
     "kvorum|present",
     "kvorum|scriptgrowth",

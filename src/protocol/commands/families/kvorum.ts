@@ -112,6 +112,17 @@ export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster",
         syntax: "milliseconds username",
       },
       {
+        name: "link",
+        isInternal: true,
+        arity: -4,
+        flags: ["write", ...flags],
+        reaches: "nothing",
+        summary:
+          "Opens, renews or seals the session of a link between shards; internal, sent by members only",
+        complexity: "O(N) where N is the number of stored replies",
+        syntax: "<OPEN | RENEW | SEAL> number [number ...]",
+      },
+      {
         name: "user",
         isInternal: true,
         arity: -3,

@@ -8,7 +8,7 @@ import { encodeAll } from "../link-protocol.ts";
 import type { Part } from "./job.ts";
 import { SingleJob, type Slots } from "./single.ts";
 
-/** A command that may block. If a split makes it start again, it waits only for the rest of its timeout. */
+/** A command that may block. If it is sent again, it waits only for the rest of its timeout. */
 export class BlockingJob extends SingleJob {
   #args: Arguments;
   readonly #clock: Pick<Clock, "monotonicMs">;
@@ -40,8 +40,11 @@ export class BlockingJob extends SingleJob {
 
   /** Makes an XREAD continue at the IDs that a refusal names, if it names any. */
   resumeAfter(refusal: string): void {
-    if (!refusal.startsWith(streamsMoving)) return;
-    const ids = refusal.slice(streamsMoving.length).split(" ");
+    if (refusal.startsWith(streamsMoving)) this.continueAfter(refusal.slice(streamsMoving.length));
+  }
+
+  override continueAfter(text: string): void {
+    const ids = text.split(" ");
     const words = [
       ...this.#args.copiesOf(this.#args.count - ids.length),
       ...ids.map((id) => Buffer.from(id)),

@@ -3,8 +3,8 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { maySpread } from "../../../protocol/commands/sharding.ts";
-import { mayWait } from "../../../protocol/commands/table.ts";
-import type { ClientContext } from "../../../server/context.ts";
+import { asRead, mayWait } from "../../../protocol/commands/table.ts";
+import type { Connection } from "../../../server/connection/connection.ts";
 import type { ShardParts } from "../../parts.ts";
 import { settingsOf } from "../link-protocol.ts";
 import { forEachCommand, type Placement } from "../placement.ts";
@@ -22,7 +22,7 @@ import { TransactionJob, WatchJob } from "./transaction.ts";
  */
 export function createJob(
   parts: ShardParts,
-  client: ClientContext,
+  client: Connection,
   place: Placement,
   args: Arguments,
   slots: Slots | undefined,
@@ -35,7 +35,7 @@ export function createJob(
         ? new ScanJob(args)
         : new BroadcastJob(command, bytesOf(args), parts.random);
   else if (transaction !== undefined)
-    job = new TransactionJob(slots, args, client.state, transaction, parts.random);
+    job = new TransactionJob(slots, args, client, transaction, parts.random);
   else if (command.route === "transaction") job = new WatchJob(slots, args.copy(), client.state);
   else if (command.route === "local" || mayWait(command, place.args))
     job = new BlockingJob(slots, args.copy(), parts.server.clock);
@@ -46,10 +46,16 @@ export function createJob(
 }
 
 /** Completes a job with what it needs to know about the client and the command. */
-export function describe(job: Job, client: ClientContext, { command, args, transaction }: Placement): Job {
+export function describe(job: Job, client: Connection, place: Placement): Job {
+  const { command, args, transaction, isNumbered, isShardWide } = place;
   const { db, tracker } = client.state;
   job.settings = settingsOf(client, db);
-  job.isWrite = command.isLogged || command.reaches === "joinsLockQueue";
+  const { isLogged, route } = asRead(command, args);
+  const readsKeys =
+    route === "read" && command.script === undefined && !job.mayBlock && !isShardWide && command.firstKey > 0;
+  job.protocol = client.out.protocol;
+  job.isWrite = isLogged || command.reaches === "joinsLockQueue";
+  job.canBeNumbered = !isNumbered && (isLogged || readsKeys);
   if (!tracker?.isOn) return job;
   const keys: string[] = [];
   if (transaction === undefined) addReadKeys(keys, command, args);

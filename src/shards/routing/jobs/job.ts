@@ -1,6 +1,8 @@
 import type { ShardInfo } from "../../../protocol/shard-map.ts";
 import { errorOf, errorReply, isError } from "../reply-frames.ts";
 
+export const anySlot: number = -1;
+
 /** The share of a command that one shard executes. */
 export interface Part {
   readonly shard: number;
@@ -28,6 +30,17 @@ export abstract class Job {
   reply: Buffer | undefined;
   /** Whether the command may change data, so that it must not be executed twice. */
   isWrite = false;
+  /**
+   * Whether a link can number the command. A write that it cannot number is idempotent: LOCK ACQUIRE, or one that
+   * the client has numbered.
+   */
+  canBeNumbered = false;
+  /** Whether such an idempotent write may have been applied through a lost link. */
+  isInDoubt = false;
+  /** The RESP version of the reply. */
+  protocol = 2;
+  /** The slot of the command's keys; `anySlot` if there may be several. */
+  slot: number = anySlot;
   /** Whether sending this read again after a lost link could skip data, as with XREAD and the ID `$`. */
   startsAtArrival = false;
   /** Whether the command may wait indefinitely. */
@@ -55,6 +68,9 @@ export abstract class Job {
     return true;
   }
 
+  /** Makes a blocked XREAD read after these IDs when it is sent again. */
+  continueAfter(_ids: string): void {}
+
   take(part: Part, reply: Buffer, last: number): void {
     if (isError(reply)) this.fail(errorOf(reply));
     else {
@@ -81,8 +97,10 @@ export abstract class Job {
     const failures = errors.filter((error) => !error.startsWith("UNDER_REPLICATED "));
     const isPartial = this.#hasSucceeded || (failures.length > 0 && failures.length < errors.length);
     const error = failures[0] ?? errors[0]!;
-    if (!isPartial) return error;
     const cause = error.replace(/: this was not applied.*/, "");
+    if (this.isInDoubt)
+      return `UNKNOWN_OUTCOME a connection between shards was lost, and the retry failed: ${cause}`;
+    if (!isPartial) return error;
     return `UNKNOWN_OUTCOME only some shards have executed the command: ${cause}`;
   }
 }

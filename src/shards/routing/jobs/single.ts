@@ -21,6 +21,7 @@ export class SingleJob extends Job implements Part {
     super();
     this.#min = min;
     this.#max = max;
+    if (min === max) this.slot = min;
     this.request = request;
     this.requestBytes = request.length;
   }

@@ -3,9 +3,10 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import type { ShardInfo } from "../../../protocol/shard-map.ts";
 import type { ClientState, Transaction } from "../../../server/connection/client-state.ts";
+import type { Connection } from "../../../server/connection/connection.ts";
 import { multiRequest, watchedRequest } from "../link-protocol.ts";
 import { forEachCommand } from "../placement.ts";
-import { elementsOf, errorReply, isError, numberOf } from "../reply-frames.ts";
+import { arrayReply, elementsOf, errorReply, isError, numberOf } from "../reply-frames.ts";
 import { BroadcastJob } from "./broadcast.ts";
 import type { Part } from "./job.ts";
 import { SingleJob, type Slots } from "./single.ts";
@@ -36,14 +37,14 @@ export class WatchJob extends SingleJob {
 
 /** A whole transaction: its watched keys, MULTI, the queued commands and EXEC. */
 export class TransactionJob extends SingleJob {
-  readonly #state: ClientState;
-  /** The database that is selected after the transaction, if it contains SELECT or another local command. */
-  readonly #db: number | undefined;
+  readonly #client: Connection;
+  /** The transaction, if it contains SELECT or another local command. */
+  readonly #withLocal: Transaction | undefined;
   /** The commands that all shards repeat after EXEC, with their positions in the transaction. */
   #repeats: { readonly at: number; readonly job: BroadcastJob }[];
 
-  constructor(slots: Slots, exec: Arguments, state: ClientState, transaction: Transaction, random: Random) {
-    const requests = [...state.watched.all.map(watchedRequest), multiRequest(slots.max)];
+  constructor(slots: Slots, exec: Arguments, client: Connection, transaction: Transaction, random: Random) {
+    const requests = [...client.state.watched.all.map(watchedRequest), multiRequest(slots.max)];
     const repeats: { at: number; job: BroadcastJob }[] = [];
     const firstAt = requests.length;
     forEachCommand(transaction, (command, { bytes, from, to }) => {
@@ -57,8 +58,8 @@ export class TransactionJob extends SingleJob {
     });
     requests.push(exec.bytes.subarray(exec.from, exec.to));
     super(slots, Buffer.concat(requests));
-    this.#state = state;
-    this.#db = transaction.hasLocalCommands ? transaction.db : undefined;
+    this.#client = client;
+    this.#withLocal = transaction.hasLocalCommands ? transaction : undefined;
     this.skipped = transaction.count;
     this.#repeats = repeats;
     this.isExclusive = transaction.hasLocalCommands || repeats.length > 0;
@@ -66,14 +67,47 @@ export class TransactionJob extends SingleJob {
   }
 
   override accept(reply: Buffer): void {
-    if (this.#db !== undefined && numberOf(reply) >= 0) this.#state.db = this.#db;
-    super.accept(reply);
+    super.accept(
+      this.#withLocal && numberOf(reply) >= 0 ? this.#performLocal(this.#withLocal, reply) : reply,
+    );
     if (this.#repeats.length === 0) return;
     // Only commands that have succeeded are repeated. One that IF has skipped has a null reply.
     const replies = elementsOf(reply);
     this.#repeats = this.#repeats.filter(
       ({ at }) => at < replies.length && !isError(replies[at]!) && numberOf(replies[at]!) !== -1,
     );
+  }
+
+  /**
+   * Executes commands such as PING and PUBLISH, for which the reply of a numbered transaction has errors. No member
+   * of the shard can execute them exactly once, because any may fail.
+   */
+  #performLocal(transaction: Transaction, reply: Buffer): Buffer {
+    const { out, state } = this.#client;
+    const replies = elementsOf(reply);
+    let at = 0;
+    out.ownReplyBytes = 0;
+    forEachCommand(transaction, (command, args) => {
+      const isSkipped =
+        (command.route === "local" || command.route === "transaction") && isError(replies[at]!);
+      if (isSkipped) replies[at] = this.#replyTo(command, args) ?? replies[at]!;
+      at++;
+    });
+    state.db = transaction.db;
+    return arrayReply(replies);
+  }
+
+  /** Returns undefined if the client gets no replies. */
+  #replyTo(command: Command, args: Arguments): Buffer | undefined {
+    const { out } = this.#client;
+    const before = out.length;
+    this.#client.perform(command, args);
+    if (out.muted) return undefined;
+    const written = out.cut(before);
+    const [reply] = elementsOf(arrayReply([written]));
+    // A client that subscribes to the channel has also received its own message.
+    out.raw(written.subarray(reply?.length));
+    return reply;
   }
 
   override plan(map: readonly ShardInfo[]): Part[] {
