@@ -91,6 +91,7 @@ describe("the Helm chart", needsHelm, () => {
     const readyFile = container.env.find(({ name }) => name === "KVORUM_READY_FILE")!.value;
     assert.match(JSON.stringify(container), new RegExp(`"readinessProbe":{"exec":.*test -e ${readyFile} `));
     assert.match(JSON.stringify(container), /{"name":"peers-2","containerPort":16381}/);
+    assert.match(JSON.stringify(container), /{"name":"cluster-2","containerPort":11936}/);
     assert.match(JSON.stringify(Service), /{"name":"http-2","port":8381}]/);
     assert.deepEqual(JSON.stringify(ServiceMonitor).match(/(?<="port":")[^"]+/g), [
       "http",

@@ -78,6 +78,7 @@ test("kvorum start --memory --shards runs fixed shards with even slots", async (
   await using _ = stopping(running);
   await until(() => existsSync(readyFile), 20);
   using client = await RawClient.connect(7001, host);
+  assert.match(String(await client.call("CLUSTER", "SLOTS")), /,12555,.*,12556,/);
   assert.equal(await client.call("SET", "foo", "1"), "OK");
   const errorOf = async (...words: string[]): Promise<string> => String(await client.call("SHARD", ...words));
   assert.match(await errorOf("SPLIT"), /the shards of --memory are fixed/);

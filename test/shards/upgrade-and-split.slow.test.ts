@@ -40,6 +40,7 @@ test(
     assert.equal(await cluster.split(), 1);
     await load.check();
     using after = await RawClient.connect(port, host);
+    assert.equal(String(await after.call("CLUSTER", "NODES")).match(/:1255\d@/g)?.length, 6);
     for (const key of keys) assert.equal(String(await after.call("GET", key)), `value of ${key}`);
     assert.ok((await cluster.list()).every((shard) => shard.keys > 200));
   },
@@ -69,5 +70,6 @@ test(
     for (const machine of cluster.machines.values())
       await cluster.until(() => machine.stderr.split(upgraded).length > 2);
     await whileBlocked(addresses, producer, () => load.check());
+    assert.doesNotMatch(String(await producer.call("CLUSTER", "NODES")), /:1255\d@/, "the ports are kept");
   },
 );

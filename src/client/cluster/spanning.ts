@@ -159,8 +159,8 @@ function endOf(shards: ClientShards, slot: number): number {
   return shards.after(shards.ownerOf(slot))?.first ?? slotCount;
 }
 
-/** A node's SCAN cursors leave the bits 31 to 44 free, in which the client stores the shard's first slot. */
-const cursorsPerShard = 2 ** 31;
+/** A node's SCAN cursors are below this. The client adds the shard's first slot as a multiple of it. */
+const cursorsPerShard = 2 ** 32;
 
 /**
  * Executes one step of a SCAN that visits the shards in slot order. A split moves keys to a later shard, of which
@@ -182,8 +182,7 @@ async function scan({ command, shards, run, verify }: SpanningCall): Promise<Rep
       (isFinished ? endOf(shards, slot) % slotCount : slot) * cursorsPerShard + Number(String(own));
     return [command.bulkForm === "bytes" ? Buffer.from(String(next)) : String(next), keys!];
   };
-  const slot = Math.floor(cursor / cursorsPerShard) % slotCount;
-  return step(slot, cursor - slot * cursorsPerShard);
+  return step(Math.floor(cursor / cursorsPerShard), cursor % cursorsPerShard);
 }
 
 /** The number of parts of one command in flight. It stays well below `limits.clientOperationsMax`. */
