@@ -119,6 +119,8 @@ export const introducedIn = {
   isolatedLimits: 9,
   /** A shard can be merged into its lower neighbor. */
   shardMerges: 9,
+  /** Shards record when libraries change, and copy the changes that one has missed. */
+  sharedLibraries: 9,
   /** Limits on memory follow the smallest member (replicated-limits.ts). */
   memoryBudgets: 9,
   /** The first split enables the ports for Redis Cluster clients, whose scripts may cover a single shard. */

@@ -43,6 +43,7 @@ export class LocalAlarms {
       lostEntriesAlarm(server),
       shardAlarm(server),
       voterAlarm(server),
+      ...differenceAlarms(server),
       backupAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
@@ -236,4 +237,12 @@ function clientCertificateAlarm({ settings }: ServerContext): Alarm | undefined 
   const detail =
     "tls-auth-clients was set with CONFIG SET. Add it to the member's configuration; this warning ends at the next restart.";
   return { severity: "warning", summary: "client certificates are required only until a restart", detail };
+}
+
+function differenceAlarms({ sharedState }: ServerContext): Alarm[] {
+  return (sharedState?.differences ?? []).map(({ kind, cause }) => ({
+    severity: "warning",
+    summary: `${kind} differ from those of shard 0`,
+    detail: `The last attempt to make them equal has failed: ${cause}.`,
+  }));
 }

@@ -2,6 +2,8 @@ import type { PushMessage } from "../protocol/push-message.ts";
 
 /** A client that receives Pub/Sub messages. */
 export interface Subscriber {
+  /** A client with Redis Cluster semantics gets only the keyspace events of this shard. */
+  readonly state?: { readonly hasClusterSemantics: boolean };
   push(message: PushMessage): void;
   /** Closes the client's connection, so that it knows that it may have missed messages. `reason` is for the log. */
   disconnect(reason: string): void;
@@ -15,6 +17,14 @@ export interface Subscriber {
  *     shard     SSUBSCRIBE news   receives SPUBLISH news hello, which the others do not
  */
 export type TopicKind = "channel" | "pattern" | "shard";
+
+/** The keyspace events or changed keys of all other shards. src/shards/shared/feeds implements this. */
+export interface ShardFeeds {
+  /** Whether the changes of all shards arrive. */
+  readonly isComplete: boolean;
+  /** Opens the feeds. Unless each is open or unreachable already, returns a promise that resolves when it is. */
+  open(): Promise<void> | undefined;
+}
 
 /** The hubs of the other shards. src/shards/shared implements this. */
 export interface OtherShards<Topic> {

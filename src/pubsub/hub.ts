@@ -1,4 +1,3 @@
-import { noteAllocation } from "../base/memory/allocations.ts";
 import type { Changes } from "../engine/state/changes.ts";
 import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -20,9 +19,6 @@ export interface PubSubHubParts {
   /** Whether the member is still loading its state, and so cannot serve reads. */
   readonly isLoading: () => boolean;
 }
-
-/** Estimated size of the temporary objects for one keyspace notification. A transaction can cause millions. */
-const garbageBytesPerNotification = 512;
 
 /**
  * The Pub/Sub broker: tracks subscriptions, and delivers each message to its subscribers on this and all
@@ -59,11 +55,19 @@ export class PubSubHub {
     this.notices = new KeyspaceNotifications({
       events,
       isOld,
-      publish: (channel, message, isShared) => {
-        noteAllocation(garbageBytesPerNotification + channel.length + message.length);
-        const receivers = this.#deliver("channel", channel, message);
-        if (!isShared && receivers > 0) this.#others?.publish("channel", channel, message);
+      publish: (channel, message) => void this.#deliver("channel", channel, message),
+      publishMiss: (channel, message, isShared) => {
+        if (this.#deliver("channel", channel, message) === 0) return;
+        if (!isShared) this.#others?.publish("channel", channel, message);
+        if (!isShared || events.isOwn) this.otherShards?.publish(channel, message);
       },
+      publishFromShard: (channel, message, ageMs) =>
+        void this.#deliver(
+          "channel",
+          channel,
+          message,
+          toPlainClients(this.#deliveryAfter(ageMs || undefined)),
+        ),
     });
     events.messages.deliver = ({ kind, channel, message }) => {
       if (isOld()) return;
@@ -103,7 +107,7 @@ export class PubSubHub {
       this.#subscribedAtMs.set(subscriber, this.#clock.monotonicMs());
     this.#subscriptions++;
     this.#nameBytes += name.length;
-    if (matchesKeyspaceChannels(kind, name)) this.notices.subscribed(1);
+    if (matchesKeyspaceChannels(kind, name)) this.notices.subscribed(subscriber, 1);
     this.#others?.changed(topic);
     this.otherShards?.changed(topic);
     return topic;
@@ -113,7 +117,8 @@ export class PubSubHub {
     topic.subscribers.delete(subscriber);
     this.#subscriptions--;
     this.#nameBytes -= topic.name.length;
-    if (matchesKeyspaceChannels(topic.kind, topic.name.toString("latin1"))) this.notices.subscribed(-1);
+    if (matchesKeyspaceChannels(topic.kind, topic.name.toString("latin1")))
+      this.notices.subscribed(subscriber, -1);
     this.topics[topic.kind].release(topic);
     this.#others?.changed(topic);
     this.otherShards?.changed(topic);
@@ -193,8 +198,13 @@ export class PubSubHub {
   /** Delivers a message that was published in this shard, `ageMs` ago if it was buffered. */
   #deliverWithGuests(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): number {
     if (kind === "shard") this.#sendToGuests(channel, message);
-    const deliver = ageMs === undefined ? pushTo : this.#toSubscribedBy(this.#clock.monotonicMs() - ageMs);
-    return this.#deliver(kind, channel, message, deliver);
+    const deliver = this.#deliveryAfter(ageMs);
+    const isForeign = this.notices.isForeignMiss(channel, message);
+    return this.#deliver(kind, channel, message, isForeign ? toPlainClients(deliver) : deliver);
+  }
+
+  #deliveryAfter(ageMs: number | undefined): Deliver {
+    return ageMs === undefined ? pushTo : this.#toSubscribedBy(this.#clock.monotonicMs() - ageMs);
   }
 
   #sendToGuests(channel: Buffer, message: Buffer): void {
@@ -245,6 +255,15 @@ export interface Prepared {
 
 /** Delivers an encoded message to all subscribers of a topic. */
 type Deliver = (subscribers: Iterable<Subscriber>, message: PushMessage) => void;
+
+/** Leaves out the clients with Redis Cluster semantics, which subscribe at each shard. */
+function toPlainClients(deliver: Deliver): Deliver {
+  return (subscribers, message) =>
+    deliver(
+      [...subscribers].filter(({ state }) => !state?.hasClusterSemantics),
+      message,
+    );
+}
 
 function pushTo(subscribers: Iterable<Subscriber>, message: PushMessage): void {
   for (const subscriber of subscribers) subscriber.push(message);

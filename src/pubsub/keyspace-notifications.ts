@@ -1,16 +1,33 @@
+import { noteAllocation } from "../base/memory/allocations.ts";
 import type { Change, Changes, Miss } from "../engine/state/changes.ts";
 import { expandEventClasses } from "../settings/event-classes.ts";
+import type { ShardFeeds, Subscriber } from "./contract.ts";
 import { classOf } from "./notification-classes.ts";
 
 export interface KeyspaceNotificationsParts {
   readonly events: Changes;
   /** Whether the member is replaying old log entries, whose events may already have been published. */
   readonly isOld: () => boolean;
-  /**
-   * Publishes a notification on a channel. `isShared` means that every member generates this event, so it
-   * need not be relayed.
-   */
-  readonly publish: (channel: Buffer, message: Buffer, isShared: boolean) => void;
+  /** Publishes an event that every member of the shard generates to this member's subscribers. */
+  readonly publish: Publish;
+  /** Publishes a key miss. `isShared` means that every member of the shard generates it. */
+  readonly publishMiss: (channel: Buffer, message: Buffer, isShared: boolean) => void;
+  /** Publishes an event that happened in another shard `ageMs` ago. */
+  readonly publishFromShard: (channel: Buffer, message: Buffer, ageMs: number) => void;
+}
+
+type Publish = (channel: Buffer, message: Buffer) => void;
+
+interface KeyEvent extends Pick<Change, "revision" | "db" | "event"> {
+  readonly key: Buffer;
+}
+
+interface NotifyingShards {
+  readonly feeds: ShardFeeds;
+  /** Whether a key belongs to this member's shard. */
+  owns(db: number, key: Buffer): boolean;
+  /** Whether a split or merge has frozen the key's slot. */
+  isFrozen(db: number, key: Buffer): boolean;
 }
 
 /**
@@ -19,10 +36,17 @@ export interface KeyspaceNotificationsParts {
  * built while no local client is subscribed to them.
  */
 export class KeyspaceNotifications {
+  /** Undefined for a node without a peer port. */
+  shards: NotifyingShards | undefined;
   readonly #parts: KeyspaceNotificationsParts;
   #classes: ReadonlySet<string> = new Set();
   /** Number of local subscriptions that could match a keyspace notification channel. */
   #subscriptions = 0;
+  /** Those of clients without Redis Cluster semantics. */
+  #plainSubscriptions = 0;
+  #recorder: ((event: KeyEvent) => void) | undefined;
+  /** The events of frozen slots. Such a key expires in two shards, and only its eventual owner may report that. */
+  readonly #withheld: KeyEvent[] = [];
   #stop: (() => void) | undefined;
 
   constructor(parts: KeyspaceNotificationsParts) {
@@ -36,9 +60,47 @@ export class KeyspaceNotifications {
   }
 
   /** Called when a subscription that could match keyspace notifications is added (1) or removed (-1). */
-  subscribed(delta: 1 | -1): void {
+  subscribed(subscriber: Subscriber, delta: 1 | -1): void {
     this.#subscriptions += delta;
+    if (!subscriber.state?.hasClusterSemantics) this.#plainSubscriptions += delta;
     this.#listen();
+  }
+
+  /** Whether a subscriber needs the events of the other shards. */
+  get needsAllShards(): boolean {
+    return this.#plainSubscriptions > 0;
+  }
+
+  /** Calls `recorder` with the enabled events of this shard, including replayed ones. Returns a function that stops it. */
+  record(recorder: (event: KeyEvent) => void): () => void {
+    this.#recorder = recorder;
+    this.#listen();
+    return () => {
+      this.#recorder = undefined;
+      this.#listen();
+    };
+  }
+
+  publishFromShard(db: number, key: Buffer, event: string, ageMs: number): void {
+    this.#publish(db, key, event, (channel, message) =>
+      this.#parts.publishFromShard(channel, message, ageMs),
+    );
+  }
+
+  /** Called when a freeze ends. Publishes the withheld events of the keys that this shard now owns. */
+  releaseWithheld(revision: number): void {
+    for (const event of this.#withheld.splice(0))
+      if (this.shards!.owns(event.db, event.key)) this.#emit({ ...event, revision });
+  }
+
+  /** Whether a message reports a key miss in another shard. A miss has no revision, so it is relayed like PUBLISH. */
+  isForeignMiss(channel: Buffer, message: Buffer): boolean {
+    if (this.shards === undefined || !this.#classes.has("m")) return false;
+    const match = /^__key(?:event@(\d+)__:keymiss$|space@(\d+)__:)/.exec(channel.toString("latin1", 0, 32));
+    if (match === null) return false;
+    if (match[1] !== undefined) return !this.shards.owns(Number(match[1]), message);
+    const isMiss = message.toString("latin1", 0, 8) === "keymiss";
+    return isMiss && !this.shards.owns(Number(match[2]), channel.subarray(match[0].length));
   }
 
   /**
@@ -47,7 +109,7 @@ export class KeyspaceNotifications {
   #listen(): void {
     const { events } = this.#parts;
     const hasChannel = this.#classes.has("K") || this.#classes.has("E");
-    const isWanted = hasChannel && this.#subscriptions > 0;
+    const isWanted = hasChannel && (this.#subscriptions > 0 || this.#recorder !== undefined);
     if (isWanted && this.#stop === undefined) this.#stop = events.listen((changes) => this.#changed(changes));
     if (!isWanted) {
       this.#stop?.();
@@ -58,10 +120,10 @@ export class KeyspaceNotifications {
   }
 
   #changed(changes: readonly Change[]): void {
-    if (this.#parts.isOld()) return;
+    if (this.#parts.isOld() && this.#recorder === undefined) return;
     for (const [i, change] of changes.entries()) {
       this.#parts.events.messages.sendBefore(i);
-      const { db, key, event } = change;
+      const { revision, db, key, event } = change;
       if (key === undefined) continue;
       // For RENAME and MOVE, Redis emits "new" for the destination key before the event for the source key.
       const creation = transferEvents.includes(event) ? changes[i + 1] : change;
@@ -70,24 +132,44 @@ export class KeyspaceNotifications {
         (creation.isNew || recreateEvents.includes(event)) &&
         !wasAnnouncedAsNew(event)
       )
-        this.#notify(creation.db, creation.key, "new");
-      this.#notify(db, key, event);
+        this.#notify(revision, creation.db, creation.key, "new");
+      this.#notify(revision, db, key, event);
     }
   }
 
   #missed({ db, key, isShared }: Miss): void {
-    if (!this.#parts.isOld()) this.#notify(db, key, "keymiss", isShared);
+    if (this.#parts.isOld()) return;
+    this.#publish(db, key, "keymiss", (channel, message) =>
+      this.#parts.publishMiss(channel, message, isShared),
+    );
   }
 
-  #notify(db: number, key: Buffer, event: string, isShared = true): void {
+  #notify(revision: number, db: number, key: Buffer, event: string): void {
     if (!this.#classes.has(classOf(event) ?? "none")) return;
-    const name = Buffer.from(event);
-    if (this.#classes.has("K"))
-      this.#parts.publish(Buffer.concat([Buffer.from(`__keyspace@${db}__:`), key]), name, isShared);
-    if (this.#classes.has("E"))
-      this.#parts.publish(Buffer.from(`__keyevent@${db}__:${event}`), key, isShared);
+    if (this.shards?.isFrozen(db, key)) this.#withheld.push({ revision, db, key, event });
+    else this.#emit({ revision, db, key, event });
+  }
+
+  #emit(event: KeyEvent): void {
+    this.#recorder?.(event);
+    if (this.#subscriptions > 0 && !this.#parts.isOld())
+      this.#publish(event.db, event.key, event.event, this.#parts.publish);
+  }
+
+  #publish(db: number, key: Buffer, event: string, publish: Publish): void {
+    if (this.#classes.has("K")) {
+      noteAllocation(garbageBytesPerNotification + key.length);
+      publish(Buffer.concat([Buffer.from(`__keyspace@${db}__:`), key]), Buffer.from(event));
+    }
+    if (this.#classes.has("E")) {
+      noteAllocation(garbageBytesPerNotification + key.length);
+      publish(Buffer.from(`__keyevent@${db}__:${event}`), key);
+    }
   }
 }
+
+/** Estimated size of the temporary objects for one keyspace notification. A transaction can cause millions. */
+const garbageBytesPerNotification = 544;
 
 /** Events on the source key of RENAME or MOVE. The next change is always for the destination key. */
 const transferEvents: readonly string[] = ["rename_from", "move_from"];

@@ -1,5 +1,6 @@
 import { PushMessage } from "../protocol/push-message.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
+import type { ForwardedRead } from "./forwarded-reads.ts";
 import type { Invalidation } from "./invalidation.ts";
 import { NameMap } from "./name-map.ts";
 import type { Prefix } from "./prefixes.ts";
@@ -30,6 +31,9 @@ export class Tracker {
   isNextChosen = false;
   /** NOLOOP: do not send invalidations for the client's own writes. */
   noLoop = false;
+  /** Whether the client may cache keys of other shards: it has forwarded a read, or is a plain client with BCAST. */
+  spansShards = false;
+  readonly forwardedReads: Set<ForwardedRead> = new Set();
   /** The client's BCAST prefixes, keyed by latin1 text. */
   readonly prefixes: NameMap<Prefix> = new NameMap();
 
@@ -67,6 +71,7 @@ export class Tracker {
     this.optsOut = false;
     this.isNextChosen = false;
     this.noLoop = false;
+    this.spansShards = false;
   }
 }
 

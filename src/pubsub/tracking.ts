@@ -4,6 +4,8 @@ import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../protocol/commands/keys.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
+import type { ShardFeeds } from "./contract.ts";
+import { type ForwardedRead, ForwardedReads } from "./forwarded-reads.ts";
 import { Invalidation } from "./invalidation.ts";
 import { NameMap } from "./name-map.ts";
 import { Prefixes } from "./prefixes.ts";
@@ -38,6 +40,11 @@ interface DeferredRead {
  *                     prefix ─► clients      BCAST: one "invalidate" per client and event loop iteration
  */
 export class Tracking {
+  /** The changed keys of the other shards; undefined for a node without a peer port. */
+  feeds: ShardFeeds | undefined;
+  /** For each link that executes the commands of a NOLOOP client, that client as `ID@MEMBER`. */
+  readonly forwardedWriters: WeakMap<ReplyWriter, string> = new WeakMap();
+  readonly #forwarded = new ForwardedReads();
   readonly #parts: TrackingParts;
   /** The clients that have tracking enabled. */
   readonly trackers: Set<Tracker> = new Set();
@@ -82,6 +89,7 @@ export class Tracking {
   /** Unregisters a client that has turned tracking off or disconnected. */
   remove(tracker: Tracker): void {
     this.prefixes.leave(tracker);
+    for (const read of tracker.forwardedReads) this.#forwarded.remove(read);
     if (!this.trackers.delete(tracker) || this.trackers.size > 0) return;
     this.#stop?.();
     this.#stop = undefined;
@@ -103,13 +111,64 @@ export class Tracking {
     this.#evictExcess();
   }
 
+  /** Whether a client needs the changes of the other shards. */
+  get needsAllShards(): boolean {
+    for (const { spansShards } of this.trackers) if (spansShards) return true;
+    return false;
+  }
+
+  /** Called before a read is forwarded. If the changes of a shard do not arrive, the client must not keep the reply. */
+  beginForwarded(tracker: Tracker, keys: readonly string[]): ForwardedRead {
+    const read = this.#forwarded.add(tracker, keys);
+    tracker.spansShards = true;
+    if (!this.feeds?.isComplete) for (const key of keys) read.changed.add(key);
+    return read;
+  }
+
+  /** Called after the reply to a forwarded read. Tracks its keys, or invalidates those that have changed meanwhile. */
+  endForwarded(read: ForwardedRead): void {
+    const { tracker, keys, changed } = read;
+    if (!this.#forwarded.remove(read)) return;
+    if (changed.size > 0) tracker.sendInvalidation(new Invalidation([...changed]));
+    if (tracker.isBroadcast) return;
+    for (const key of keys) if (!changed.has(key)) this.#track(key, tracker);
+    this.#evictExcess();
+  }
+
+  /** Invalidates keys that have changed in another shard. `writerOf` finds the client that a label names. */
+  changedElsewhere(
+    changes: Iterable<{ readonly key: Buffer | undefined; readonly label: string }>,
+    writerOf: (label: string) => ReplyWriter | undefined,
+  ): void {
+    this.flush();
+    let isFlushed = false;
+    for (const { key, label } of changes) {
+      if (key === undefined) isFlushed = true;
+      else this.#changed(key.toString("latin1"), label === "" ? undefined : writerOf(label));
+    }
+    this.#broadcast(true);
+    if (isFlushed) this.invalidateOtherShards();
+  }
+
+  /** Invalidates all keys of the clients that may have cached keys of other shards. */
+  invalidateOtherShards(): void {
+    this.#forwarded.allChanged();
+    const everything = new Invalidation(undefined);
+    for (const tracker of this.trackers) if (tracker.spansShards) tracker.sendInvalidation(everything);
+  }
+
   /** Sends the pending invalidations, such as those of BCAST. The server calls this before it sends replies. */
   flush(): void {
     if (this.#invalidatesAll) this.#invalidateAll();
+    this.#broadcast(false);
+  }
+
+  #broadcast(isFromOtherShard: boolean): void {
     for (const { trackers, changed } of this.prefixes.takeChanged()) {
       const all = new Invalidation([...changed.keys()].sort());
       for (const tracker of trackers) {
-        const { noLoop, out } = tracker;
+        const { noLoop, out, spansShards } = tracker;
+        if (isFromOtherShard && !spansShards) continue;
         if (noLoop && [...changed.values()].includes(out)) {
           const others = [...changed.keys()].filter((key) => changed.get(key) !== out);
           if (others.length > 0) tracker.sendInvalidation(new Invalidation(others.sort()));
@@ -173,6 +232,7 @@ export class Tracking {
 
   #changed(key: string, by: ReplyWriter | undefined): void {
     if (this.prefixes.changed(key, by)) this.#flushSoon();
+    this.#forwarded.changed(key, by);
     this.#invalidate(key, by);
   }
 
@@ -226,6 +286,7 @@ export class Tracking {
   }
 
   #invalidateAll(): void {
+    this.#forwarded.allChanged();
     this.#clear();
     const everything = new Invalidation(undefined);
     for (const tracker of this.trackers) tracker.sendInvalidation(everything);

@@ -4,6 +4,7 @@ import type { ShardExport } from "../engine/snapshot/merge/export.ts";
 import type { Changes } from "../engine/state/changes.ts";
 import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
+import type { Functions } from "../engine/state/scripts/functions.ts";
 import type { ShardView } from "../engine/state/shard/shard-state.ts";
 import type { StoredSettings } from "../engine/state/stored-settings.ts";
 import type { Users } from "../engine/state/users/users.ts";
@@ -425,6 +426,7 @@ export interface Store {
    * The numbers of stored scripts, functions and libraries. `limitMs` is the `busy-reply-threshold` setting.
    */
   readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
+  readonly functions: Pick<Functions, "libraries" | "sorted" | "codeOf" | "changes">;
   /** The cluster-wide settings, which are replicated through the log. */
   readonly settings: Omit<StoredSettings, "set" | "reload">;
   /**

@@ -27,6 +27,7 @@ export class EngineStore implements Store {
   readonly users: Users;
   readonly shard: Store["shard"];
   readonly settings: Store["settings"];
+  readonly functions: Store["functions"];
   isFull = false;
   readonly #engine: Engine;
   readonly #removeExpired: () => void;
@@ -43,6 +44,7 @@ export class EngineStore implements Store {
     this.users = engine.users;
     this.shard = engine.shard;
     this.settings = engine.settings;
+    this.functions = engine.functions;
     this.#engine = engine;
     this.#removeExpired = removeExpired;
   }

@@ -36,7 +36,7 @@ import type { Pause } from "./pause.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
 import type { MemoryReport } from "./settings/memory-report.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
-import type { Shards, VoterShortage } from "./shards.ts";
+import type { Shards, VoterShortage, SharedState } from "./shards.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
 import type { Stats } from "./stats/stats.ts";
@@ -121,6 +121,7 @@ export interface ServerContext {
   readonly clientMemory: ClientMemory;
   /** The shards of the cluster; undefined for a node without a peer port. */
   readonly shards: Shards | undefined;
+  readonly sharedState: SharedState | undefined;
   /** Returns the shards that lack voters. Only the leader of shard 0 reports any. */
   readonly voterShortages: () => readonly VoterShortage[];
   /** Connected clients by id, in the order in which they connected. */

@@ -47,7 +47,7 @@ import { Pause } from "./pause.ts";
 import { EtcdDatabase } from "./settings/etcd-database.ts";
 import { MemoryReport } from "./settings/memory-report.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
-import type { Shards, VoterShortage } from "./shards.ts";
+import type { Shards, VoterShortage, SharedState } from "./shards.ts";
 import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
 import { Stats } from "./stats/stats.ts";
@@ -80,6 +80,7 @@ export class Server implements ServerContext {
   readonly clientPort: ClientPort;
   readonly clusterClients: ClusterClients;
   shards: Shards | undefined;
+  sharedState: SharedState | undefined;
   voterShortages: () => readonly VoterShortage[] = () => [];
   /** Creates the routing of a client's commands to shards; undefined for a node without a peer port. */
   createRouting: ((connection: Connection) => Routing) | undefined;
@@ -197,6 +198,7 @@ export class Server implements ServerContext {
     });
     this.etcdDatabase = new EtcdDatabase({ ...parts, configured: this.settings.etcdDatabase });
     this.replicatedSettings = new ReplicatedSettings({
+      spread: () => this.sharedState?.spread("settings"),
       onCaughtUp: () => this.access.early.caughtUp(),
       settings: this.settings,
       replica: this.replica,

@@ -1,4 +1,5 @@
 import type { PeerReply } from "../peers/requests.ts";
+import type { Reply } from "../protocol/reply.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
 
 /** A shard that has fewer voters than intended. */
@@ -6,6 +7,19 @@ export interface VoterShortage {
   readonly shard: number;
   readonly voters: number;
   readonly intended: number;
+}
+import type { CallArgument } from "../replica/caller.ts";
+
+/** Keeps the users, settings and functions of all shards equal. src/shards/shared/state implements this. */
+export interface SharedState {
+  /** At a leader, what has differed from shard 0 for longer than a copy takes, with the cause. */
+  readonly differences: readonly { readonly kind: string; readonly cause: string }[];
+  /** Executes an internal command at a member of shard 0. */
+  callHome(args: readonly CallArgument[]): Promise<Reply>;
+  /** Copies the users of shard 0 to this member's shard, and waits until this member has them. */
+  refreshUsers(): Promise<void>;
+  /** Waits until all shards have the stored changes. Rejects with an error that names those that lack them. */
+  spread(kind: "users" | "settings"): Promise<void>;
 }
 
 /** The shards of the cluster, as the server sees them. src/shards implements this. */

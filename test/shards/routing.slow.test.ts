@@ -263,13 +263,6 @@ test("a pipeline stays in order if the session of its link has ended", async () 
   assert.deepEqual(await run(client, `INCR ${b}`, `GET ${b}`, `INCR ${b}`, `GET ${b}`), [2, "2", 3, "3"]);
 });
 
-test("a tracking client is told at once not to cache another shard's key", async () => {
-  using client = await cluster.client("n1");
-  await run(client, "HELLO 3", "CLIENT TRACKING ON", `SET ${b} 1`);
-  assert.equal(await client.call("GET", b), "1");
-  assert.deepEqual(await client.reply(), ["invalidate", [b]]);
-});
-
 test("CLIENT REPLY, WAIT and the text protocol apply to forwarded commands", async () => {
   using client = await cluster.client("n1");
   const lines = ["CLIENT REPLY SKIP", `INCR ${b}`, `INCR ${b}`, "WAIT 0 0", "WAITAOF 1 0 0"];

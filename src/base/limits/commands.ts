@@ -94,6 +94,11 @@ export const commandLimits = {
    */
   scriptsBytesMax: 67_108_864, // 64 MiB
   /**
+   * Maximum size of a shard's records of deleted libraries, about 3,000. A library whose record was dropped returns
+   * only if another shard has been down since its deletion.
+   */
+  deletedLibrariesBytesMax: 262_144, // 256 KiB
+  /**
    * Maximum number of arguments in one command, enough for a million GEOADD triples or two million HSET
    * pairs. Such a command blocks other clients for seconds, and some commands need heap memory for each
    * argument.

@@ -161,6 +161,13 @@ export const memberLimits = {
    */
   heldMessageBytesMax: 75_497_472, // 72 MiB
   /**
+   * How long a member keeps keyspace events and changed keys for the other shards. It is several times what they
+   * need to detect a dead member and to connect to the next.
+   */
+  feedBacklogMs: 30_000,
+  /** Maximum size of each of those two backlogs. It holds about a million changes of short keys. */
+  feedBacklogBytesMax: 33_554_432, // 32 MiB
+  /**
    * Keepalive interval between members. A connection is closed if nothing is received for more than
    * `peerSilentTicksMax` intervals.
    */

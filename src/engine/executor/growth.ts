@@ -127,6 +127,7 @@ export class Growth {
         return 0;
       case "function|load":
       case "function|restore":
+      case "kvorum|library":
         this.#state.scriptGrowth.clear();
         return unknown;
       // These change what later commands refer to.

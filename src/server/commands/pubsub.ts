@@ -5,6 +5,7 @@ import { keySlot } from "../../protocol/key-slot.ts";
 import { ChannelMatcher } from "../../pubsub/channel-matcher.ts";
 import type { TopicKind } from "../../pubsub/contract.ts";
 import type { PubSubHub } from "../../pubsub/hub.ts";
+import { matchesKeyspaceChannels } from "../../pubsub/patterns.ts";
 import { Subscriptions } from "../../pubsub/subscriptions.ts";
 import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
@@ -43,11 +44,19 @@ export function subscribing(
     }
     state.subscriptions ??= new Subscriptions(hubOf(client), client);
     if (kind === "shard" && subscribeElsewhere(client, args)) return;
-    for (let i = 1; i < args.count; i++) {
-      const name = args.text(i);
-      state.subscriptions.add(kind, name);
-      confirm(client, kind, commandName, name);
-    }
+    const names = textsFrom(args, 1);
+    const subscribe = (): void => {
+      for (const name of names) {
+        state.subscriptions!.add(kind, name);
+        confirm(client, kind, commandName, name);
+      }
+    };
+    // The confirmation promises all later keyspace events, including those of other shards.
+    const needsFeeds =
+      !state.hasClusterSemantics && names.some((name) => matchesKeyspaceChannels(kind, name));
+    const opening = needsFeeds ? hubOf(client).notices.shards?.feeds.open() : undefined;
+    if (opening !== undefined && client.mayAnswerLater) client.late.when(opening, subscribe);
+    else subscribe();
   };
 }
 

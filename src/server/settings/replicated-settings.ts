@@ -24,10 +24,14 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
   readonly clock: Clock;
   /** Called when this member has caught up with the leader. */
   readonly onCaughtUp: () => void;
+  /** Copies the stored values to all other shards. It rejects if one lacks them, which then gets them later. */
+  readonly spread: () => Promise<void> | undefined;
 }
 
 /** The settings that this file replicates. `etcd-database` has stricter rules: see `EtcdDatabase`. */
-const clusterSettings = settings.filter(({ scope, key }) => scope === "cluster" && key !== "etcdDatabase");
+export const clusterSettings: readonly Setting[] = settings.filter(
+  ({ scope, key }) => scope === "cluster" && key !== "etcdDatabase",
+);
 /**
  * The memory limit and eviction settings. They are replicated together, because a policy is useless without
  * its limit.
@@ -87,7 +91,7 @@ export class ReplicatedSettings {
     });
     replica.store.settings.onChange = () => {
       parts.etcdDatabase.refresh();
-      if (replica.persistence !== undefined) this.#applyStored();
+      if (this.#isShared) this.#applyStored();
     };
   }
 
@@ -99,7 +103,7 @@ export class ReplicatedSettings {
     const { settings: current, replica } = this.#parts;
     const wasEvicting = this.#evicts;
     current.update(changes);
-    if (replica.persistence === undefined) return undefined;
+    if (!this.#isShared) return undefined;
     const named = clusterSettings.filter(({ key }) => key in changes);
     const namedCache = named.filter((setting) => cacheSettings.includes(setting));
     const shared = named.filter((setting) => !cacheSettings.includes(setting));
@@ -107,13 +111,16 @@ export class ReplicatedSettings {
       // A member without a limit must not remove one that was set on another member.
       const hasLimit = named.includes(limit) || this.#explicitLimit > 0;
       shared.push(...cacheSettings.filter((setting) => setting !== limit || hasLimit));
+    } else if (replica.store.shard.isSharded) {
+      // Other members execute most writes of this node's clients, so its own limit would not restrict them.
+      shared.push(...namedCache);
     } else {
       // Without eviction, maxmemory only rejects the writes of this node's clients, so each node has its own.
       for (const setting of namedCache)
         this.#replacedAtMs.set(setting, this.#writer.changedAtMs(setting.name));
     }
     const write = shared.length === 0 ? undefined : this.#replicate(shared);
-    return write && this.#awaitBriefly(write);
+    return write && this.#awaitBriefly(write.then(this.#parts.spread).catch(() => {}));
   }
 
   /** Writes rows that another module interprets. The result is as for `set`. */
@@ -140,6 +147,7 @@ export class ReplicatedSettings {
    */
   tick(): void {
     const { replica, clock } = this.#parts;
+    if (replica.persistence === undefined && this.#isShared) this.#applyStored();
     if (replica.persistence === undefined || replica.unavailability?.everything !== undefined) return;
     if (!this.#isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
     if (!replica.store.settings.isSupported) {
@@ -160,6 +168,12 @@ export class ReplicatedSettings {
   get #explicitLimit(): number {
     const { isMaxmemoryDefault, maxmemoryBytes } = this.#parts.settings;
     return isMaxmemoryDefault ? 0 : maxmemoryBytes;
+  }
+
+  /** Whether there can be other members. A node with --memory has them only if it is a shard. */
+  get #isShared(): boolean {
+    const { persistence, store } = this.#parts.replica;
+    return persistence !== undefined || store.shard.isSharded;
   }
 
   get #evicts(): boolean {
@@ -242,6 +256,7 @@ export class ReplicatedSettings {
       if (!(value instanceof Invalid) && !isSame) changes[setting.key] = value;
     }
     if (Object.keys(changes).length > 0) current.update(changes);
+    if (replica.persistence === undefined) return;
     const evicts = this.#storedLeaderEvicts;
     if (!this.#isCaughtUp) this.#setLeaderEvicts(undefined, true);
     else if (evicts !== undefined || clock.monotonicMs() > this.#upgradeGraceEndMs)

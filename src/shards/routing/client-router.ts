@@ -217,10 +217,24 @@ export class ClientRouter implements Routing {
     if (decision !== ADMIT) return decision === HOLD ? WAIT : decision;
     const job = create();
     if (job.isExclusive && this.#connection.isWaiting) return WAIT;
+    if (job.trackedKeys !== undefined && !this.#track(job, job.trackedKeys)) return WAIT;
     this.#connection.forwarded(command, job.mayBlock);
     forwarder.add(job);
     if (job.isExclusive) this.#connection.waitForReplies();
     return TAKEN;
+  }
+
+  /** Registers a read for CLIENT TRACKING. Returns false if it must wait until the changes of other shards arrive. */
+  #track(job: Job, keys: readonly string[]): boolean {
+    const { tracking } = this.#parts.server;
+    const connection = this.#connection;
+    const opening = tracking.feeds!.open();
+    if (opening === undefined) job.trackedRead = tracking.beginForwarded(connection.state.tracker!, keys);
+    else {
+      connection.waitForDrain();
+      void opening.then(() => connection.drain());
+    }
+    return opening === undefined;
   }
 
   /** As in Redis, a missing permission is reported before a redirection. */

@@ -3,7 +3,6 @@ import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { pause } from "../../platform/clock.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
-import { Invalidation } from "../../pubsub/invalidation.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import type { Forwarding } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
@@ -221,13 +220,12 @@ export class Forwarder implements Forwarding, LaneOwner {
     if (!this.isFull) connection.drain();
   }
 
-  #answer({ mayBlock, trackedKeys }: Job, reply: Buffer): void {
+  #answer({ mayBlock, trackedRead }: Job, reply: Buffer): void {
     const connection = this.#connection;
     // A canceled blocking command gets no reply, as at a single node.
     if (!isError(reply)) connection.out.raw(reply);
     else if (!(mayBlock && this.#hasLeft)) connection.out.countedError(errorOf(reply));
-    // This member will not learn when these keys change, so the client must not keep them.
-    if (trackedKeys !== undefined) connection.state.tracker?.sendInvalidation(new Invalidation(trackedKeys));
+    if (trackedRead !== undefined) this.#parts.server.tracking.endForwarded(trackedRead);
     connection.answered();
   }
 

@@ -286,6 +286,7 @@ class LinkPort implements Port, Routing {
     request.readQuorum = Number(args.text(6));
     request.writeQuorum = Number(args.text(7));
     state.noTouch = args.is(8, "1");
+    this.#parts.server.tracking.forwardedWriters.set(out, args.count > 9 ? args.text(9) : "");
     refreshFastPath(connection);
   }
 }

@@ -65,9 +65,10 @@ export function encodeAll(words: readonly CallArgument[]): Buffer {
  * Returns the arguments of LINK AS for a client, separated by spaces, which a user name cannot contain. A stale
  * read becomes linearizable, because the client cannot know how recent the member at the other end is.
  */
-export function settingsOf({ state, out, request }: ClientContext, db: number): string {
+export function settingsOf({ state, out, request, server }: ClientContext, db: number): string {
   const readMode = request.readMode === "quorum" ? "quorum" : "linearizable";
-  return `${state.user} ${out.protocol} ${db} ${readMode} ${request.readQuorum} ${request.writeQuorum} ${Number(state.noTouch)}`;
+  const writer = state.tracker?.noLoop ? ` ${state.id}@${server.parts.nodeId}` : "";
+  return `${state.user} ${out.protocol} ${db} ${readMode} ${request.readQuorum} ${request.writeQuorum} ${Number(state.noTouch)}${writer}`;
 }
 
 export function watchedRequest({ db, key, revision }: Watched): Buffer {

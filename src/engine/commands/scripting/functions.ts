@@ -52,6 +52,7 @@ export const functionCommands: EngineCommands = {
   "function|list": { run: list, since: 7, allocates: "none", event: "none" },
   "function|dump": { run: dump, since: 7, allocates: "none", event: "none" },
   "function|stats": { run: stats, since: 7, allocates: "none", event: "none" },
+  "kvorum|library": { run: copyLibrary, since: 9, allocates: "request", event: "none" },
 };
 
 function call(x: Execution, mayWrite: boolean): void {
@@ -126,7 +127,7 @@ function load(x: Execution): void {
     return;
   }
   const old = state.functions.libraries.get(loaded.name);
-  if (old !== undefined && !replaces) {
+  if (old !== undefined && !replaces && !repeatsCopy(x, loaded.name, loaded.code)) {
     out.error(`ERR Library '${loaded.name}' already exists`);
     return;
   }
@@ -145,6 +146,7 @@ function load(x: Execution): void {
     loaded.program,
     x.state.limits.compiledBytesMax,
   );
+  recordChanges(x, [loaded.name]);
   out.bulkText(loaded.name);
 }
 
@@ -207,12 +209,16 @@ function tooMuchMetadata(x: Execution): string {
   return `TOO_LARGE the names and descriptions of all functions may have ${x.state.limits.scriptsBytesMax} bytes`;
 }
 
-function remove({ args, state, out }: Execution): void {
-  if (state.functions.delete(args.text(2))) out.ok();
-  else out.error("ERR Library not found");
+function remove(x: Execution): void {
+  const name = x.args.text(2);
+  if (x.state.functions.delete(name) || repeatsCopy(x, name, "")) {
+    recordChanges(x, [name]);
+    x.out.ok();
+  } else x.out.error("ERR Library not found");
 }
 
-function flush({ args, state, out }: Execution): void {
+function flush(x: Execution): void {
+  const { args, state, out } = x;
   if (args.count > 3) {
     out.error(
       `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try FUNCTION HELP.`,
@@ -223,8 +229,59 @@ function flush({ args, state, out }: Execution): void {
     out.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
     return;
   }
+  const names = state.functions.sorted.map(({ name }) => name);
   state.functions.flush();
+  recordChanges(x, names);
   out.ok();
+}
+
+// ---- Keeping shards equal
+
+/** In a sharded cluster, records that libraries have just been loaded or deleted. */
+function recordChanges(x: Execution, names: readonly string[]): void {
+  const { functions, rules, shard, now, wallAheadMs } = x.state;
+  if (!rules.sharedLibraries || !shard.isActive) return;
+  const { changes, libraries } = functions;
+  for (const name of names)
+    changes.set(name, {
+      atMs: Math.max(Math.floor(now + wallAheadMs), changes.get(name).atMs + 1),
+      isCopy: false,
+    });
+  addWork(x, names.length * stepsPerLookup);
+  if (names.some((name) => !libraries.has(name))) addWork(x, changes.trim(libraries) * stepsPerLookup);
+}
+
+/**
+ * Whether a client's change was already copied from another shard. A cluster client sends it to every shard, and
+ * expects it to succeed at each. `code` is "" for a deletion.
+ */
+function repeatsCopy({ state: { functions, shard } }: Execution, name: string, code: string): boolean {
+  if (!shard.isActive || !functions.changes.get(name).isCopy) return false;
+  const library = functions.libraries.get(name);
+  return code === (library === undefined ? "" : functions.codeOf(library));
+}
+
+/**
+ * KVORUM LIBRARY name expected time code: loads a library, or deletes it if `code` is empty, and replies 1. Replies 0
+ * and changes nothing unless its last change had the time `expected`, which is -1 for an unknown library.
+ */
+function copyLibrary(x: Execution): void {
+  const { args, state, out } = x;
+  const { functions } = state;
+  const [name, code] = [args.text(2), args.text(5)];
+  const lastMs = functions.changes.get(name).atMs || (functions.libraries.has(name) ? 0 : -1);
+  if (lastMs !== Number(args.integer(3))) {
+    out.integer(0);
+    return;
+  }
+  const error = code === "" ? "" : add(x, [code], "replace");
+  if (error !== "") {
+    out.error(error);
+    return;
+  }
+  if (code === "" && functions.delete(name)) recordChanges(x, [name]);
+  functions.changes.set(name, { atMs: Number(args.integer(4) ?? 0), isCopy: true });
+  out.integer(1);
 }
 
 // ---- Listing, dumping and restoring libraries
@@ -355,8 +412,10 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
     added.push({ name: loaded.name, functions: loaded.functions, code });
   }
   const kept = policy === "flush" ? [] : functions.sorted;
-  const replaced = new Set(added.map(({ name }) => name));
-  const clash = policy === "append" && kept.find(({ name }) => replaced.has(name));
+  const replaced = new Map(added.map(({ name, code }) => [name, code]));
+  const clash =
+    policy === "append" &&
+    kept.find(({ name }) => replaced.has(name) && !repeatsCopy(x, name, replaced.get(name)!));
   if (clash) return `ERR Library ${clash.name} already exists`;
   const remaining = kept.filter(({ name }) => !replaced.has(name));
   const names = new Set(remaining.flatMap((library) => namesOf(library)));
@@ -375,8 +434,10 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
   if (bytes + keptBytes > x.state.limits.scriptsBytesMax) return tooManyLibraries(x.state.limits);
   for (const library of remaining) metadataBytes += metadataBytesOf(library.functions);
   if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata(x);
+  const flushed = policy === "flush" ? functions.sorted.map(({ name }) => name) : [];
   if (policy === "flush") functions.flush();
   for (const { name, functions: info, code } of added) functions.add(name, info, code);
+  recordChanges(x, [...flushed, ...replaced.keys()]);
   return "";
 }
 

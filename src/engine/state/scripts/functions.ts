@@ -3,6 +3,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import type { ScriptFlag } from "./flags.ts";
+import { LibraryChanges } from "./library-changes.ts";
 
 /** What FUNCTION LIST reports about a function. */
 export interface FunctionInfo {
@@ -31,6 +32,7 @@ export interface RegisteredFunction {
  * the code.
  */
 export class Functions {
+  readonly changes: LibraryChanges;
   readonly #libraries = new Map<string, Library>();
   /** All functions, by lowercase name. */
   readonly #functions = new Map<string, RegisteredFunction>();
@@ -43,6 +45,7 @@ export class Functions {
   constructor(store: Tables, state: { readonly limits: ReplicatedLimits }) {
     this.#state = state;
     this.#tables = store;
+    this.changes = new LibraryChanges(store);
     this.#rows = new Rows(store);
   }
 

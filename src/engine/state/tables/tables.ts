@@ -61,6 +61,8 @@ export const tables = {
   deferredExpiry: 26,
   /** The slots to which a merge has restricted a session: ../shard/session-slots.ts. */
   sessionSlots: 27,
+  /** When each library was last loaded or deleted in a shard: ../scripts/library-changes.ts. */
+  libraryChanges: 28,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

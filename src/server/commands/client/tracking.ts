@@ -47,7 +47,10 @@ function tracking(client: ClientContext, args: Arguments): void {
     for (const name of prefixes.length === 0 ? [""] : prefixes) server.tracking.prefixes.join(name, tracker);
   }
   server.tracking.add(tracker);
-  out.ok();
+  tracker.spansShards ||= options.isBroadcast && !state.hasClusterSemantics;
+  const opening = tracker.spansShards ? server.tracking.feeds?.open() : undefined;
+  if (opening !== undefined && client.mayAnswerLater) client.late.when(opening, () => out.ok());
+  else out.ok();
 }
 
 /** Turns tracking off, for CLIENT TRACKING OFF, RESET or a disconnect. */

@@ -1,4 +1,5 @@
 import type { ShardInfo } from "../../../protocol/shard-map.ts";
+import type { ForwardedRead } from "../../../pubsub/forwarded-reads.ts";
 import { errorOf, errorReply, isError } from "../reply-frames.ts";
 
 export const anySlot: number = -1;
@@ -51,8 +52,9 @@ export abstract class Job {
   isExclusive = false;
   /** Whether the command may change the client state of a link. */
   changesSettings = false;
-  /** The keys to invalidate after the reply, for a client with CLIENT TRACKING. */
+  /** The keys that a client with CLIENT TRACKING may cache, and their registration once the job is sent. */
   trackedKeys: string[] | undefined;
+  trackedRead: ForwardedRead | undefined;
   /** The errors of the parts; undefined if there is none. */
   #errors: string[] | undefined;
   #hasSucceeded = false;

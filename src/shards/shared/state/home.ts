@@ -1,60 +1,74 @@
-import { createHash } from "node:crypto";
-import { parseAddress } from "../../base/address.ts";
-import { KvorumError } from "../../base/errors.ts";
-import type { Stream } from "../../platform/net/net.ts";
-import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
-import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
-import type { ShardParts } from "../parts.ts";
-import { replyValue } from "../reply-value.ts";
-import { FrameStream } from "./frame-stream.ts";
+import { parseAddress } from "../../../base/address.ts";
+import { KvorumError } from "../../../base/errors.ts";
+import type { Stream } from "../../../platform/net/net.ts";
+import { type Reply, ReplyError } from "../../../protocol/reply.ts";
+import { homeShard } from "../../../protocol/shard-map.ts";
+import { type CallArgument, call, catchUp } from "../../../replica/caller.ts";
+import type { ShardParts } from "../../parts.ts";
+import { replyValue } from "../../reply-value.ts";
+import { FrameStream } from "../frame-stream.ts";
+import type { Item, KindName, SharedKinds, Side } from "./kind.ts";
 
-/** A user's name and rules, as latin1 text. */
-export type UserRow = readonly [name: string, rules: string];
-
-/** The outcome of a request to shard 0. A request without arguments reads the users. */
+/** The outcome of a request to shard 0. A request is a command, or the arguments of `read`: none for the users. */
 interface Outcome {
   readonly error?: string;
   readonly reply?: string | number;
-  readonly users?: readonly UserRow[];
+  /** The items of any kind. Release 0.2.0 shared only users, and the names on the wire are still the same. */
+  readonly users?: readonly Item[];
 }
 
 const usersService = "users";
 const jsonFrame = 1;
 
 /**
- * Reads and changes the users of shard 0 from any shard. Each request has a tunnel of its own instead of an
- * action, because the users may be larger than an action's reply, and because a change must be sent only once.
+ * Reads and changes the shared state of shard 0 from any shard. Each request has a tunnel of its own instead of an
+ * action, because the state may be larger than an action's reply, and because a change must be sent only once.
  */
-export class HomeUsers {
+export class Home implements Side {
   readonly #parts: ShardParts;
   readonly #streams = new Set<FrameStream>();
-  /** The digest of this member's users, and the value of their change counter when it was computed. */
-  #cached = { changes: -1, digest: "" };
+  readonly #kinds: SharedKinds;
 
-  constructor(parts: ShardParts) {
+  constructor(parts: ShardParts, kinds: SharedKinds) {
     this.#parts = parts;
+    this.#kinds = kinds;
     const { requests, network, server } = parts;
     requests.onAction("locate-users", () => {
       if (server.access.configured.isStarting)
         throw new KvorumError("LOADING", "shard 0 is loading its users");
       if (!server.replica.leads && server.replica.status?.leaderId === undefined)
         throw new KvorumError("CLUSTERDOWN", "shard 0 has no leader");
-      return { peer: network.self.peer, digest: this.#digest };
+      const { users, settings, functions } = kinds;
+      return {
+        peer: network.self.peer,
+        digest: users.digest,
+        settings: settings.digest,
+        functions: functions.digest,
+      };
     });
     network.onTunnel(usersService, (stream) => this.#serve(stream));
   }
 
-  /** Whether this member's users differ from those that some member of shard 0 has applied. */
-  async differ(): Promise<boolean> {
-    return (await this.#parts.directory.ask(homeShard, "locate-users")).digest !== this.#digest;
+  /** Returns the kinds in which this member differs from some member of shard 0, if both can reconcile them. */
+  async differing(): Promise<KindName[]> {
+    const { digest: users, settings, functions } = await this.#parts.directory.ask(homeShard, "locate-users");
+    const digests = { users, settings, functions };
+    return (Object.keys(digests) as KindName[]).filter((kind) => {
+      const { digest } = this.#kinds[kind];
+      return digest !== undefined && digests[kind] !== undefined && digest !== digests[kind];
+    });
   }
 
-  /** Returns the users, with every change that was acknowledged before the call. */
-  async read(): Promise<readonly UserRow[]> {
-    const { error, users } = await this.#request([]);
+  async read(kind: KindName, name?: string): Promise<readonly Item[]> {
+    const { error, users } = await this.#request(
+      kind === "users" ? [] : name === undefined ? [kind] : [kind, name],
+    );
     if (error !== undefined) replyValue(new ReplyError(error));
     return users!;
+  }
+
+  async write(args: readonly CallArgument[]): Promise<Reply> {
+    return replyValue(await this.call(args));
   }
 
   async call(args: readonly CallArgument[]): Promise<Reply> {
@@ -65,15 +79,6 @@ export class HomeUsers {
 
   close(): void {
     for (const frames of this.#streams) frames.closed();
-  }
-
-  get #digest(): string {
-    const { users } = this.#parts.server.replica.store;
-    if (users.changes !== this.#cached.changes) {
-      const digest = createHash("sha256").update(JSON.stringify(users.all())).digest("hex");
-      this.#cached = { changes: users.changes, digest };
-    }
-    return this.#cached.digest;
   }
 
   async #request(args: readonly string[]): Promise<Outcome> {
@@ -94,7 +99,7 @@ export class HomeUsers {
               resolve(outcome as Outcome);
               frames.closed();
             },
-            () => reject(args.length === 0 ? unreachable("the connection was lost") : lost),
+            () => reject(args[0] !== "KVORUM" ? unreachable("the connection was lost") : lost),
           );
           frames.send(jsonFrame, Buffer.from(JSON.stringify(args)));
           return frames;
@@ -117,13 +122,17 @@ export class HomeUsers {
     const notHome = { error: `CLUSTERDOWN ${own.id} does not serve shard 0 at the moment` };
     const isHome = (): boolean => own.isCurrent && own.number === homeShard;
     if (!isHome()) return notHome;
-    if (args.length === 0) {
+    const [kind = "users", name] = args;
+    if (Object.hasOwn(this.#kinds, kind)) {
       const error = await catchUp(replica);
       if (error !== "") return { error };
-      return isHome() ? { users: replica.store.users.all() } : notHome;
+      return isHome() ? { users: this.#kinds[kind as KindName].read(name) } : notHome;
     }
-    if (args.length < 3 || !/^KVORUM (USER|DROPUSER|LOADUSERS)$/.test(`${args[0]} ${args[1]}`))
-      return { error: "ERR this is not a change of users" };
+    if (
+      args.length < 3 ||
+      !/^KVORUM (USER|DROPUSER|LOADUSERS|SETTINGS|LIBRARY)$/.test(`${args[0]} ${args[1]}`)
+    )
+      return { error: "ERR this is not a change of users, settings or functions" };
     const reply = await call(replica, args);
     if (reply instanceof ReplyError) return { error: reply.message };
     return { reply: typeof reply === "number" ? reply : "OK" };

@@ -1,0 +1,43 @@
+import type { ReplyWriter } from "../protocol/reply-writer.ts";
+import { NameMap } from "./name-map.ts";
+import type { Tracker } from "./tracker.ts";
+
+/** A read of a tracking client that another member is executing. */
+export interface ForwardedRead {
+  readonly tracker: Tracker;
+  readonly keys: readonly string[];
+  /** The keys that may have changed since the read was sent. */
+  readonly changed: Set<string>;
+}
+
+/** The outstanding forwarded reads. A change can overtake a reply, because they arrive on different connections. */
+export class ForwardedReads {
+  readonly #byKey: NameMap<Set<ForwardedRead>> = new NameMap();
+
+  add(tracker: Tracker, keys: readonly string[]): ForwardedRead {
+    const read = { tracker, keys, changed: new Set<string>() };
+    for (const key of keys)
+      this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<ForwardedRead>()).add(read));
+    tracker.forwardedReads.add(read);
+    return read;
+  }
+
+  /** Returns false if the read was already removed. */
+  remove(read: ForwardedRead): boolean {
+    for (const key of read.keys) {
+      const reads = this.#byKey.get(key);
+      if (reads?.delete(read) && reads.size === 0) this.#byKey.delete(key);
+    }
+    return read.tracker.forwardedReads.delete(read);
+  }
+
+  changed(key: string, by?: ReplyWriter): void {
+    if (this.#byKey.size === 0) return;
+    for (const { tracker, changed } of this.#byKey.get(key) ?? [])
+      if (!(tracker.noLoop && tracker.out === by)) changed.add(key);
+  }
+
+  allChanged(): void {
+    for (const key of this.#byKey.keys()) this.changed(key);
+  }
+}

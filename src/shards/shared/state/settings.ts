@@ -1,0 +1,40 @@
+import { clusterSettings } from "../../../server/settings/replicated-settings.ts";
+import type { ShardParts } from "../../parts.ts";
+import { type Comparison, compare, type Item, type SharedKind, type Side } from "./kind.ts";
+
+/** The values that CONFIG SET has stored for the cluster. Any shard can change them, and the newest change wins. */
+export class SettingsKind implements SharedKind {
+  readonly #parts: ShardParts;
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+  }
+
+  /** It includes the times, because setting the same value again overrides the configuration of a member. */
+  get digest(): string {
+    return JSON.stringify(this.read());
+  }
+
+  read(): Item[] {
+    return clusterSettings.flatMap(({ name }): Item[] => {
+      const row = this.#parts.server.replica.store.settings.get(name);
+      return row === undefined ? [] : [[name, row.value, row.changedAtMs]];
+    });
+  }
+
+  async reconcile(here: Side, home: Side): Promise<void> {
+    const differing = (await compare("settings", here, home)).filter(
+      ({ newer, older }) => newer.atMs !== older.atMs || newer.value !== older.value,
+    );
+    // Two values with the same time need a new time in both shards.
+    const timeOf = ({ newer, older }: Comparison): number => Math.max(newer.atMs, older.atMs + 1);
+    // The values of one command are written together, because a policy must not evict by an older limit.
+    for (const atMs of new Set(differing.map(timeOf).sort((a, b) => b - a)))
+      for (const side of [home, here]) {
+        const pairs = differing
+          .filter((one) => timeOf(one) === atMs && (one.older.side === side || one.newer.atMs < atMs))
+          .flatMap(({ name, newer }) => [name, newer.value]);
+        if (pairs.length > 0) await side.write(["KVORUM", "SETTINGS", "IFNEWER", atMs, ...pairs]);
+      }
+  }
+}
