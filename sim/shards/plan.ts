@@ -38,7 +38,7 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
     stalls,
     failovers,
     operations,
-    clients: options.clients ?? (isTimed ? 0 : 8),
+    clients: options.clients ?? (isTimed ? 0 : 10),
     seconds: options.seconds ?? Math.max(usualSeconds, operations * (options.aims?.length ? 30 : 5)),
     isCalm: options.isCalm ?? (drawn.isCalm || isTimed),
     faults: {
@@ -49,6 +49,7 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
     },
     flags: {
       redirect: random.pick(["forward", "forward", "moved"]),
+      "notify-keyspace-events": "Ex",
       "read-mode": random.pick(["linearizable", "linearizable", "quorum"]),
       "election-timeout": random.pick(["200", "500"]),
       "write-timeout": random.pick(["1000", "5000"]),

@@ -11,6 +11,8 @@ export class Connection implements ConnectHandler {
   /** Resolves with whether the connection could be established. */
   readonly opened: Promise<boolean>;
   readonly stream: DialledStream;
+  /** Called with the payload of each Pub/Sub message. */
+  onMessage: ((payload: string) => void) | undefined;
   readonly #decoder = new ReplyDecoder("text");
   readonly #waiting: ((reply: Reply | undefined) => void)[] = [];
   #resolveOpened: (isOpen: boolean) => void = () => {};
@@ -49,6 +51,10 @@ export class Connection implements ConnectHandler {
       if (decoder.value instanceof ReplyError && decoder.value.message.includes("max number of clients")) {
         this.close();
         break;
+      }
+      if (this.onMessage !== undefined && Array.isArray(decoder.value) && decoder.value[0] === "message") {
+        this.onMessage(String(decoder.value[2]));
+        continue;
       }
       const resolve = this.#waiting.shift();
       if (found !== REPLY || resolve === undefined)

@@ -5,12 +5,14 @@ import { QueueClient } from "./queue-client.ts";
 import { PipelineClient } from "./redis-client.ts";
 import { Scanner } from "./scanner.ts";
 import { SessionClient } from "./session-client.ts";
+import { EventClient, SharedStateClient } from "./store-clients.ts";
 
 /** Creates `count` clients of all kinds in turn. `forwards` says whether the nodes forward commands between shards. */
 export function createClients(count: number, forwards: boolean, parts: ClientParts): Client[] {
   const kinds = [
     ...[PipelineClient, SessionClient, DirectClient, LibraryClient],
     ...[forwards ? Scanner : PipelineClient, QueueClient, QueueClient, SessionClient],
+    ...[SharedStateClient, forwards ? EventClient : SharedStateClient],
   ];
   return Array.from({ length: count }, (_, at) => new kinds[at % kinds.length]!(`c${at + 1}`, parts));
 }
