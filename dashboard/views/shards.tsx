@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import type { ShardDetails, Sharding, SplitInfo } from "../../src/http/api.ts";
+import type { MergeInfo, ShardDetails, Sharding, SplitInfo } from "../../src/http/api.ts";
 import { baseOf, cluster } from "../cluster/cluster.ts";
 import { bytes, count, number } from "../parts/format.ts";
 import { useSignal } from "../parts/signal.ts";
@@ -10,8 +10,9 @@ type ShardMember = ShardDetails["members"][number];
 
 const slotCount = 16_384;
 
-/** Shows which shard owns which slots, the size, load and members of each, and a split in progress. */
-export function Shards({ sharding: { own, shards, split } }: { readonly sharding: Sharding }) {
+/** Shows which shard owns which slots, the size, load and members of each, and a split or merge in progress. */
+export function Shards({ sharding }: { readonly sharding: Sharding }) {
+  const { own, shards, split, merge } = sharding;
   const total = (read: (shard: ShardDetails) => number): number =>
     shards.reduce((sum, shard) => sum + read(shard), 0);
   return (
@@ -27,8 +28,18 @@ export function Shards({ sharding: { own, shards, split } }: { readonly sharding
           are estimates until the moved keys are deleted.
         </p>
       </div>
-      <SlotMap shards={shards} split={split} />
-      {split && <Split split={split} />}
+      <SlotMap {...sharding} />
+      {split && (
+        <Progress kind="split" info={split}>
+          <strong>Splitting shard {split.parent}.</strong> Its slots from {split.first} move to the new shard{" "}
+          {split.shard}.
+        </Progress>
+      )}
+      {merge && (
+        <Progress kind="merge" info={merge}>
+          <strong>Merging shard {merge.shard}.</strong> Its slots move to shard {merge.into}.
+        </Progress>
+      )}
       <Table
         rows={shards}
         keyOf={({ shard }) => `${shard}`}
@@ -63,7 +74,7 @@ export function Shards({ sharding: { own, shards, split } }: { readonly sharding
   );
 }
 
-function SlotMap({ shards, split }: Pick<Sharding, "shards"> & { readonly split: SplitInfo | undefined }) {
+function SlotMap({ shards, split, merge }: Sharding) {
   const percent = (slots: number, of: number = slotCount): string => `${(100 * slots) / of}%`;
   return (
     <div>
@@ -76,7 +87,7 @@ function SlotMap({ shards, split }: Pick<Sharding, "shards"> & { readonly split:
             style={{ width: percent(last - first + 1), "--shard": colorOf(shard) }}
           >
             <span>
-              <b>{shard}</b>
+              <b>{merge?.shard === shard ? `${merge.into} ← ${shard}` : shard}</b>
             </span>
             {split?.parent === shard && split.first <= last && (
               <span class="moving" style={{ width: percent(last - split.first + 1, last - first + 1) }}>
@@ -98,16 +109,21 @@ const phases = {
   joining: "Starting the new members",
   copying: "Copying the data",
   switching: "Switching the slots",
-  canceling: "Canceling the split",
+  removing: "Removing its members",
+  canceling: "Canceling",
 } as const;
 
-function Split({ split: { parent, shard, first, phase, percent, obstacle } }: { readonly split: SplitInfo }) {
+interface ProgressProps {
+  readonly kind: "split" | "merge";
+  readonly info: SplitInfo | MergeInfo;
+  readonly children: ComponentChildren;
+}
+
+function Progress({ kind, info: { phase, percent, obstacle }, children }: ProgressProps) {
   return (
     <div class="split" role="status">
-      <p>
-        <strong>Splitting shard {parent}.</strong> Its slots from {first} move to the new shard {shard}.
-      </p>
-      <progress max={100} value={percent} aria-label="Progress of the split" />
+      <p>{children}</p>
+      <progress max={100} value={percent} aria-label={`Progress of the ${kind}`} />
       <p class="remark">
         {phases[phase]}: {percent} %
       </p>

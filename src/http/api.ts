@@ -55,6 +55,7 @@ export interface Sharding {
   /** All shards in slot order. The state of the others may be a few seconds old. */
   readonly shards: readonly ShardDetails[];
   readonly split?: SplitInfo;
+  readonly merge?: MergeInfo;
 }
 
 export interface ShardDetails {
@@ -86,6 +87,13 @@ export interface SplitInfo {
   readonly percent: number;
   /** What the split is waiting for. Empty if it is making progress. */
   readonly obstacle: string;
+}
+
+/** A merge in progress, which moves all slots of `shard` to its lower neighbor `into`. */
+export interface MergeInfo extends Pick<SplitInfo, "percent" | "obstacle"> {
+  readonly shard: number;
+  readonly into: number;
+  readonly phase: "copying" | "switching" | "removing" | "canceling";
 }
 
 export interface MemberDetails {

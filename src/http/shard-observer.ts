@@ -2,14 +2,17 @@ import { decodeAbout } from "../peers/about.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import type { ShardOperation } from "../protocol/shard-operation.ts";
 import type { ServerContext } from "../server/context.ts";
-import type { Sharding, SplitInfo } from "./api.ts";
+import type { Sharding } from "./api.ts";
+
+type Running = Pick<Sharding, "split" | "merge">;
 
 /** The other shards are asked for their state at most this often, and only while a dashboard is polling. */
 const refreshMs = 900;
 
 /** Whether this member's shard is being split, from the arrival of the first learner until the slots have moved. */
 export function isSplitting({ replica }: ServerContext): boolean {
-  const { split, parent } = replica.store.shard.ownership;
+  const { split, parent, exporting } = replica.store.shard.ownership;
+  if (exporting !== undefined) return false;
   const members = replica.status?.configuration.members ?? [];
   return (
     (split ?? parent) !== undefined || members.some(({ about }) => decodeAbout(about)?.split !== undefined)
@@ -21,7 +24,7 @@ export class ShardObserver {
   readonly #server: ServerContext;
   /** The commands per second of each shard. The map of shards has those of only one member. */
   readonly #loads = new Map<number, number>();
-  #split: SplitInfo | undefined;
+  #running: Running = {};
   #refreshedMs = Number.NEGATIVE_INFINITY;
   #isRefreshing = false;
 
@@ -30,14 +33,14 @@ export class ShardObserver {
   }
 
   /**
-   * Returns the last known state, or undefined before a cluster's first split. Requests a newer one in the
+   * Returns the last known state, or undefined if there is one shard. Requests a newer one in the
    * background, so that an unreachable shard cannot delay the response.
    */
   current(): Sharding | undefined {
     const { shards, replica, settings } = this.#server;
     const { isSharded, ownership } = replica.store.shard;
     if (shards === undefined || !(isSharded || isSplitting(this.#server))) {
-      this.#split = undefined;
+      this.#running = {};
       return undefined;
     }
     void this.#refresh();
@@ -48,7 +51,7 @@ export class ShardObserver {
         ...info,
         commandsPerSecond: this.#loads.get(info.shard) ?? info.commandsPerSecond,
       })),
-      ...(this.#split && { split: this.#split }),
+      ...this.#running,
     };
   }
 
@@ -57,22 +60,25 @@ export class ShardObserver {
     if (this.#isRefreshing || clock.monotonicMs() - this.#refreshedMs < refreshMs) return;
     this.#isRefreshing = true;
     this.#refreshedMs = clock.monotonicMs();
-    const operation = shards!.ask(homeShard, "operation").then(splitOf, () => undefined);
+    const operation = shards!.ask(homeShard, "operation").then(runningOf, () => ({}));
     const loads = shards!.map.map(({ shard }) =>
       shards!.ask(shard, "load").then(
         ({ commandsPerSecond }) => this.#loads.set(shard, Number(commandsPerSecond)),
         () => this.#loads.delete(shard),
       ),
     );
-    [this.#split] = await Promise.all([operation, shards!.refresh(), ...loads]);
+    [this.#running] = await Promise.all([operation, shards!.refresh(), ...loads]);
     this.#isRefreshing = false;
   }
 }
 
-/** Returns the running split in the reply to the action "operation", if there is one. */
-function splitOf({ operation }: { readonly operation?: ShardOperation }): SplitInfo | undefined {
-  if (operation?.kind !== "split" || operation.state !== "running" || operation.phase === "")
-    return undefined;
-  const { shard, newShard, first, phase, percent, error } = operation;
-  return { parent: shard, shard: newShard, first, phase, percent, obstacle: error };
+/** Returns the running split or merge in the reply to the action "operation". */
+function runningOf({ operation }: { readonly operation?: ShardOperation }): Running {
+  if (operation?.state !== "running" || operation.phase === "") return {};
+  const { kind, shard, newShard, first, phase, percent, error: obstacle } = operation;
+  if (kind === "split" && phase !== "removing")
+    return { split: { parent: shard, shard: newShard, first, phase, percent, obstacle } };
+  if (kind === "merge" && phase !== "joining")
+    return { merge: { shard, into: newShard, phase, percent, obstacle } };
+  return {};
 }

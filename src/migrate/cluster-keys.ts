@@ -71,17 +71,18 @@ export class ClusterKeys {
   }
 
   /**
-   * Lists the keys of a database, page by page. Rejects at the end if a shard was split meanwhile, because keys
+   * Lists the keys of a database, page by page. Rejects at the end if a shard was split or merged meanwhile, because keys
    * may then have been missed or listed twice.
    */
   async *keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
     await this.#checkShards();
-    const before = await this.shards();
+    const layout = async (): Promise<string> => (await this.shards()).map(({ shard }) => shard).join();
+    const before = await layout();
     yield* pagesOf((words) => this.ask(db, words));
-    if (db === 0 && (await this.shards()).length !== before.length)
+    if (db === 0 && (await layout()) !== before)
       throw new KvorumError(
         "ERR",
-        `${this.#name} was split while its keys were listed: run the command again`,
+        `${this.#name} was split or merged while its keys were listed: run the command again`,
       );
   }
 

@@ -42,6 +42,15 @@ export interface ShardInfo extends ShardLocation {
   readonly isReachable: boolean;
 }
 
+/** For each shard that was merged, the shard that took its slots. The number of a merged shard is never reused. */
+export type Tombstones = Readonly<Record<number, number>>;
+
+/** Returns the shard that has taken over the data and sessions of `shard`; `shard` itself unless it was merged. */
+export function successorOf(merged: Tombstones | undefined, shard: number): number {
+  const into = merged?.[shard];
+  return into === undefined ? shard : successorOf(merged, into);
+}
+
 /** Returns the shard that owns a slot. `shards` is sorted by first slot. Returns undefined if it is empty. */
 export function ownerOf<Shard extends Pick<ShardLocation, "first">>(
   shards: readonly Shard[],

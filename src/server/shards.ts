@@ -26,7 +26,8 @@ export interface SharedState {
 export interface Shards {
   /**
    * All known shards, sorted by first slot. This member's shard is current, and the others are as last
-   * reported. A cluster that was never split has one. The map is only a hint: see docs/internals/sharding.md.
+   * reported. A cluster that was never split has one. A merged shard is left out, even at its own members.
+   * The map is only a hint: see docs/internals/sharding.md.
    */
   readonly map: readonly ShardInfo[];
   /** Whether `map` can be trusted: false while this member is loading, or its new shard does not have its slots yet. */

@@ -30,3 +30,23 @@ test("a new shard asks its parent at the addresses of the freeze, not at those o
     assert.deepEqual(await directory.ask(1, "release"), { peers: ["current:1", ...outdated] });
   }
 });
+
+test("an outdated report does not bring back a merged shard", () => {
+  const state = { isSharded: true, listen() {}, locations: [], ownership: {} };
+  const own = { state, number: 0, info: { shard: 0, first: 0, ticket: 0, members: [] } };
+  const actions = new Map<string, (report: object) => void>();
+  const requests = { onAction: actions.set.bind(actions) };
+  const directory = new Directory(
+    own as unknown as OwnShard,
+    requests as unknown as ShardRequests,
+    systemClock,
+    [],
+  );
+  const outdated = { from: 1, shards: [locationAt("source:1")] };
+  const counts = [outdated, { merged: { 2: 1, 1: 0 } }, outdated].map((report) => {
+    actions.get("exchange")!(report);
+    return directory.map.length;
+  });
+  assert.deepEqual(counts, [2, 1, 1]);
+  assert.equal(directory.successorOf(2), 0);
+});

@@ -8,6 +8,7 @@ import {
   lastSlotOf,
   type ShardInfo,
   type ShardLocation,
+  successorOf,
 } from "../protocol/shard-map.ts";
 import type { Shards } from "../server/shards.ts";
 import type { OwnShard } from "./own-shard.ts";
@@ -19,6 +20,7 @@ const pollMs = 1_000;
 /**
  * Keeps the map of shards. Each member polls the others in turn, and a leader announces every change of its
  * shard to all of their members. The leader stores their addresses in its log, for the next start.
+ * Tombstones spread in the same way, so an outdated report cannot bring back a merged shard.
  */
 export class Directory implements Shards {
   readonly canWait = true;
@@ -28,6 +30,8 @@ export class Directory implements Shards {
   readonly #seeds: readonly string[];
   /** The last known state of the other shards, by number. */
   readonly #others = new Map<number, ShardInfo>();
+  /** All known tombstones. They are permanent, so a report by any member is enough. */
+  readonly #merged: Record<number, number> = {};
   readonly #refreshing = new Map<number, Promise<void>>();
   readonly #listeners: (() => void)[] = [];
   /** The cached `map`. It is dropped at every tick, because this shard's own entry changes. */
@@ -65,13 +69,18 @@ export class Directory implements Shards {
     return this.#map;
   }
 
+  /** Returns the shard that has taken over `shard`; `shard` itself unless it is known to have been merged. */
+  successorOf(shard: number): number {
+    return successorOf(this.#tombstones, shard);
+  }
+
   /** Adds a listener that is called soon after the slots, members or leader of any shard have changed. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
   }
 
   async refresh(shard?: number): Promise<void> {
-    if (shard !== undefined) return this.#refresh(shard);
+    if (shard !== undefined) return this.#refresh(this.successorOf(shard));
     const asked = new Set<number>();
     // Replies may reveal further shards.
     for (let rest = this.map; rest.length > 0; rest = this.map.filter((one) => !asked.has(one.shard))) {
@@ -83,7 +92,7 @@ export class Directory implements Shards {
   ask(shard: number, action: string, fields: PeerReply = {}): Promise<PeerReply> {
     if (shard === this.#own.number && this.#own.isCurrent) return this.#requests.askOwn(action, fields);
     const { locations, ownership } = this.#own.state;
-    const known = this.map.find((one) => one.shard === shard)?.members ?? [];
+    const known = (this.map.find((one) => one.shard === shard) ?? this.#others.get(shard))?.members ?? [];
     const stored = locations.find((one) => one.shard === shard)?.members ?? [];
     // The freeze has just stored the members of a new shard's parent. The map may have those of an older snapshot.
     const members = shard === ownership.parent ? [...stored, ...known] : [...known, ...stored];
@@ -104,6 +113,10 @@ export class Directory implements Shards {
     if (!own.leads) return;
     this.#announce();
     this.#store();
+  }
+
+  get #tombstones(): Record<number, number> {
+    return Object.assign(this.#merged, this.#own.state.ownership.merged);
   }
 
   get #otherShards(): ShardInfo[] {
@@ -130,7 +143,10 @@ export class Directory implements Shards {
       if (!this.#others.has(location.shard) && this.#own.state.isSharded)
         this.#others.set(location.shard, { ...unknown, ...location });
     const others = [...this.#others.values()].filter(({ shard }) => shard !== own.shard);
-    const shards = [own, ...others].sort((a, b) => a.first - b.first);
+    const merged = this.#tombstones;
+    const shards = [own, ...others]
+      .filter(({ shard }) => !(shard in merged))
+      .sort((a, b) => a.first - b.first);
     return shards.map((info, at) => ({ ...info, last: lastSlotOf(shards, at) }));
   }
 
@@ -159,11 +175,12 @@ export class Directory implements Shards {
   #report(): PeerReply {
     const own = this.#own;
     this.#map = undefined;
-    return own.isCurrent ? { from: own.number, id: own.id, shards: this.map } : {};
+    return own.isCurrent ? { from: own.number, id: own.id, shards: this.map, merged: this.#tombstones } : {};
   }
 
   /** Accepts a member's report on its own shard, and on those that this member does not know or cannot reach. */
-  #learn({ from, id, shards }: PeerReply): void {
+  #learn({ from, id, shards, merged }: PeerReply): void {
+    Object.assign(this.#merged, merged);
     for (const info of Array.isArray(shards) ? (shards.filter(isShardLocation) as ShardInfo[]) : []) {
       const known = this.#others.get(info.shard);
       const isBetter =
@@ -194,20 +211,30 @@ export class Directory implements Shards {
       for (const { peer } of members) this.#requests.ask([peer], shard, "exchange", report).catch(() => {});
   }
 
-  /** Stores one shard whose members differ from the stored ones. */
   #store(): void {
-    if (this.#isStoring) return;
-    const stored = new Set(this.#own.state.locations.map((location) => JSON.stringify(locationOf(location))));
-    // A recovered shard that has missed its first split can store nothing until it has stored the new shard.
-    const shards = this.#own.state.isSharded ? this.map : this.#otherShards;
-    const texts = shards.filter(({ leader }) => leader !== "").map((one) => JSON.stringify(locationOf(one)));
-    const changed = texts.find((text) => !stored.has(text));
-    if (changed === undefined) return;
+    if (this.#isStoring || this.#own.number in this.#tombstones) return;
+    const change = this.#nextChange();
+    if (change === undefined) return;
     this.#isStoring = true;
     const finish = (): void => {
       this.#isStoring = false;
     };
-    this.#own.change("LOCATE", changed).then(finish, finish);
+    this.#own.change(...change).then(finish, finish);
+  }
+
+  /** Returns the command that stores a missing tombstone, or else a shard whose members differ from the stored ones. */
+  #nextChange(): Parameters<OwnShard["change"]> | undefined {
+    const { locations, ownership, isSharded } = this.#own.state;
+    // The target of a merge stores the tombstone when it adopts the slots.
+    for (const [shard, into] of Object.entries(this.#tombstones))
+      if (into !== ownership.shard && ownership.merged?.[Number(shard)] === undefined)
+        return ["MERGED", shard, into];
+    const stored = new Set(locations.map((location) => JSON.stringify(locationOf(location))));
+    // A recovered shard that has missed its first split can store nothing until it has stored the new shard.
+    const shards = isSharded ? this.map : this.#otherShards;
+    const texts = shards.filter(({ leader }) => leader !== "").map((one) => JSON.stringify(locationOf(one)));
+    const changed = texts.find((text) => !stored.has(text));
+    return changed === undefined ? undefined : ["LOCATE", changed];
   }
 }
 

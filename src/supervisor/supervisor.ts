@@ -203,6 +203,7 @@ export class MachineSupervisor {
     seeds,
     joins,
     canceled,
+    merged = [],
     removed = [],
     isRetiring = false,
   }: Assignments): Promise<void> {
@@ -234,6 +235,8 @@ export class MachineSupervisor {
           reason: "is no longer a member",
           isNeeded: ({ incarnation }) => incarnation !== stored.incarnation,
         });
+      else if (merged.includes(shard) && stored.cluster === cluster)
+        this.#erasures.set(shard, { reason: "belongs to a shard that was merged", isNeeded: undefined });
       else if (stored.cluster === undefined && current && JSON.stringify(current) !== JSON.stringify(next)) {
         if (next !== undefined && next.split === current.split) await this.#redirect(next);
         else this.#erasures.set(shard, { reason: undefined, isNeeded: (now) => now.cluster !== undefined });

@@ -33,10 +33,7 @@ test("a plain kvorum cluster can be split, grows with --shards, and finds its sh
     const { stdout } = await runKvorum(["shard", "split", ...connect]);
     assert.equal(stdout, "shard 1 has taken over the slots 8192-16383 from shard 0\n");
   }
-  assert.match(
-    (await runKvorum([...args, "--shards", "1"])).stderr,
-    /holds 2 shards, and shards cannot be merged/,
-  );
+  assert.match((await runKvorum([...args, "--shards", "1"])).stderr, /holds 2 shards: .* kvorum shard merge/);
   const grown = startKvorum([...args, "--shards", "3"]);
   await using _ = stopping(grown);
   const banner = await grown.sees(/Ctrl-C/);

@@ -71,7 +71,7 @@ test("the load of a shard includes the commands at its followers", async () => {
   }, 20);
 });
 
-test("the dashboard shows all shards, a split and the keys", { skip: program.skip }, async () => {
+test("the dashboard shows all shards, a split, a merge and the keys", { skip: program.skip }, async () => {
   await using cluster = await startShards();
   const keys = [...keysInSlots(0, 8_191, 2), ...keysInSlots(8_192, 16_383, 3)];
   for (const key of keys) await callOwner(cluster, "SET", key, `value of ${key}`);
@@ -94,6 +94,14 @@ test("the dashboard shows all shards, a split and the keys", { skip: program.ski
     1,
   );
   await page.getByText("Splitting shard 1. Its slots from 12288 move to the new shard 2.").waitFor();
+  // Likewise, this merge waits for a source that does not exist.
+  const merge = JSON.stringify({
+    canceled: [],
+    operation: { ...operation, id: 2, kind: "merge", into: 1, stage: "copying" },
+  });
+  const { replica } = cluster.nodes.get("n1")!;
+  await call(replica, ["KVORUM", "SHARD", "RECORD", "control", replica.store.shard.record("control"), merge]);
+  await page.getByText("Merging shard 2. Its slots move to shard 1.").waitFor();
 
   await page.getByRole("link", { name: "Keys", exact: true }).click();
   for (const key of keys) await page.getByText(key, { exact: true }).waitFor();

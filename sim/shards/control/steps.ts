@@ -93,7 +93,7 @@ export class OperationSteps {
   }
 }
 
-function kindOf(operation: Operation, shard?: number): keyof typeof stepsByKind {
+function kindOf(operation: Operation, shard?: number): string {
   if (operation.kind !== "rebalance" || operation.drained.length === 0) return operation.kind;
   return shard === 0 && operation.move?.from !== undefined ? "shard 0 drain" : "drain";
 }

@@ -36,7 +36,7 @@ export const shardLimits = {
    * Further keys expire without an event from the target. A change needs a new engine version.
    */
   mergeDeferredKeysMax: 65_536,
-  /** How often the controller attempts a split that is canceled for a transient reason, such as a crash. */
+  /** How often the controller attempts a split or merge that is canceled for a transient reason, such as a crash. */
   splitAttemptsMax: 5,
   /**
    * How long a new member may take to join, or be down while it copies, before its split or move is undone. It
@@ -45,6 +45,8 @@ export const shardLimits = {
   newMemberStalledMsMax: 30_000,
   /** The most voters per shard that a rebalance can be asked for. Each slows writes, and more than seven are rare. */
   intendedVotersMax: 15,
+  /** How long a merge waits for the supervisors to erase its source. It exceeds the time for a member to stop. */
+  mergeErasureMsMax: 30_000,
   /** How long the controller holds the reply to a supervisor that has nothing to do. Requests time out after 10 s. */
   machineReportHeldMs: 4_000,
   /** A machine counts as down after this time without a report, which is twice their interval. */

@@ -15,7 +15,7 @@ type Options = Readonly<Record<string, unknown>>;
 export function addShardCommand(program: Command): void {
   const shard = program
     .command("shard")
-    .description("List, split or rebalance the shards of a cluster")
+    .description("List, split, merge or rebalance the shards of a cluster")
     .addHelpText("after", "\nExample:\n  kvorum shard split");
   const subcommand = (usage: string, description: string, help: string): Command =>
     addServerOptions(shard.command(usage))
@@ -30,6 +30,9 @@ export function addShardCommand(program: Command): void {
   subcommand("split [shard]", "Move the upper half of a shard's slots to a new shard", splitHelp)
     .option("--at <SLOT>", "first slot of the new shard")
     .action(split);
+  subcommand("merge [shard]", "Move a shard's slots to its lower neighbor, and remove the shard", mergeHelp)
+    .option("--force", "merge even if the memory may not suffice")
+    .action(merge);
   subcommand("rebalance", "Move members onto added machines, until all have about as many", rebalanceHelp)
     .option(
       "--drain <MACHINES>",
@@ -40,7 +43,7 @@ export function addShardCommand(program: Command): void {
     .action(rebalance);
   subcommand(
     "cancel",
-    "Cancel the split or rebalance in progress",
+    "Cancel the split, merge or rebalance in progress",
     "\nExample:\n  kvorum shard cancel",
   ).action(cancel);
 }
@@ -54,6 +57,13 @@ Without an argument, the largest shard is split. ${resumes}
 Examples:
   kvorum shard split
   kvorum shard split 2 --at 9000`;
+
+const mergeHelp = `
+Without an argument, the two neighbors with the least data are merged. ${resumes}
+
+Examples:
+  kvorum shard merge
+  kvorum shard merge 2`;
 
 const rebalanceHelp = `
 A rebalance also adds the voters that a shard lacks. ${resumes}
@@ -84,6 +94,20 @@ function split(given: string | undefined, options: Options): Promise<void> {
   ];
   const isSame = (other: ShardOperation): boolean =>
     other.kind === "split" && other.shard === (shard ?? other.shard) && other.first === (slot ?? other.first);
+  return withClient(options, async (client) =>
+    finish(client, await startOperation(client, words, isSame), "done", options),
+  );
+}
+
+function merge(given: string | undefined, options: Options): Promise<void> {
+  const shard = given === undefined ? undefined : wholeNumberOf("shard", given, 0, limits.shardsMax - 1);
+  const words = [
+    "MERGE",
+    ...(shard === undefined ? [] : [`${shard}`]),
+    ...(options.force === true ? ["FORCE"] : []),
+  ];
+  const isSame = (other: ShardOperation): boolean =>
+    other.kind === "merge" && other.shard === (shard ?? other.shard);
   return withClient(options, async (client) =>
     finish(client, await startOperation(client, words, isSame), "done", options),
   );
@@ -143,9 +167,11 @@ async function finish(
 
 function outcomeText({ kind, state, shard, newShard, first, last, moves, error }: ShardOperation): string {
   const moved = `${moves} ${moves === 1 ? "member was" : "members were"} moved`;
-  const kept = kind === "split" ? `shard ${shard} keeps its slots` : moved;
+  const kept = kind === "rebalance" ? moved : `shard ${shard} keeps its slots`;
   if (state === "failed") return `the ${kind} has failed (${kept}): ${error}`;
   if (state === "canceled") return `the ${kind} was canceled: ${kept}`;
+  if (kind === "merge")
+    return `shard ${shard} was merged into shard ${newShard}, which now has its slots ${first}-${last}`;
   if (kind === "split")
     return `shard ${newShard} has taken over the slots ${first}-${last} from shard ${shard}`;
   return moves === 0 ? "no member needs to be moved" : moved;

@@ -91,6 +91,7 @@ export function stepText(operation: ShardOperation): string {
 function goalText({ kind, shard, newShard, first, last, from, to }: ShardOperation): string {
   if (kind === "split")
     return `moving the slots ${first}-${last} from shard ${shard} to shard ${newShard} on ${to.replaceAll(",", ", ")}`;
+  if (kind === "merge") return `merging shard ${shard} (slots ${first}-${last}) into shard ${newShard}`;
   if (from === "") return `adding a member of shard ${shard} on ${to}`;
   if (to === "") return `removing the member of shard ${shard} on ${from}`;
   return `moving a member of shard ${shard} from ${from} to ${to}`;

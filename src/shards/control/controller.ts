@@ -8,6 +8,7 @@ import type { VoterShortage } from "../../server/shards.ts";
 import type { ShardParts } from "../parts.ts";
 import { LeaderSpread } from "./leader-spread.ts";
 import { Machines } from "./machines.ts";
+import { checkMerge, requestedPair } from "./merge.ts";
 import {
   type Cut,
   growthCut,
@@ -37,7 +38,7 @@ const growthRetryMs = 30_000;
 const growthRetryMsMax = 3_600_000;
 
 /**
- * Starts and executes splits and rebalances, one at a time. It acts only on the leader of shard 0, and is idle
+ * Starts and executes splits, merges and rebalances, one at a time. It acts only on the leader of shard 0, and is idle
  * until a supervisor reports or an operator asks.
  */
 export class Controller {
@@ -74,6 +75,11 @@ export class Controller {
           requestedCut(parts.directory.map, shard as number | undefined, slot as number | undefined);
         return this.#beginSplit(state, String(token), cut);
       }),
+    );
+    requests.onLeaderAction("start-merge", ({ token, shard }) =>
+      this.#start(String(token), (state) =>
+        this.#beginMerge(state, String(token), shard as number | undefined),
+      ),
     );
     requests.onLeaderAction("start-rebalance", ({ token, ...request }) =>
       this.#start(String(token), (state) =>
@@ -128,6 +134,11 @@ export class Controller {
       .filter(({ voters }) => voters < intended);
   }
 
+  /** The highest `shards` setting of the machines that are up. */
+  get #highestSetting(): number {
+    return Math.max(0, ...this.#machines.available.map((id) => this.#machines.get(id)!.shards));
+  }
+
   #activate(): void {
     this.#activeMs ??= this.#nowMs;
   }
@@ -172,6 +183,7 @@ export class Controller {
     const state = this.#record.read();
     const operation = runningOf(state);
     if (operation?.id !== id || operation.ending !== undefined) return this.#status();
+    if (operation.kind === "merge" && operation.stage !== "copying") return this.#status();
     const { declinedShards } = state;
     const wanted = operation.kind === "split" ? operation.wantedShards : undefined;
     await this.#record.update(state, {
@@ -187,9 +199,13 @@ export class Controller {
    */
   async #grow(state: ControlState): Promise<boolean> {
     const { directory, own, server } = this.#parts;
-    const most = Math.max(...this.#machines.available.map((id) => this.#machines.get(id)!.shards));
-    if (most <= Math.max(1, state.lastShard + 1) || this.#nowMs < this.#growthMs) return false;
+    const existing = state.lastShard + 1 - Object.keys(own.state.ownership.merged ?? {}).length;
+    if (this.#highestSetting <= Math.max(1, existing) || this.#nowMs < this.#growthMs) return false;
     const wanted = Math.min(...votersOf(own.info).map((id) => this.#machines.get(id)?.shards ?? 0));
+    if (wanted > directory.map.length && wanted <= (state.mergedShards ?? 0)) {
+      this.#machines.setRefusal("shards were merged: run kvorum shard split to add them again");
+      return false;
+    }
     if (wanted > directory.map.length && wanted === state.declinedShards)
       this.#machines.setRefusal("the automatic split was canceled: run kvorum shard split");
     const isDue = wanted > directory.map.length && wanted !== state.declinedShards;
@@ -241,6 +257,31 @@ export class Controller {
     await this.#record.update(state, { lastTicket: ticket, operation });
     server.parts.logger.info(
       `splitting shard ${parent.shard}: the slots ${first} to ${parent.last} move to shard ${shard} on ${machines.join(", ")}`,
+    );
+  }
+
+  async #beginMerge(state: ControlState, token: string, requested: number | undefined): Promise<void> {
+    const { directory, server } = this.#parts;
+    await this.#checkCluster();
+    const { map } = directory;
+    const pair = requestedPair(map, requested);
+    await this.#awaitMachines(map);
+    await checkMerge(this.#parts, pair);
+    const { shard, first, last, members } = pair.source;
+    const ticket = Math.max(state.lastTicket, ...map.map((info) => info.ticket)) + 1;
+    const operation: Operation = {
+      ...this.#newOperation(state, token),
+      kind: "merge",
+      stage: "copying",
+      ...{ shard, into: pair.target.shard, first, last, ticket, attempts: 1 },
+      peers: members.map(({ peer }) => peer),
+      shards: Math.max(map.length, this.#highestSetting),
+    };
+    // After a restore, the record may not know the source's number, which must not be reused.
+    const lastShard = Math.max(state.lastShard, shard);
+    await this.#record.update(state, { lastTicket: ticket, lastShard, operation });
+    server.parts.logger.info(
+      `merging shard ${shard}: the slots ${first} to ${last} move to shard ${operation.into}`,
     );
   }
 

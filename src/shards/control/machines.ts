@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { homeShard, type ShardInfo, type ShardMember } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
 import type { MoveProgress, MoveRequest } from "./member-actions.ts";
+import { isErasable } from "./merge.ts";
 import { hasMember, votersMin, votersOf } from "./placement.ts";
 import { type Assignments, type Join, type MachineReport, type MemberReport, memberIdOf } from "./reports.ts";
 import { type ControlRecord, runningOf } from "./state.ts";
@@ -148,6 +149,7 @@ export class Machines {
       canceled: canceled.filter((ticket) => report.members.some(({ split }) => split === ticket)),
       removed,
       isRetiring: this.#isRetiring(report.id),
+      merged: this.#mergedShardsIn(report),
       refusal: this.#refusal,
     };
   }
@@ -177,10 +179,16 @@ export class Machines {
     return (await Promise.all(removed)).flat();
   }
 
+  #mergedShardsIn({ members }: MachineReport): number[] {
+    const [{ merged }, state] = [this.#parts.own.state.ownership, this.#record.read()];
+    return members.map(({ shard }) => shard).filter((shard) => isErasable(shard, merged, state));
+  }
+
   /** Returns the member that the running operation adds to a machine, if any. */
   #plannedJoinOf(machine: string): Join | undefined {
     const operation = runningOf(this.#record.read());
-    if (operation === undefined || operation.ending !== undefined) return undefined;
+    if (operation === undefined || operation.ending !== undefined || operation.kind === "merge")
+      return undefined;
     if (operation.kind === "rebalance") {
       const { move } = operation;
       if (move?.to !== machine) return undefined;

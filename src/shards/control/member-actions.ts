@@ -1,4 +1,5 @@
 import { KvorumError } from "../../base/errors.ts";
+import { rulesAt } from "../../engine/version.ts";
 import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
 import type { Administration } from "../../replica/contract.ts";
 import type { ShardParts } from "../parts.ts";
@@ -29,6 +30,10 @@ export function addMemberActions(parts: ShardParts): void {
     seeds: directory.map.find(({ shard }) => shard === homeShard)?.members.map(({ peer }) => peer) ?? [],
   }));
   requests.onLeaderAction("members", () => ({ members: own.info.members }));
+  requests.onLeaderAction("tombstones", () => ({
+    merged: own.state.ownership.merged,
+    isSupported: rulesAt(parts.server.replica.store.version).shardMerges,
+  }));
   requests.onLeaderAction("move-member", (request) => moveMember(parts, request as MoveRequest));
   requests.onLeaderAction("transfer", async (fields) => {
     const id = String(fields.id);

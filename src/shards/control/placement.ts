@@ -44,7 +44,7 @@ export function requestedCut(map: ShardMap, shard: number | undefined, slot: num
 
 /**
  * Returns the next cut on the way to `count` shards. They get even ranges if the existing boundaries allow that.
- * Otherwise the widest range is halved, because shards are never merged.
+ * Otherwise the widest range is halved.
  */
 export function growthCut(map: ShardMap, count: number): Cut {
   const even = Array.from({ length: count }, (_, at) => evenFirstSlot(at, count));

@@ -39,6 +39,8 @@ export type Assignments = {
   readonly removed?: readonly string[];
   /** Whether the machine is being drained, or has been. */
   readonly isRetiring?: boolean;
+  /** The shards in the report that were merged into others. Their directories are no longer needed. */
+  readonly merged?: readonly number[];
   /** Why the cluster does not add the shards that the `shards` setting asks for; absent unless it has refused. */
   readonly refusal?: string | undefined;
 };

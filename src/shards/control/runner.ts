@@ -5,11 +5,13 @@ import type { ShardParts } from "../parts.ts";
 import type { SplitPlan, SplitProgress } from "../split-parent.ts";
 import type { Machines } from "./machines.ts";
 import type { MoveProgress, MoveRequest } from "./member-actions.ts";
+import { stepMerge } from "./merge.ts";
 import { hasMember, nextMove, votersAfterRebalance } from "./placement.ts";
 import { memberIdOf } from "./reports.ts";
 import type {
   ControlRecord,
   ControlState,
+  MergeOperation,
   Move,
   Operation,
   RebalanceOperation,
@@ -62,6 +64,10 @@ export class OperationRunner {
         ...(skipped.length > 0 && { skipped: skipped.join(",") }),
       };
     }
+    if (operation.kind === "merge") {
+      const { shard, into, first, last } = operation;
+      return { ...common, shard, newShard: into, first, last };
+    }
     const { parent, shard, first, last, machines } = operation;
     return { ...common, shard: parent, newShard: shard, first, last, to: machines.toSorted().join(",") };
   }
@@ -78,6 +84,7 @@ export class OperationRunner {
     this.#current = keyOf(operation);
     try {
       if (operation.kind === "split") await this.#split(state, operation);
+      else if (operation.kind === "merge") await this.#merge(state, operation);
       else await this.#rebalance(state, operation);
     } catch (error) {
       this.#progress = { ...this.#progress, error: (error as Error).message };
@@ -109,7 +116,10 @@ export class OperationRunner {
   }
 
   #progressOf(operation: Operation): Progress {
-    return this.#current === keyOf(operation) ? this.#progress : { phase: "joining", percent: 0, error: "" };
+    if (this.#current === keyOf(operation)) return this.#progress;
+    if (operation.kind !== "merge") return { phase: "joining", percent: 0, error: "" };
+    const isCopying = operation.stage === "copying";
+    return { phase: isCopying ? "copying" : "removing", percent: isCopying ? 0 : 100, error: "" };
   }
 
   async #split(state: ControlState, operation: SplitOperation): Promise<void> {
@@ -144,6 +154,14 @@ export class OperationRunner {
     const lastTicket = state.lastTicket + 1;
     const next = { ...operation, ticket: lastTicket, attempts: attempts + 1 };
     await this.#record.update(state, { canceled, lastTicket, operation: next });
+  }
+
+  async #merge(state: ControlState, operation: MergeOperation): Promise<void> {
+    const stageMs = this.#nowMs - this.#healthyMs;
+    const step = await stepMerge(this.#parts, this.#machines, { state, operation, stageMs });
+    if ("phase" in step) this.#progress = step;
+    else if (step.operation.state === "running") await this.#record.update(state, step);
+    else await this.#finish(state, step.operation);
   }
 
   async #rebalance(state: ControlState, operation: RebalanceOperation): Promise<void> {
@@ -239,7 +257,8 @@ export class OperationRunner {
   ): Promise<void> {
     await this.#record.update(state, { voters: this.#machines.intendedVoters, ...changes, operation });
     const { logger } = this.#parts.server.parts;
-    const name = operation.kind === "split" ? `the split of shard ${operation.parent}` : "the rebalance";
+    const name =
+      operation.kind === "split" ? `the split of shard ${operation.parent}` : `the ${operation.kind}`;
     if (operation.state === "failed") logger.error(`${name} has failed: ${operation.error}`);
     else logger.info(`${name} is ${operation.state}`);
   }
@@ -251,5 +270,6 @@ function withRetired({ retired = [] }: ControlState, machines: readonly string[]
 
 function keyOf(operation: Operation): string {
   if (operation.kind === "split") return `${operation.id} ${operation.ticket}`;
+  if (operation.kind === "merge") return `${operation.id} ${operation.ticket} ${operation.stage}`;
   return `${operation.id} ${operation.moves} ${operation.move === undefined ? "planning" : "moving"}`;
 }

@@ -18,11 +18,13 @@ export interface ControlState {
   readonly retired?: readonly string[] | undefined;
   /** The number of voters that each shard should have at least; absent before the first operation. */
   readonly voters?: number | undefined;
+  /** The highest number of shards, existing or configured, that a merge has reduced. `shards` must exceed it to add any. */
+  readonly mergedShards?: number | undefined;
   /** The running operation, or else the last one. */
   readonly operation?: Operation | undefined;
 }
 
-export type Operation = SplitOperation | RebalanceOperation;
+export type Operation = SplitOperation | MergeOperation | RebalanceOperation;
 
 interface OperationBase {
   readonly id: number;
@@ -49,6 +51,24 @@ export interface SplitOperation extends OperationBase {
   readonly attempts: number;
   /** The value of the `shards` setting that has caused the split; absent if an operator has requested it. */
   readonly wantedShards?: number | undefined;
+}
+
+export interface MergeOperation extends OperationBase {
+  readonly kind: "merge";
+  /** The source, with its slots and the peer addresses of its members. */
+  readonly shard: number;
+  readonly first: number;
+  readonly last: number;
+  readonly peers: readonly string[];
+  /** The target, which is the source's lower neighbor. */
+  readonly into: number;
+  /** The number of shards before the merge, or the `shards` setting if that was higher. */
+  readonly shards: number;
+  /** The ticket of the current attempt. */
+  readonly ticket: number;
+  readonly attempts: number;
+  /** "redirecting" lasts from when the target serves the slots until all shards have stored the tombstone. */
+  readonly stage: "copying" | "redirecting" | "erasing";
 }
 
 export interface RebalanceOperation extends OperationBase {

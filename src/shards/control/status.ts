@@ -37,9 +37,9 @@ export async function monotonicStatus(
 }
 
 /** Returns the part of a stored mark that applies to the current operation and move. */
-function markOf({ id, moves }: ShardOperation, stored: string): Mark {
+function markOf({ id, kind, moves }: ShardOperation, stored: string): Mark {
   const mark: Mark | undefined = stored === "" ? undefined : JSON.parse(stored);
-  if (mark?.id !== id) return { id, moves, phase: "joining", percent: 0 };
+  if (mark?.id !== id) return { id, moves, phase: kind === "merge" ? "copying" : "joining", percent: 0 };
   return mark.moves === moves ? mark : { ...mark, moves, phase: "joining" };
 }
 

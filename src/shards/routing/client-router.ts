@@ -188,7 +188,11 @@ export class ClientRouter implements Routing {
     const written = command.sharding.scope === "written" ? this.forwarding?.writtenShards : undefined;
     if (written === undefined || written.size === 0) return this.#direct(command, args);
     return this.#submit(command, args, () =>
-      describe(new WaitJob(command, bytesOf(args), [own.number, ...written]), this.#connection, placement),
+      describe(
+        new WaitJob(command, bytesOf(args), [own.number, ...written], this.#parts.directory),
+        this.#connection,
+        placement,
+      ),
     );
   }
 

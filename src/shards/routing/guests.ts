@@ -1,7 +1,9 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { PeerReply } from "../../peers/requests.ts";
+import { poll } from "../../platform/retry.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { successorOf } from "../../protocol/shard-map.ts";
 import { catchUp } from "../../replica/caller.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import { EXECUTE, type RoutingVerdict, WAIT } from "../../server/connection/routing.ts";
@@ -9,6 +11,7 @@ import type { ShardParts, ShardTask } from "../parts.ts";
 
 /** How long the failure to open a guest session is remembered, for the other commands of the same pipeline. */
 const refusalMs = 250;
+const retryMs = 10;
 
 /** Opens the sessions of other shards here, when a numbered write first needs one. */
 export class Guests implements ShardTask {
@@ -27,7 +30,7 @@ export class Guests implements ShardTask {
     if (command.wrappedCommandAt === undefined) return EXECUTE;
     const { own, server } = this.#parts;
     const id = Number(args.integer(2));
-    const origin = Number.isSafeInteger(id) ? (own.state.shardOfSession(id) ?? own.number) : own.number;
+    const origin = Number.isSafeInteger(id) ? this.#originOf(id) : own.number;
     if (origin === own.number || server.replica.store.hasSession(id)) return EXECUTE;
     const refusal = server.admission.denialOf(connection, command, args) || this.#refusals.get(id)?.error;
     if (refusal !== undefined) return refusal;
@@ -40,6 +43,13 @@ export class Guests implements ShardTask {
   tick(): void {
     const { coarseMs } = this.#parts.server;
     for (const [id, { atMs }] of this.#refusals) if (coarseMs - atMs > refusalMs) this.#refusals.delete(id);
+  }
+
+  /** Returns the shard that has opened a session, or has taken it over in a merge, as far as this shard's log says. */
+  #originOf(id: number): number {
+    const { state, number } = this.#parts.own;
+    const opener = state.shardOfSession(id);
+    return opener === undefined ? number : successorOf(state.ownership.merged, opener);
   }
 
   async #openAndWake(id: number, origin: number): Promise<void> {
@@ -57,22 +67,41 @@ export class Guests implements ShardTask {
 
   /** Resolves with "" if the session is open here, and with NOSESSION if it never will be. */
   async #open(id: number, origin: number): Promise<string> {
-    const { own, directory, server } = this.#parts;
-    const isKnown = (): boolean => directory.map.some(({ shard }) => shard === origin);
+    const { own, server } = this.#parts;
     // Another member may have opened it, and then it does not matter whether its origin still has it.
     await this.#catchUp();
     if (server.replica.store.hasSession(id)) return "";
-    if (!isKnown()) await directory.refresh();
-    const { ttlMs, owner } = isKnown() ? await directory.ask(origin, "session", { id }) : ({} as PeerReply);
+    const options = {
+      timeoutMs: server.settings.writeTimeoutMs,
+      backoff: { minMs: retryMs },
+      finishesAttempt: true,
+    };
+    const reply = await poll(server.clock, options, () => this.#askOrigin(id, origin));
+    if (reply === undefined) throw new KvorumError("CLUSTERDOWN", "that shard is being merged");
+    const { ttlMs, owner } = reply;
     if (typeof ttlMs === "number") await own.call("KVORUM", "SHARD", "GUEST", id, ttlMs, String(owner));
     return server.replica.store.hasSession(id)
       ? ""
       : `NOSESSION session ${id} is unknown or has expired: the write may have been applied before`;
   }
 
+  /** Resolves with undefined while a merge moves the session. */
+  async #askOrigin(id: number, origin: number): Promise<PeerReply | undefined> {
+    const { directory } = this.#parts;
+    const isKnown = (): boolean => directory.map.some(({ shard }) => shard === directory.successorOf(origin));
+    if (!isKnown()) await directory.refresh();
+    const reply: PeerReply = isKnown()
+      ? await directory.ask(directory.successorOf(origin), "session", { id })
+      : {};
+    if (reply.isElsewhere !== true) return reply;
+    await directory.refresh(origin);
+    return undefined;
+  }
+
   async #describe(id: number): Promise<PeerReply> {
     const { store } = this.#parts.server.replica;
     await this.#catchUp();
+    if (this.#originOf(id) !== this.#parts.own.number) return { isElsewhere: true };
     return { ttlMs: store.sessionTtlMs(id), owner: store.users.sessionOwners.find(id) ?? "" };
   }
 

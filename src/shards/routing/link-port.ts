@@ -21,6 +21,7 @@ import {
   positionFrame,
   probeFrame,
   refusalType,
+  unknownSlots,
 } from "./link-protocol.ts";
 import type { Acceptor } from "./pipe.ts";
 import { Placement } from "./placement.ts";
@@ -83,6 +84,8 @@ class LinkPort implements Port, Routing {
   #shard = 0;
   /** The highest slot that the open transaction needs. With a command such as FLUSHALL, its keys do not show it. */
   #transactionSlot = 0;
+  /** The value of `Ownership.lastMerged` when the last command on the whole shard was accepted. */
+  #lastMerged: number | undefined;
   #user: string = defaultUser;
   /** The value of `Gate.freezes` that the sender has acknowledged; -1 after a refusal. */
   #freezes = 0;
@@ -205,6 +208,8 @@ class LinkPort implements Port, Routing {
     const { own, directory } = this.#parts;
     const { first, last, split } = own.state.ownership;
     if (this.#freezes !== this.#gate.freezes) return slotsMoving;
+    if (isShardWide && own.state.phase === "merged") return slotsMoving;
+    if (isShardWide) this.#lastMerged = own.state.ownership.lastMerged;
     if (max >= 0 && (min < first || min > last)) return movedError(directory.map, min);
     // The engine may have the reply to a numbered write from before a split separated its keys.
     if (max > last && !isNumbered) return crossSlot;
@@ -257,8 +262,17 @@ class LinkPort implements Port, Routing {
       connection.state.watched.restore({ db, key: args.copyOf(3), revision });
     } else if (!args.is(1, "slots")) connection.disconnect(`LINK ${args.text(1)} is unknown`);
     else if (connection.isWaiting) return false;
-    else connection.out.integer(this.#parts.own.state.ownership.last);
+    else connection.out.integer(this.#coveredSlot());
     return true;
+  }
+
+  /** Returns the reply to LINK SLOTS. */
+  #coveredSlot(): number {
+    const { state } = this.#parts.own;
+    const { last, lastMerged } = state.ownership;
+    const isMerging =
+      state.phase === "merged" || state.isArriving(last + 1) || lastMerged !== this.#lastMerged;
+    return isMerging ? unknownSlots : last;
   }
 
   #open(connection: Connection, shard: number): boolean {

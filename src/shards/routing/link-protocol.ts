@@ -12,7 +12,7 @@ import type { ClientContext } from "../../server/context.ts";
  *     LINK MULTI slot           no reply; begins a transaction that needs the slots up to this one, and
  *                               unlike MULTI cannot be refused
  *     LINK RESUME               no reply; accepts commands again after a freeze
- *     LINK SLOTS                replies with the shard's last slot, after all earlier replies
+ *     LINK SLOTS                replies with the shard's last slot or `unknownSlots`, after all earlier replies
  *     LINK SESSION ms           opens a session, and replies with its ID, or with 0 if the shard cannot
  *     LINK NEXT id number low   no reply; numbers the next command or transaction, as SESSION ID does
  *     LINK FORGET low           no reply; drops the stored replies below this number
@@ -78,6 +78,9 @@ export function watchedRequest({ db, key, revision }: Watched): Buffer {
 export function multiRequest(lastSlot: number): Buffer {
   return encode(linkCommand, "multi", lastSlot);
 }
+
+/** The reply to LINK SLOTS if a merge may have changed the shard's slots during the preceding command. */
+export const unknownSlots = -1;
 
 export const resumeRequest: Buffer = encode(linkCommand, "resume");
 export const slotsRequest: Buffer = encode(linkCommand, "slots");

@@ -60,7 +60,7 @@ export async function planCluster(options: PlanOptions): Promise<ClusterPlan> {
   if (shards < stored)
     throw new KvorumError(
       "ERR",
-      `${options.directory} holds ${stored} shards, and shards cannot be merged: omit --shards, or choose another --dir`,
+      `${options.directory} holds ${stored} shards: omit --shards and then run kvorum shard merge, or choose another --dir`,
     );
   return { nodes, others, shards, isNew: false };
 }

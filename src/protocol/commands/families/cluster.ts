@@ -124,20 +124,28 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
     name: "shard",
     queuedSince,
     since: "kvorum",
-    summary: "Lists, splits and rebalances the shards of the cluster",
+    summary: "Lists, splits, merges and rebalances the shards of the cluster",
     subcommands: [
       help("SHARD", { queuedSince }),
       {
         ...shardControl,
         name: "cancel",
         arity: 2,
-        summary: "Cancels the split or rebalance in progress, and returns its status",
+        summary: "Cancels the split, merge or rebalance in progress, and returns its status",
       },
       {
         ...shardControl,
         name: "list",
         arity: 2,
         summary: "Returns the slots, size, leader and members of each shard",
+      },
+      {
+        ...shardControl,
+        name: "merge",
+        arity: -2,
+        syntax: "[shard] [FORCE]",
+        summary:
+          "Starts to merge a shard into its lower neighbor, by default the smallest pair, and returns the status",
       },
       {
         ...shardControl,
@@ -158,7 +166,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         ...shardControl,
         name: "status",
         arity: 2,
-        summary: "Returns the progress of the current split or rebalance, or the outcome of the last one",
+        summary: "Returns the progress of the current operation, or the outcome of the last one",
       },
     ],
   },

@@ -11,11 +11,12 @@ import type { ClientContext, LocalHandler } from "../../context.ts";
 import type { Shards } from "../../shards.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
 
-/** SHARD: lists the shards, and controls splits and rebalances. Any member passes them to the leader of shard 0. */
+/** SHARD: lists the shards, and controls splits, merges and rebalances. Any member passes them to the leader of shard 0. */
 export const shardHandlers: Readonly<Record<string, LocalHandler>> = {
   "shard|list": (connection) => reply(connection, list),
   "shard|status": (connection) => reply(connection, (shards) => control(shards, "operation")),
   "shard|split": split,
+  "shard|merge": merge,
   "shard|rebalance": rebalance,
   "shard|cancel": (connection) => reply(connection, cancel),
 };
@@ -56,6 +57,17 @@ function split(connection: ClientContext, args: Arguments): void {
   }
 }
 
+/** SHARD MERGE [shard] [FORCE] */
+function merge(connection: ClientContext, args: Arguments): void {
+  const force = args.is(args.count - 1, "force");
+  const count = args.count - Number(force);
+  const shard = count > 2 ? Number(args.integer(2)) : undefined;
+  const fields = { token: tokenOf(connection), shard, force };
+  if (count > 3) connection.out.error(syntaxError);
+  else if (shard !== undefined && !(shard >= 0)) connection.out.error("ERR Invalid shard");
+  else reply(connection, (shards) => control(shards, "start-merge", fields));
+}
+
 /** SHARD REBALANCE [VOTERS count] [INCLUDE machine [INCLUDE machine ...]] [DRAIN machine [machine ...]] */
 function rebalance(connection: ClientContext, args: Arguments): void {
   const included: string[] = [];
@@ -79,7 +91,8 @@ function rebalance(connection: ClientContext, args: Arguments): void {
 
 async function cancel(shards: Shards): Promise<Value> {
   const operation = await control(shards, "operation");
-  if (operation?.state !== "running") throw new KvorumError("ERR", "no split or rebalance is in progress");
+  if (operation?.state !== "running")
+    throw new KvorumError("ERR", "no split or rebalance is in progress, and no merge");
   return control(shards, "cancel-operation", { id: operation.id });
 }
 
@@ -89,7 +102,7 @@ async function control(
   fields?: PeerReply,
 ): Promise<ShardOperation | undefined> {
   const { operation } = await shards.ask(homeShard, action, fields).catch((error: Error) => {
-    if (!/unknown question/.test(error.message)) throw error;
+    if (!/unknown (question|action)/.test(error.message)) throw error;
     throw new KvorumError(
       "ERR",
       "the leader runs an older release of kvorum: upgrade all members, then try again",
