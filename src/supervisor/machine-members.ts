@@ -18,8 +18,8 @@ export interface MachineOptions {
   readonly logger: Pick<Logger, "info" | "error">;
   /** The policy for the member of shard 0. The other members are always restarted. */
   readonly homeRestart: RestartPolicy;
-  /** Whether a retired machine joins shard 0 again, because --rejoin-marker shows that its pod is new. */
-  readonly rejoins?: boolean;
+  /** The path of --rejoin-marker. While that file is missing, a retired machine joins shard 0 again at its start. */
+  readonly rejoinMarker?: string | undefined;
   /** Called when a member has become ready or has exited. */
   readonly onChange?: () => void;
 }

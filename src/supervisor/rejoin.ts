@@ -1,8 +1,14 @@
 import { basename, dirname } from "node:path";
+import { listIfExists } from "../log/file-helpers.ts";
 import type { Node } from "../node/node.ts";
+import type { Disk } from "../platform/disk/disk.ts";
 import type { Platform } from "../platform/platform.ts";
 import { eraseNode, resumeErasure, touch } from "./erase.ts";
 import { waitWhileRunning } from "./markers.ts";
+
+export async function hasMarker(disk: Disk, marker: string): Promise<boolean> {
+  return (await listIfExists(disk, dirname(marker))).includes(basename(marker));
+}
 
 /**
  * Implements --rejoin-marker, which lets a removed member join its cluster again with an empty directory. It is
@@ -26,9 +32,7 @@ export class Rejoin {
   /** Completes an interrupted erasure. Call it before the node starts. */
   async prepare(): Promise<void> {
     await this.#platform.disk.makeDirectory(dirname(this.#marker));
-    this.#hasHadLeader = (await this.#platform.disk.list(dirname(this.#marker))).includes(
-      basename(this.#marker),
-    );
+    this.#hasHadLeader = await hasMarker(this.#platform.disk, this.#marker);
     await resumeErasure(this.#platform.disk, this.#directory);
   }
 

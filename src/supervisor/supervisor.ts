@@ -10,6 +10,7 @@ import {
 import { ControllerLink } from "./controller-link.ts";
 import { MachineFiles, type StoredMember } from "./machine-files.ts";
 import { MachineMembers, type MachineOptions } from "./machine-members.ts";
+import { hasMarker } from "./rejoin.ts";
 
 /** The delay before a failed report is repeated: at first, and after `quietMs`. */
 const retryMs = 250;
@@ -67,7 +68,7 @@ export class MachineSupervisor {
 
   /** Starts the members that the machine already has, or the first member of a new cluster. */
   async start(): Promise<void> {
-    const { config } = this.#options;
+    const { config, platform, rejoinMarker } = this.#options;
     const { members } = this;
     if (config.memory) {
       Object.assign(members, { isNew: true, expected: config.sharding!.shards });
@@ -82,7 +83,8 @@ export class MachineSupervisor {
     this.awaitsAssignments = shards.length === 0;
     members.isNew = shards.length === 0 && this.#storedSeeds.length === 0;
     // A machine that knows its cluster waits for assignments. Retired founders would otherwise found a second one.
-    const mayBootstrap = this.#storedSeeds.length === 0 || this.#options.rejoins === true;
+    const mayBootstrap =
+      this.#storedSeeds.length === 0 || (rejoinMarker && !(await hasMarker(platform.disk, rejoinMarker)));
     // Without --cluster, an empty directory becomes a cluster of its own.
     const founds =
       config.place.join === undefined && (members.isNew || (mayBootstrap && config.place.listed.size > 1));

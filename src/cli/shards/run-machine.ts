@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { formatAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
 import { removeIfExists } from "../../log/file-helpers.ts";
@@ -65,7 +64,7 @@ export async function runMachine(
         output.write(isRaw ? `${line}\n` : `${id} ${textOfLine(line, process.stderr)}\n`),
     }),
     homeRestart: "always",
-    rejoins: Boolean(rejoinMarker) && !existsSync(rejoinMarker!),
+    rejoinMarker,
     containerBytes: containerBytesOf(config.server, systemProcess),
     onChange: check,
   });
