@@ -11,7 +11,7 @@ import type { HostedNode } from "./hosted-node.ts";
 
 /** An operation to start, and whether to cancel it at a random point, which may be too late. */
 export interface Order {
-  readonly kind: "split" | "rebalance" | "drain";
+  readonly kind: "split" | "merge" | "rebalance" | "drain";
   readonly cancels: boolean;
   /** The machine to drain; by default a random one that has members. */
   readonly machine?: string;
@@ -20,7 +20,7 @@ export interface Order {
 type Status = Pick<
   ShardOperation,
   "id" | "shard" | "state" | "phase" | "error" | "moves" | "drained" | "kind" | "percent"
->;
+> & { readonly new_shard: number };
 
 /** Every kind of order, in a sequence in which each has something to do. Further ones are random. */
 const firstOrders: readonly Order[] = [
@@ -30,6 +30,9 @@ const firstOrders: readonly Order[] = [
   { kind: "rebalance", cancels: false },
   { kind: "drain", cancels: true },
   { kind: "drain", cancels: false },
+  { kind: "merge", cancels: true },
+  { kind: "merge", cancels: false },
+  { kind: "split", cancels: false },
 ];
 const pollMs = 40;
 const phaseOrder = ["joining", "copying", "switching", "removing", "canceling", ""];
@@ -51,6 +54,7 @@ export class Administrator extends RedisClient {
   readonly #parts: AdministratorParts;
   readonly #spares: Host[];
   #executed = 0;
+  #highestShard = 0;
   #lastStatus: Status | undefined;
 
   constructor(parts: AdministratorParts) {
@@ -73,24 +77,26 @@ export class Administrator extends RedisClient {
   async execute(order: Order): Promise<Status> {
     const { random } = this;
     const { world, reached } = this.#parts;
+    if (order.kind === "merge" && (await this.#countShards()) === 1) await this.execute(firstOrders[0]!);
     const before = await this.#until((status) => status?.state !== "running");
-    if (order.kind !== "split" && this.#spares.length > 0) {
+    if ((order.kind === "rebalance" || order.kind === "drain") && this.#spares.length > 0) {
       const spares = this.#spares.splice(0);
       for (const { machine } of spares) machine.start();
       while (spares.some(({ machine }) => !machine.disk.peek("/data/machine.json"))) await this.pause(pollMs);
     }
     do {
-      const words = this.#wordsOf(order);
+      const words = this.#wordsOf(order, await this.#countShards());
       await this.#send(words);
       world.trace.note(`SHARD ${words.join(" ")}: ${this.lastReply}`);
       await this.pause(pollMs);
     } while ((await this.#until(() => true))?.id === before?.id);
     if (order.cancels) {
-      const phases = ["joining", "copying", "switching"].slice(random.below(3));
+      const phases = ["joining", "copying", "switching", "removing"].slice(random.below(3));
       const seen = await this.#until(
         (status) => status?.state !== "running" || (status.shard >= 0 && phases.includes(status.phase)),
       );
-      await this.pause(random.below(random.pick([20, 500])));
+      // A merge of so few keys is brief.
+      if (order.kind !== "merge") await this.pause(random.below(random.pick([20, 500])));
       this.#parts.onCancel(seen?.shard);
       await this.#send(["CANCEL"]);
       world.trace.note(`SHARD CANCEL: ${this.lastReply}`);
@@ -99,7 +105,7 @@ export class Administrator extends RedisClient {
       (one) => one !== undefined && one.id !== before?.id && one.state !== "running",
     ))!;
     const { kind, state, moves, drained } = status;
-    if (kind === "split" || state !== "done" || moves > 0)
+    if (kind !== "rebalance" || state !== "done" || moves > 0)
       reached.count(`${drained ? "drain" : kind} ${state}`);
     return status;
   }
@@ -117,10 +123,19 @@ export class Administrator extends RedisClient {
       }
   }
 
-  #wordsOf({ kind, machine }: Order): string[] {
+  async #countShards(): Promise<number> {
+    for (; ; await this.pause(pollMs)) {
+      const reply = await this.#send(["LIST"]);
+      if (Array.isArray(reply)) return reply.length;
+    }
+  }
+
+  #wordsOf({ kind, machine }: Order, shards: number): string[] {
     const { nodes, plan } = this.#parts;
-    const movable = nodes.filter(({ shard, identity }) => shard > 0 && identity?.group !== undefined);
-    if (kind === "split" && movable.every(({ shard }) => shard < plan.shards - 1)) return ["SPLIT"];
+    // Shard numbers are not reused, and a delayed request may start one more split.
+    const hasNumber = nodes.some(({ shard }) => shard === this.#highestShard + 2);
+    if (kind === "split" && shards < plan.shards && hasNumber) return ["SPLIT"];
+    if (kind === "merge" && shards > 1) return ["MERGE"];
     const used = nodes.filter(({ identity }) => identity !== undefined);
     const drained = kind === "drain" ? (machine ?? this.random.pick(used).host.id) : undefined;
     const others = nodes.filter(
@@ -144,6 +159,7 @@ export class Administrator extends RedisClient {
           `The status went back from ${JSON.stringify(this.#lastStatus)} to ${JSON.stringify(status)}.`,
         );
       this.#lastStatus = status;
+      this.#highestShard = Math.max(this.#highestShard, status?.new_shard ?? 0);
       if (isWanted(status)) return status;
     }
   }

@@ -4,8 +4,9 @@ import { type Checker, type Violation, Violations } from "../../checkers/checker
 import type { HostedNode } from "./hosted-node.ts";
 
 /**
- * Invariant 37: a directory is erased only after its shard has committed the removal of its member, or its split was
- * canceled. No member founds a second cluster. The evidence is what the members have applied, not what they report.
+ * Invariant 37: a directory is erased only after its shard has committed the removal of its member, its split was canceled,
+ * or another shard has adopted its slots. No member founds a second cluster.
+ * The evidence is what the members have applied, not what they report.
  */
 export class Directories implements Checker {
   readonly name = "directories";
@@ -13,6 +14,7 @@ export class Directories implements Checker {
   /** The newest applied membership of each Raft group, by the ticket of the split that created it. */
   readonly #memberships = new Map<number, Member["placed"]>();
   readonly #canceled = new Set<number>();
+  readonly #merged = new Set<number | undefined>();
   readonly #seenIndexes = new WeakMap<Member, number>();
   #cluster: string | undefined;
 
@@ -22,6 +24,7 @@ export class Directories implements Checker {
     if (member === undefined) return;
     const { ownership, locations } = member.store.shard;
     const { ticket, lastTicket, split } = ownership;
+    this.#merged.add(ownership.lastMerged);
     const hasEnded = lastTicket !== ticket && lastTicket !== split?.ticket;
     if (hasEnded && locations.every((known) => known.ticket !== lastTicket)) this.#canceled.add(lastTicket);
     const { placed } = member;
@@ -34,8 +37,15 @@ export class Directories implements Checker {
   }
 
   /** Checks a directory whose files a supervisor is deleting. Returns why that is allowed. */
-  erasing({ id, identity, host, directory }: HostedNode): "canceled copy" | "removed member" | undefined {
+  erasing({
+    id,
+    identity,
+    host,
+    directory,
+    shard,
+  }: HostedNode): "canceled copy" | "merged member" | "removed member" | undefined {
     if (identity === undefined) return undefined;
+    if (this.#merged.has(shard)) return "merged member";
     const { group = 0, joinedAt = 0, incarnation } = identity;
     const { index = -1, configuration } = this.#memberships.get(group) ?? {};
     const own = configuration?.members

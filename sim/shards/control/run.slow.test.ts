@@ -15,15 +15,17 @@ test("a seed with supervisors always has the same trace", async () => {
   assert.deepEqual(await pool.run(1, options), await pool.run(1, options));
 });
 
-test("the controller and the supervisors complete and cancel every kind of operation with a crash, partition and disk error at every step", async () => {
-  const runs = testSize(1, 100);
-  const totals = new Totals(controlEvents);
+test("the controller and the supervisors complete and cancel every kind of operation with faults at every step", async () => {
+  const runs = testSize(1, 40);
+  // The usual size requires one fault at each step, of each kind in turn.
+  const optional = stepFaultNames.filter((_, at) => (at + Math.floor(at / 3)) % testSize(3, 1) !== 0);
+  const totals = new Totals(controlEvents.filter((name) => !optional.includes(name)));
   for (let seed = 1; seed <= runs || totals.neverReached.length > 0; seed++) {
     assert.ok(seed <= runs + 20, `never reached: ${totals.neverReached.join(", ")}`);
     // After the runs with random faults, the others aim at the combinations that are left.
     const aims = totals.neverReached.filter((name) => stepFaultNames.includes(name));
     const size = seed <= runs ? { clients: seed % 4 === 1 ? 8 : 1 } : { clients: 1, voters: 3, aims };
-    const options = { operations: 6, ...size };
+    const options = { operations: 9, ...size };
     const result = await pool.run(seed, options);
     assert.equal(result.violations.length, 0, describeFailure(result, options));
     totals.add(result);

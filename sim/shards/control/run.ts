@@ -23,8 +23,8 @@ import { OperationSteps } from "./steps.ts";
 
 /** What a series of runs must reach. */
 export const controlEvents: readonly string[] = [
-  ...["split", "rebalance", "drain"].flatMap((kind) => [`${kind} done`, `${kind} canceled`]),
-  ...["canceled copy erased", "removed member erased", "dead machine drained"],
+  ...["split", "merge", "rebalance", "drain"].flatMap((kind) => [`${kind} done`, `${kind} canceled`]),
+  ...["canceled copy erased", "removed member erased", "merged member erased", "dead machine drained"],
   ...stepFaultNames,
 ];
 
@@ -67,9 +67,8 @@ export class ControlRun extends NodesRun {
       (id, at) =>
         new Host(id, { ...flags, ...(at < plan.members ? { cluster } : { join: "n1:17000" }) }, hostParts),
     );
-    // A delayed request may start one split more than the administrator has planned.
     this.nodes = this.#hosts.flatMap((host) =>
-      Array.from({ length: plan.shards + 1 }, (_, shard) => new HostedNode(host, shard)),
+      Array.from({ length: plan.shards + 2 }, (_, shard) => new HostedNode(host, shard)),
     );
     this.#kinds = hostFaults.filter((kind) => options.faults?.includes(kind) ?? true);
     this.#faults = new HostFaults(world, sockets, this.#hosts, this.#kinds);
@@ -174,11 +173,11 @@ export class ControlRun extends NodesRun {
 
   async #audit(): Promise<void> {
     const shards = this.#shards;
-    for (const members of shards)
+    for (const members of Object.values(shards))
       if (members.length < Math.max(this.plan.faults.aims.length > 0 ? 1 : 3, this.plan.members))
         this.violations.add(`Shard ${members[0]!.shard} has only ${members.length} voters.`);
     this.observer.settled(
-      shards.map(([node]) => node!.ownership!.first),
+      Array.from(shards, (members) => members?.[0]!.ownership!.first ?? -1),
       permanentKeys,
       [...workloadKeys, ...queueKeys],
     );
@@ -187,7 +186,7 @@ export class ControlRun extends NodesRun {
     await this.expect(() => (this.#auditor.isDone ? "" : "a key cannot be read"));
   }
 
-  /** The members that the supervisors run, by shard. */
+  /** The members that the supervisors run, by shard. A merged shard leaves a hole. */
   get #shards(): HostedNode[][] {
     const shards: HostedNode[][] = [];
     for (const node of this.nodes)
@@ -198,8 +197,10 @@ export class ControlRun extends NodesRun {
   /** Waits until exactly the voters of each shard have a process and data. */
   #settle(): Promise<boolean> {
     return this.expect(() => {
-      const unsettled = this.#shards.findIndex((members = []) => !isSettled(members));
+      const unsettled = this.#shards.findIndex((members) => members !== undefined && !isSettled(members));
       if (unsettled >= 0) return `shard ${unsettled} does not settle`;
+      const merging = this.nodes.find(({ ownership }) => ownership?.exporting ?? ownership?.importing);
+      if (merging !== undefined) return `${merging.id} remains in a merge`;
       const left = this.nodes.find((node) => !node.isInCluster && node.identity !== undefined);
       return left === undefined ? "" : `the directory of ${left.id} is not erased`;
     });

@@ -1,11 +1,25 @@
 import type { ShardView } from "../../../src/engine/state/shard/shard-state.ts";
 import type { Member } from "../../../src/replica/member.ts";
-import type { ControlState, Operation } from "../../../src/shards/control/state.ts";
+import type { ControlState, MergeOperation, Operation } from "../../../src/shards/control/state.ts";
 import type { HostedNode } from "./hosted-node.ts";
 
 const moveSteps = ["plan", "join", "promotion", "removal", "erasure"];
 const stepsByKind = {
   split: ["start", "join", "prepare", "freeze", "fork", "release", "adopt", "undo", "end"],
+  merge: [
+    "start",
+    "export",
+    "import",
+    "prepare",
+    "freeze",
+    "ready",
+    "release",
+    "adopt",
+    "redirect",
+    "erasure",
+    "undo",
+    "end",
+  ],
   rebalance: ["start", ...moveSteps, "undo", "end"],
   drain: ["start", ...moveSteps, "undo", "end"],
   "shard 0 drain": moveSteps,
@@ -41,12 +55,17 @@ export class OperationSteps {
     if (node.shard === node.ownership!.shard) this.#lookAtMembers(node, member.placed);
     const operation = this.#operation;
     if (operation?.state !== "running" || operation.kind === "rebalance") return;
-    const step = splitStepOf(member.store.shard, operation.ticket);
+    const step =
+      operation.kind === "merge"
+        ? mergeStepOf(member.store.shard, operation)
+        : splitStepOf(member.store.shard, operation.ticket);
     this.#reach(`${operation.kind} ${step}`, operation.ticket, node);
   }
 
   /** Must be called when a supervisor deletes a file of a member. */
   erasing(node: HostedNode): void {
+    if (this.#operation?.kind === "merge" && this.#operation.shard === node.shard)
+      this.#reach("merge erasure", node.id, node);
     const kind = this.#removedBy.get(node.id);
     if (this.#removedBy.delete(node.id)) this.#reach(`${kind} erasure`, node.id, node);
   }
@@ -61,6 +80,8 @@ export class OperationSteps {
     this.#operation = operation;
     const step = operation.state !== "running" ? "end" : operation.ending ? "undo" : "start";
     this.#reach(`${kindOf(operation)} ${step}`, "", node);
+    if (operation.kind === "merge" && operation.stage === "redirecting")
+      this.#reach("merge redirect", "", node);
     if (operation.kind === "rebalance" && operation.move !== undefined)
       this.#reach(`${kindOf(operation, operation.move.shard)} plan`, operation.moves, node);
   }
@@ -96,6 +117,15 @@ export class OperationSteps {
 function kindOf(operation: Operation, shard?: number): string {
   if (operation.kind !== "rebalance" || operation.drained.length === 0) return operation.kind;
   return shard === 0 && operation.move?.from !== undefined ? "shard 0 drain" : "drain";
+}
+
+function mergeStepOf({ ownership, phase }: ShardView, { ticket, shard }: MergeOperation): string | undefined {
+  const { exporting, importing, split, lastMerged } = ownership;
+  if (lastMerged === shard) return "adopt";
+  if (importing?.ticket === ticket) return importing.status === "ready" ? "ready" : "import";
+  if (exporting?.ticket !== ticket) return undefined;
+  if (split !== undefined) return split.founders ? "freeze" : "prepare";
+  return phase === "merged" ? "release" : "export";
 }
 
 function splitStepOf({ ownership, locations }: ShardView, ticket: number): string | undefined {
