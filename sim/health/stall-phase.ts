@@ -118,8 +118,7 @@ export class StallPhase {
   /** Sends commands on several connections, without waiting for replies. Resolves when all are answered. */
   async #sendTraffic(node: ShardNode, key: string, stall: Stall, stuck: readonly ShardNode[]): Promise<void> {
     const random = this.#random;
-    // A forwarded command has one timeout to find a member of its shard, and one at that member.
-    const timeoutMs = Number(this.#parts.flags["write-timeout"]) * (node.shard === stuck[0]!.shard ? 1 : 2);
+    const timeoutMs = Number(this.#parts.flags["write-timeout"]);
     while (node.member === undefined) await this.#pause(sampleMs);
     const connections = Array.from({ length: 4 }, () => this.#connect(node));
     const replies: Promise<void>[] = [];

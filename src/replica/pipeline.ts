@@ -309,7 +309,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   }
 
   async #close(): Promise<void> {
-    if (this.#isOpen && !this.queue.isIdle) {
+    // A failed member never applies the disconnects that it has queued since.
+    if (this.#isOpen && !this.queue.isIdle && !this.#condition.hasFailed) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });

@@ -132,7 +132,9 @@ export class ClientRouter implements Routing {
     const isQueued = state.transaction !== undefined && place.transaction === undefined;
     if (place.isAnywhere && !this.#repeats(place))
       return isQueued ? EXECUTE : this.#routeKeyless(command, args);
-    if (!own.isCurrent) return this.#parts.gate.hold(this.#connection);
+    // During the handover of a merge, source and target would redirect to each other.
+    if (!own.isCurrent || (redirects && own.state.isArriving(place.max)))
+      return this.#parts.gate.hold(this.#connection);
     const refusal = redirects ? clusterRefusal(this.#parts, place.span, place.isNumbered) : undefined;
     if (refusal !== undefined) return this.#refuse(command, args, refusal);
     if (isQueued) return EXECUTE;

@@ -58,7 +58,8 @@ export class Gate implements ShardTask {
     const isLeaderless = own.state.isSharded && !own.leads && own.leaderPeer === undefined;
     this.#leaderlessSinceMs = isLeaderless ? (this.#leaderlessSinceMs ?? server.coarseMs) : undefined;
     if (this.#held.size === 0) return;
-    const isOpen = own.isCurrent && own.state.phase !== "frozen";
+    const { phase, ownership } = own.state;
+    const isOpen = own.isCurrent && phase !== "frozen" && !own.state.isArriving(ownership.last + 1);
     for (const connection of this.#held.keys()) {
       if (isOpen || connection.isGone) this.#held.delete(connection);
       connection.drain();

@@ -210,6 +210,7 @@ class LinkPort implements Port, Routing {
     if (this.#freezes !== this.#gate.freezes) return slotsMoving;
     if (isShardWide && own.state.phase === "merged") return slotsMoving;
     if (isShardWide) this.#lastMerged = own.state.ownership.lastMerged;
+    if (min >= first && own.state.isArriving(max)) return this.#gate.hold(connection);
     if (max >= 0 && (min < first || min > last)) return movedError(directory.map, min);
     // The engine may have the reply to a numbered write from before a split separated its keys.
     if (max > last && !isNumbered) return crossSlot;
@@ -239,8 +240,11 @@ class LinkPort implements Port, Routing {
     if (args.is(1, "next")) this.#numbering.number(connection, args);
     else if (args.is(1, "forget")) this.#numbering.forget(connection, Number(args.text(2)));
     else if (args.is(1, "session")) return this.#numbering.open(connection, args);
-    else if (args.is(1, "seal")) return this.#numbering.seal(connection, args);
-    else return this.#configure(connection, args);
+    else if (args.is(1, "seal")) {
+      // LINK SLOTS follows, and the sender limits its reply to the slots that the lost link covered.
+      this.#lastMerged = this.#parts.own.state.ownership.lastMerged;
+      return this.#numbering.seal(connection, args);
+    } else return this.#configure(connection, args);
     return true;
   }
 
