@@ -36,12 +36,13 @@ export function becomeMemoryShard(
   const text = JSON.stringify(locations);
   void call(replica, ["KVORUM", "SHARD", "ASSIGN", shard, Buffer.from(text)]);
   const cluster = createHash("sha256").update(text).digest("hex").slice(0, 32);
-  const { client, peer, http } = nodes[shard]!;
+  const { client, peer, http, clusterClient: planned } = nodes[shard]!;
   const incarnation = parts.random.bytes(8).toString("hex");
   const self = { cluster, id, incarnation, boot: 1, client, peer, ...(http && { http }) };
   const describe = (): typeof self => {
     const address = parts.clusterClient();
-    return { ...self, ...(address && { clusterClient: formatAddress(address) }) };
+    const clusterClient = address === undefined ? planned : formatAddress(address);
+    return { ...self, ...(clusterClient && { clusterClient }) };
   };
   const network = new PeerNetwork(describe, {
     ...parts,

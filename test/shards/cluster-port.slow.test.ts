@@ -9,6 +9,7 @@ import { KvClient } from "../../src/client/index.ts";
 import { clusterClientPortFor } from "../../src/peers/about.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
+import type { ShardOperation } from "../../src/protocol/shard-operation.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { callAt } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -146,6 +147,58 @@ test("cluster clients see no error when a leader stops", async () => {
   await using cluster = await ShardedCluster.start(3, supervised);
   await cluster.split();
   await underLoad(cluster, async () => cluster.nodes.get(await cluster.leaderOf(1))!.stop());
+});
+
+async function merge(cluster: ShardedCluster, shard: number): Promise<void> {
+  const shards = cluster.nodes.get("n1")!.shards!;
+  await shards.ask(0, "start-merge", { token: `merge-${shard}`, shard });
+  await until(async () => {
+    const { state, error } = (await shards.ask(0, "operation")).operation as ShardOperation;
+    assert.notEqual(state, "failed", error);
+    return state === "done";
+  }, 20);
+}
+
+test("cluster clients see no error when a shard is merged away", async () => {
+  await using cluster = await ShardedCluster.start(1, supervised);
+  await cluster.split();
+  const [blocked, subscriber] = [await connect(cluster, "n1.1"), await connect(cluster, "n1.1")];
+  await subscriber.call("SSUBSCRIBE", high);
+  const popped = blocked.call("BLPOP", high, 20);
+  await underLoad(cluster, async () => {
+    await merge(cluster, 1);
+    assert.match(errorOf(await popped), /^MOVED \d+ \S+:(12555|7000)$/);
+    assert.deepEqual(await subscriber.reply(), ["sunsubscribe", high, 0]);
+    assert.equal((await masterPorts(blocked)).length, 1);
+    assert.equal(await blocked.call("DBSIZE"), 0);
+    assert.equal(await blocked.call("SCRIPT", "FLUSH"), "OK");
+    await cluster.nodes.get("n1.1")!.stop();
+  });
+  assert.deepEqual(await masterPorts(await cluster.client("n1")), [7_000]);
+});
+
+test("redirect moved: a KvClient that has missed a merge finds each key", async () => {
+  await using cluster = await ShardedCluster.start(1, { redirect: "moved" });
+  await cluster.split();
+  const create = (id: string): KvClient =>
+    new KvClient(formatAddress(cluster.addressOf(id)), { timeout: 30_000, refreshInterval: 3_600_000 });
+  await using writer = create("n1.1");
+  await using scanner = create("n1");
+  await using counter = create("n1");
+  const keys = keysInSlots(0, 16_383, 200);
+  await Promise.all([counter.connect(), ...keys.map((key) => writer.set(key, "1"))]);
+  const found = new Set<string>();
+  let isMerged = false;
+  for await (const key of scanner.scan({ count: 10 })) {
+    if (found.add(key).size < 130 || isMerged) continue;
+    isMerged = true;
+    await merge(cluster, 1);
+    assert.equal(await counter.call("DBSIZE"), keys.length);
+    await cluster.kill("n1.1");
+  }
+  assert.deepEqual(found, new Set(keys));
+  assert.deepEqual([await writer.increment(high), await writer.increment(low)], [2, 2]);
+  assert.deepEqual(writer.nodes, [formatAddress(cluster.addressOf("n1"))]);
 });
 
 test("an idle KvClient learns of the member that replaces its only seed", async () => {

@@ -93,8 +93,8 @@ export class ClusterClients {
           state.hasClusterSemantics &&
           clock.monotonicMs() - state.lastActiveMs < limits.clusterClientsQuietMs,
       );
-    const { isSharded, ownership } = replica.store.shard;
-    if (!isSharded || (replica.leads && ownership.last >= ownership.first)) return;
+    const { isSharded, phase } = replica.store.shard;
+    if ((!isSharded && this.address === undefined) || (replica.leads && phase !== "merged")) return;
     while (clock.monotonicMs() < endMs && isInUse()) await pause(clock, pollMs);
   }
 

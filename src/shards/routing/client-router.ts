@@ -107,7 +107,9 @@ export class ClientRouter implements Routing {
   depart(): boolean {
     const { own, server, directory } = this.#parts;
     const args = this.#blocked?.args;
-    if (args === undefined || !this.#isRedirected || !own.state.isSharded) return false;
+    const { port } = this.#connection.state;
+    if (!this.#isRedirected || !(own.state.isSharded || port.isForClusterClients)) return false;
+    if (args === undefined) return this.forwarding?.redirectBlocked() === true;
     if (own.leads || own.leaderPeer === undefined) return false;
     // The cached map may still name this member as the leader.
     void directory.refresh(own.number);
@@ -165,6 +167,9 @@ export class ClientRouter implements Routing {
             args,
             `${crossSlot}: a command in the transaction needs all shards, so send it on its own`,
           );
+    // A cluster client still takes this member for a master, so the shard that has its slots executes the command.
+    if (place.isShardWide && place.command.isLogged && own.state.phase === "merged" && bound === undefined)
+      return this.#forward(command, args, { min: first, max: first });
     const repeats = this.#repeats(place);
     if (repeats && bound !== undefined)
       return `ERR '${bound.fullName}' cannot be part of a transaction that needs all shards: send it on its own`;

@@ -6,9 +6,11 @@ import type { ShardInfo } from "../../protocol/shard-map.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import type { Forwarding } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
+import { BlockingJob } from "./jobs/blocking.ts";
 import type { Job } from "./jobs/job.ts";
 import { Lane, type LaneOwner } from "./lane.ts";
 import type { Links } from "./links.ts";
+import { movedForCluster } from "./redirection.ts";
 import { errorOf, isError } from "./reply-frames.ts";
 
 /** The memory of the objects of one job. */
@@ -56,6 +58,7 @@ export class Forwarder implements Forwarding, LaneOwner {
   /** When the client's next command first had to wait, and when an earlier one last failed since then (or 0). */
   #held: { readonly sinceMs: number; failedMs: number } | undefined;
   #hasLeft = false;
+  #isUnblocking = false;
 
   constructor(parts: ShardParts, links: Links, connection: Connection) {
     this.#parts = parts;
@@ -121,6 +124,18 @@ export class Forwarder implements Forwarding, LaneOwner {
       ({ message }: Error) =>
         `CLUSTERDOWN the shard at which the client is blocked did not reply: ${message}`,
     );
+  }
+
+  /** Ends a blocked command with MOVED, because this member departs. Returns false if there is none. */
+  redirectBlocked(): boolean {
+    const job = this.#jobs.peek();
+    if (!(job instanceof BlockingJob)) return false;
+    if (this.#isUnblocking) return true;
+    this.#isUnblocking = true;
+    void this.unblock(true).then(() => {
+      this.#isUnblocking = false;
+    });
+    return true;
   }
 
   leave(): void {
@@ -215,7 +230,7 @@ export class Forwarder implements Forwarding, LaneOwner {
       this.#retries = 0;
       if (this.#held !== undefined && isUnavailable(job.reply))
         this.#held.failedMs = this.#parts.server.coarseMs;
-      if (!connection.isGone) this.#answer(job, job.reply);
+      if (!connection.isGone) this.#answer(job, job.mayBlock ? this.#redirected(job, job.reply) : job.reply);
     }
     if (!this.isFull) connection.drain();
   }
@@ -227,6 +242,18 @@ export class Forwarder implements Forwarding, LaneOwner {
     else if (!(mayBlock && this.#hasLeft)) connection.out.countedError(errorOf(reply));
     if (trackedRead !== undefined) this.#parts.server.tracking.endForwarded(trackedRead);
     connection.answered();
+  }
+
+  /** Returns MOVED in place of the reply to a command that `redirectBlocked` has ended. */
+  #redirected(job: Job, reply: Buffer): Buffer {
+    const isLeaving =
+      this.#connection.state.hasClusterSemantics && this.#parts.server.clusterClients.isLeaving;
+    return isLeaving &&
+      job instanceof BlockingJob &&
+      isError(reply) &&
+      errorOf(reply).startsWith("UNBLOCKED ")
+      ? Buffer.from(`-${movedForCluster(this.#parts, job.min)}\r\n`)
+      : reply;
   }
 
   /** The first retry is immediate, because a shard holds commands until its split is decided. */

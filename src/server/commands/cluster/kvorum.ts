@@ -161,6 +161,7 @@ function status({ out, server, state: client }: ClientContext, args: Arguments):
       // JSON, in the format of `ShardInfo`.
       ["shards", JSON.stringify(server.shards?.map ?? [])],
     );
+  if (ownership.merged !== undefined) fields.push(["merged", Object.keys(ownership.merged).join()]);
   if (server.settings.redirect === "moved") fields.push(["redirect", "moved"]);
   if (server.settings.shards > 0) fields.push(["notify", Number(client.followsTopology)]);
   if (client.port.isForClusterClients) fields.push(["plain_port", (server.settings.announce || server).port]);

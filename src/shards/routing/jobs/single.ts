@@ -13,13 +13,13 @@ export class SingleJob extends Job implements Part {
   shard = 0;
   request: Buffer;
   skipped = 0;
-  readonly #min: number;
+  readonly min: number;
   readonly #max: number;
   #result: Buffer | undefined;
 
   constructor({ min, max }: Slots, request: Buffer) {
     super();
-    this.#min = min;
+    this.min = min;
     this.#max = max;
     if (min === max) this.slot = min;
     this.request = request;
@@ -27,7 +27,7 @@ export class SingleJob extends Job implements Part {
   }
 
   plan(map: readonly ShardInfo[]): Part[] {
-    const { shard, last } = ownerOf(map, this.#min)!;
+    const { shard, last } = ownerOf(map, this.min)!;
     this.shard = shard;
     if (this.#max <= last) return [this];
     this.fail(crossSlot);
@@ -36,7 +36,7 @@ export class SingleJob extends Job implements Part {
 
   /** CROSSSLOT is final for a command that was routed by one slot, as a numbered write is. */
   override retriesAfter(refusal: string): boolean {
-    return refusal !== crossSlot || this.#min < this.#max;
+    return refusal !== crossSlot || this.min < this.#max;
   }
 
   accept(reply: Buffer): void {
