@@ -42,6 +42,33 @@ test("a plain kvorum cluster can be split, grows with --shards, and finds its sh
   assert.equal((await runKvorum(["get", "foo", "-c", `127.0.0.1:${basePort + 1}`])).stdout, "kept\n");
 });
 
+test("a restart with the same --shards does not undo a merge, and the directory passes kvorum check", async () => {
+  using folder = new TemporaryFolder();
+  const args = [
+    "cluster",
+    "--nodes",
+    "1",
+    "--dir",
+    folder.path,
+    "--base-port",
+    String(basePort),
+    "--shards",
+    "2",
+  ];
+  {
+    const sharded = startKvorum(args);
+    await using _ = stopping(sharded);
+    await sharded.sees(/Ctrl-C/);
+    const { code, stderr } = await runKvorum(["shard", "merge", "-c", `127.0.0.1:${basePort + 1}`]);
+    assert.equal(code, 0, stderr);
+  }
+  const { code, stdout } = await runKvorum(["check", join(folder.path, "n1")]);
+  assert.equal(code, 0, stdout);
+  const restarted = startKvorum(args);
+  await using _ = stopping(restarted);
+  assert.match(await restarted.sees(/Ctrl-C/), /a single-node cluster is ready/);
+});
+
 test("kvorum cluster --shards reports a refused split and prints its banner", async () => {
   using folder = new TemporaryFolder();
   const args = ["cluster", "--nodes", "1", "--dir", folder.path, "--base-port", String(basePort)];

@@ -7,23 +7,12 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { CounterLoad } from "./counter-load.ts";
 
-test("a merge can be canceled, survives its controller, and leaves an unsplit cluster that can be split again", async () => {
+test("a merge survives its controller, and leaves an unsplit cluster that can be split again", async () => {
   await using cluster = await ShardedProcesses.start({ shards: 2 });
   await using load = new CounterLoad(cluster.founders.map((id) => cluster.addressOf(id)));
   const hasSource = (id: string): boolean =>
     existsSync(join(cluster.directoryOf(id), "shard-1", "identity.json"));
-  const connect = (): Promise<RawClient> =>
-    RawClient.connect(cluster.addressOf().port, cluster.addressOf().host);
   await load.check();
-  {
-    using client = await connect();
-    await client.pipeline([
-      ["SHARD", "MERGE"],
-      ["SHARD", "CANCEL"],
-    ]);
-    await cluster.untilServing(2);
-    assert.equal((await cluster.control("STATUS"))?.state, "canceled");
-  }
 
   const controller = await cluster.leaderOf(0);
   assert.equal((await cluster.control("MERGE", "1"))?.phase, "copying");
@@ -41,7 +30,7 @@ test("a merge can be canceled, survives its controller, and leaves an unsplit cl
   assert.equal(stdout, "shard 2 was merged into shard 0, which now has its slots 8192-16383\n", stderr);
   await load.check();
 
-  using client = await connect();
+  using client = await RawClient.connect(cluster.addressOf().port, cluster.addressOf().host);
   const lease = String(await client.call("LEASE", "GRANT", 60_000));
   const replies = await client.pipeline([
     ["LOCK", "ACQUIRE", "job", lease],

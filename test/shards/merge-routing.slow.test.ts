@@ -71,3 +71,17 @@ test("SCAN, DBSIZE, KEYS, WAIT and sessions follow the slots through merges", as
   await finishScans([...both, ...second]);
   assert.equal(await home.call(...write), 1);
 });
+
+test("a merge whose target is down can be canceled, and the source keeps its keys", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await cluster.split(0, 5_000);
+  await cluster.split(1, 10_000);
+  using client = await cluster.client("n1");
+  const key = keysInSlots(10_000, 16_383)[0]!;
+  await client.call("SET", key, 1);
+  assert.match(String(await client.call("SHARD", "MERGE", 2)), /kind,merge,state,running/);
+  await cluster.kill("n1.1");
+  await client.call("SHARD", "CANCEL");
+  await until(async () => String(await client.call("SHARD", "STATUS")).includes("state,canceled"), 20);
+  assert.equal(await client.call("INCR", key), 2);
+});

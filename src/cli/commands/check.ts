@@ -12,6 +12,7 @@ import {
   type FileState,
   isStateMismatchMark,
 } from "../../log/check/check.ts";
+import { filesOfNode } from "../../log/directory/identity.ts";
 import { isNewer } from "../../log/fault.ts";
 import { isCode } from "../../log/file-helpers.ts";
 import { zeroTornTail } from "../../log/wal/recover.ts";
@@ -100,11 +101,15 @@ async function checkDataDirectory(
   if (bad !== undefined) throw new ReportedError(bad.state);
 }
 
-/** Returns the directories of shards among `files`. A member that was removed leaves an empty one. */
+/** Returns the directories of shards among `files`. A member that was erased leaves only empty folders. */
 async function shardDirectories(files: readonly string[]): Promise<string[]> {
   const found: string[] = [];
   for (const file of files.filter((one) => /^shard-\d+$/.test(basename(one))))
-    if ((await systemDisk.list(file)).some((name) => memberFile.test(name))) found.push(file);
+    if (
+      (await systemDisk.list(file)).includes("identity.json") ||
+      (await filesOfNode(systemDisk, file)).length > 0
+    )
+      found.push(file);
   return found.sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
 }
 
