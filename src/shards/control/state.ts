@@ -125,18 +125,8 @@ export class ControlRecord {
     const text = this.#parts.own.state.record(recordName);
     const stored: ControlState = text === "" ? { ...initial } : JSON.parse(text);
     const { operation } = stored;
-    const isRestored =
-      operation?.state === "running" && operation.cluster !== this.#parts.network.self.cluster;
-    const state: ControlState = isRestored
-      ? {
-          ...stored,
-          operation: {
-            ...operation,
-            state: "failed",
-            error: "the cluster was restored from a backup during the operation",
-          },
-        }
-      : stored;
+    const isRestored = operation !== undefined && operation.cluster !== this.#parts.network.self.cluster;
+    const state = isRestored ? afterRestore(stored, operation) : stored;
     this.#texts.set(state, text);
     return state;
   }
@@ -147,6 +137,13 @@ export class ControlRecord {
     if (!(await this.#parts.own.change("RECORD", recordName, this.#texts.get(state)!, text)))
       throw new KvorumError("BUSY", "another request has just changed the operation; try again");
   }
+}
+
+/** A restored cluster resumes no operation, and its machines may have the IDs of retired ones. */
+function afterRestore(stored: ControlState, last: Operation): ControlState {
+  const error = "the cluster was restored from a backup during the operation";
+  const operation: Operation = last.state === "running" ? { ...last, state: "failed", error } : last;
+  return { ...stored, operation, retired: undefined };
 }
 
 /** Returns the operation in progress, if there is one. */
