@@ -22,7 +22,7 @@ import { loading, unknownInTime } from "../replica/errors.ts";
 import { MemoryReplica } from "../replica/memory.ts";
 import { tickMs } from "../replica/tick.ts";
 import { SentinelServer } from "../sentinel/server.ts";
-import { containerBytesOf } from "../server/memory/container.ts";
+import { containerBytesOf, type MemoryShare } from "../server/memory/container.ts";
 import { Server } from "../server/server.ts";
 import type { Shards } from "../server/shards.ts";
 import { ShardService } from "../shards/service.ts";
@@ -68,7 +68,7 @@ export interface RunningNode extends Node {
   /** Whether the cluster can raise its engine version, but this node has not applied that yet. */
   awaitsEngineVersion(): boolean;
   /** Changes the memory limit of a node that was started with one. */
-  resize(containerBytes: number): void;
+  resize(share: MemoryShare): void;
   /** Stops without a leadership transfer or a snapshot, and without waiting for the accepted commands. */
   abort(): Promise<void>;
 }
@@ -287,7 +287,7 @@ export async function startNode(
     ready,
     stopped: stopped.promise,
     stop: () => stop(true),
-    resize: (containerBytes) => server.resize(containerBytes),
+    resize: (share) => server.resize(share),
     ports,
     shards: shards?.directory,
     awaitsEngineVersion: storage.awaitsEngineVersion,

@@ -2,6 +2,7 @@ import { parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { ShardOperation } from "../protocol/shard-operation.ts";
+import { refusalLines, type SplitReport } from "../protocol/split-report.ts";
 import { dial, type ServerConnection } from "./server-connection.ts";
 import type { Target } from "./target.ts";
 
@@ -44,6 +45,14 @@ export class ShardClient {
   /** Returns the running operation, or else the last one; undefined if there has been none. */
   status(): Promise<ShardOperation | undefined> {
     return this.control(["STATUS"]);
+  }
+
+  /** Sends the subcommand SPLIT with the option DRYRUN. */
+  async preview(words: readonly string[]): Promise<SplitReport> {
+    const fields = Object.entries(fieldsOf(await this.#call([...words, "DRYRUN"])));
+    return Object.fromEntries(
+      fields.map(([name, value]) => [name, Array.isArray(value) ? value.map(String) : value]),
+    ) as SplitReport;
   }
 
   /** Sends a subcommand that replies with the status of an operation. */
@@ -99,7 +108,7 @@ export class ShardClient {
     const [, code, text] = /^(\S+) ?(.*)/s.exec(reply.message)!;
     throw new KvorumError(
       code as KvorumError["code"],
-      code === "ERR" || code === "BUSY" ? text! : reply.message,
+      code === "ERR" || code === "BUSY" ? refusalLines(text!) : reply.message,
     );
   }
 }

@@ -36,7 +36,7 @@ import { LeaseHolders } from "./lease-holders.ts";
 import { MemoryBudget } from "./memory/budget.ts";
 import { ClientMemory } from "./memory/client-memory.ts";
 import { Collector } from "./memory/collector.ts";
-import { containerBytesOf, containerWarning, memberMemoryOf } from "./memory/container.ts";
+import { containerBytesOf, containerWarning, type MemoryShare, memberMemoryOf } from "./memory/container.ts";
 import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
 import { Releaser } from "./memory/releaser.ts";
@@ -47,7 +47,7 @@ import { Pause } from "./pause.ts";
 import { EtcdDatabase } from "./settings/etcd-database.ts";
 import { MemoryReport } from "./settings/memory-report.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
-import type { Shards, VoterShortage, SharedState } from "./shards.ts";
+import type { Shards, SharedState, VoterShortage } from "./shards.ts";
 import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
 import { Stats } from "./stats/stats.ts";
@@ -439,10 +439,11 @@ export class Server implements ServerContext {
   }
 
   /** Changes the memory limit of a node that was started with one. */
-  resize(containerBytes: number): void {
+  resize({ containerBytes, collectorBytes }: MemoryShare): void {
+    this.#collector.containerBytes = collectorBytes;
+    if (containerBytes === undefined) return;
     const memory = memberMemoryOf(containerBytes, this.parts.process);
     this.settings.memoryBytes = Math.min(this.parts.process.memoryBytes, containerBytes);
-    this.#collector.containerBytes = containerBytes;
     Object.assign(this.ownLimits, limitsWithin(memory));
     this.memoryReport.resize(memory);
     this.replicatedSettings.defaultLimit.resize(containerBytes);
@@ -469,7 +470,7 @@ export class Server implements ServerContext {
     this.stats.sample(this.coarseMs, this.usedBytes());
     this.clientMemory.enforce();
     for (const connection of this.slowClients) connection.checkOutput();
-    this.budget.wasExhausted = this.budget.isExhausted;
+    this.budget.tick();
     this.memoryReport.tick();
     this.replicatedSettings.tick();
     this.etcdDatabase.tick();

@@ -1,3 +1,4 @@
+import type { MemoryShare } from "../server/memory/container.ts";
 import type { MemberRole } from "./member-config.ts";
 
 /** Starts a process that runs a `NodeRunner` with the machine's settings. It must stop when the supervisor exits. */
@@ -17,7 +18,7 @@ export interface Child {
   readonly ended: Promise<ChildExit>;
   signal(name: "SIGTERM" | "SIGKILL"): void;
   /** Tells the member its new share of the container's memory. */
-  resize(containerBytes: number): void;
+  resize(share: MemoryShare): void;
 }
 
 export interface ChildExit {

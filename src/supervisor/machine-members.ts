@@ -3,7 +3,8 @@ import type { NodeConfig } from "../node/node-config.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Platform } from "../platform/platform.ts";
 import { homeShard } from "../protocol/shard-map.ts";
-import { type Join, memberIdOf } from "../shards/control/reports.ts";
+import { memberShareOf } from "../server/memory/container.ts";
+import { type Assignments, type Join, type MachineMemory, memberIdOf } from "../shards/control/reports.ts";
 import type { Launcher } from "./launcher.ts";
 import type { MemberRole } from "./member-config.ts";
 import { MemberProcess, type RestartPolicy } from "./member-process.ts";
@@ -38,6 +39,8 @@ export class MachineMembers {
   isExpelled = false;
   /** The number of members that share the machine's memory, as far as it is known before they start. */
   expected = 1;
+  /** The target of a merge gets its later share at once, since it must hold the data of both shards. */
+  merging: Assignments["merging"];
   readonly #options: MachineOptions;
   readonly #onChange: () => void;
   #isStopping = false;
@@ -70,6 +73,7 @@ export class MachineMembers {
   async stop(shard: number): Promise<void> {
     await this.processes.get(shard)?.stop();
     this.processes.delete(shard);
+    this.expected = 1;
     this.joins.delete(shard);
   }
 
@@ -90,20 +94,35 @@ export class MachineMembers {
     for (const member of this.processes.values()) member.kill();
   }
 
-  /** Tells the running members their share of the memory, which changes with their number. */
-  shareMemory(): void {
-    for (const [shard, member] of this.processes) {
-      const share = this.#shareOf(shard);
-      if (share !== undefined) member.resize(share);
-    }
+  get memory(): MachineMemory {
+    const { containerBytes, platform } = this.#options;
+    const isContainer = Number.isFinite(containerBytes);
+    return {
+      bytes: isContainer ? containerBytes : platform.process.systemBytes,
+      isContainer,
+      shares: Math.max(this.expected, this.processes.size),
+    };
+  }
+
+  /**
+   * Tells the running members their share of the memory, which changes with their number. During a split only their
+   * garbage must fit into it, because the parent still has all its keys and a lower maxmemory would reject its writes.
+   */
+  shareMemory(isSplitting: boolean): void {
+    const { bytes, isContainer, shares } = this.memory;
+    if (!isContainer) return;
+    const collectorBytes = memberShareOf(bytes - limits.supervisorBytes, shares);
+    for (const [shard, member] of this.processes)
+      member.resize({ containerBytes: isSplitting ? undefined : this.#shareOf(shard), collectorBytes });
   }
 
   /** Returns undefined if there is no limit to share. */
   #shareOf(shard: number): number | undefined {
-    const { containerBytes } = this.#options;
+    const { bytes, isContainer } = this.memory;
     const shards = new Set([...this.processes.keys(), shard]);
-    const share = Math.floor(containerBytes / Math.max(this.expected, shards.size));
-    return Number.isFinite(share) ? Math.max(share, limits.containerBytesMin) : undefined;
+    const grows = this.merging?.into === shard && shards.has(this.merging.shard);
+    const shares = grows ? shards.size - 1 : Math.max(this.expected, shards.size);
+    return isContainer ? memberShareOf(bytes, shares) : undefined;
   }
 
   #roleOf(shard: number): MemberRole {

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from "../platform/clock.ts";
 import { type Backoff, delayAfter } from "../platform/retry.ts";
+import type { MemoryShare } from "../server/memory/container.ts";
 import type { Child, ChildExit } from "./launcher.ts";
 import { removedExitCodes } from "./member-config.ts";
 
@@ -71,8 +72,8 @@ export class MemberProcess {
     return problem === "SIGTERM" ? undefined : problem;
   }
 
-  resize(containerBytes: number): void {
-    if (this.isReady) this.#child.resize(containerBytes);
+  resize(share: MemoryShare): void {
+    if (this.isReady) this.#child.resize(share);
   }
 
   kill(): void {

@@ -128,14 +128,14 @@ export class MachineSupervisor {
         // Without `known`, the controller replies at once.
         if ((await this.#executeErasures()) || (isRemoved && !this.members.isExpelled)) known = undefined;
         const report = await this.#report();
-        // A parent still has all its keys during a split, so a lower maxmemory would reject its writes.
-        if (report.members.every(({ split }) => split === undefined)) this.members.shareMemory();
+        this.members.shareMemory(report.members.some(({ split }) => split !== undefined));
         const reply = this.#link.report(this.members.seeds, this.#cluster, report, known);
         const assignments = await Promise.race([reply, interrupted]);
         if (assignments === undefined || this.#isStopping) continue;
         known = undefined;
         await this.#apply(assignments);
         this.refusal = assignments.refusal;
+        this.members.merging = assignments.merging;
         this.awaitsAssignments = false;
         this.members.isExpelled = isRemoved && this.#mayBeExpelled;
         this.#options.onChange?.();
@@ -195,6 +195,8 @@ export class MachineSupervisor {
       id: config.id,
       peer: this.#link.announcedPeer,
       shards: config.sharding!.shards,
+      memory: this.members.memory,
+      isNew: this.members.isNew,
       founders: config.place.listed.size,
       members,
     };

@@ -42,7 +42,7 @@ export function systemLauncher({ args, environment, onOutput }: SystemLauncherOp
         });
       }),
       signal: (name) => void child.kill(name),
-      resize: (containerBytes) => void child.send(containerBytes, () => {}),
+      resize: (share) => void child.send(share, () => {}),
     };
   };
 }

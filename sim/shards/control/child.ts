@@ -3,6 +3,7 @@ import type { RunningNode } from "../../../src/node/node.ts";
 import type { NodeConfig } from "../../../src/node/node-config.ts";
 import { DiskError } from "../../../src/platform/disk/disk.ts";
 import type { Logger } from "../../../src/platform/logger.ts";
+import type { MemoryShare } from "../../../src/server/memory/container.ts";
 import type { Child, ChildExit, Launch } from "../../../src/supervisor/launcher.ts";
 import { memberConfig } from "../../../src/supervisor/member-config.ts";
 import { NodeRunner } from "../../../src/supervisor/node-runner.ts";
@@ -61,8 +62,8 @@ export class SimChild implements Child {
     });
   }
 
-  resize(containerBytes: number): void {
-    this.process.after(0, () => this.running?.resize(containerBytes));
+  resize(share: MemoryShare): void {
+    this.process.after(0, () => this.running?.resize(share));
   }
 
   /** Tells the process that its supervisor has died. */

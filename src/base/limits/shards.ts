@@ -36,6 +36,12 @@ export const shardLimits = {
    * Further keys expire without an event from the target. A change needs a new engine version.
    */
   mergeDeferredKeysMax: 65_536,
+  /** How far back the checks before a split look. It covers periodic jobs, and is also the wait after an application is corrected. */
+  splitLookBackMs: 600_000,
+  /** How long a restarted cluster observes commands before a split. Common clients reconnect within 2 s, and requests time out after 10 s. */
+  splitObservationMsMin: 4_000,
+  /** The part of a machine's memory that is set aside for its supervisor: about its resident size. */
+  supervisorBytes: 67_108_864, // 64 MiB
   /** How often the controller attempts a split or merge that is canceled for a transient reason, such as a crash. */
   splitAttemptsMax: 5,
   /**

@@ -29,6 +29,8 @@ export function addShardCommand(program: Command): void {
   ).action(list);
   subcommand("split [shard]", "Move the upper half of a shard's slots to a new shard", splitHelp)
     .option("--at <SLOT>", "first slot of the new shard")
+    .option("--dry-run", "only report what the split would break; exit with 1 if it would be refused")
+    .option("--force", "split even if recent commands would fail, or memory would not suffice")
     .action(split);
   subcommand("merge [shard]", "Move a shard's slots to its lower neighbor, and remove the shard", mergeHelp)
     .option("--force", "merge even if the memory may not suffice")
@@ -56,6 +58,7 @@ Without an argument, the largest shard is split. ${resumes}
 
 Examples:
   kvorum shard split
+  kvorum shard split --dry-run
   kvorum shard split 2 --at 9000`;
 
 const mergeHelp = `
@@ -92,11 +95,30 @@ function split(given: string | undefined, options: Options): Promise<void> {
     ...(shard === undefined ? [] : [`${shard}`]),
     ...(slot === undefined ? [] : ["AT", `${slot}`]),
   ];
+  if (options.dryRun === true) return withClient(options, (client) => preview(client, words, options));
+  if (options.force === true) words.push("FORCE");
   const isSame = (other: ShardOperation): boolean =>
     other.kind === "split" && other.shard === (shard ?? other.shard) && other.first === (slot ?? other.first);
   return withClient(options, async (client) =>
     finish(client, await startOperation(client, words, isSame), "done", options),
   );
+}
+
+async function preview(client: ShardClient, words: readonly string[], options: Options): Promise<void> {
+  const report = await retrying(() => client.preview(words));
+  const { shard, first, last, machines, problems, notes, forcible } = report;
+  const lines = [
+    `The slots ${first}-${last} would move from shard ${shard} to a new shard on ${machines.join(", ")}.`,
+    ...notes.map((note) => `${note}.`),
+    problems.length === 0 ? "No problems were found." : "Problems:",
+    ...problems.map((problem) => `  - ${problem}.`),
+  ];
+  await say(options.json === true ? JSON.stringify(report) : lines.join("\n"));
+  if (problems.length > 0 && !(forcible && options.force === true))
+    throw new KvorumError(
+      "ERR",
+      `the split would be refused${forcible ? " without" : ", even with"} --force`,
+    );
 }
 
 function merge(given: string | undefined, options: Options): Promise<void> {

@@ -4,6 +4,7 @@ import type { RunningNode } from "../../node/node.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
+import type { MemoryShare } from "../../server/memory/container.ts";
 import { ConfigError } from "../../settings/config-error.ts";
 import type { MemberRole } from "../../supervisor/member-config.ts";
 import { onStopSignals } from "../cluster/stop-signals.ts";
@@ -129,7 +130,12 @@ async function runNode(
   onStopSignals(logger, () => runner.stop(), member !== undefined);
   if (isSupervised) stopWithParent(() => void runner.stop());
   if (member?.role.containerBytes !== undefined)
-    process.on("message", (bytes: number) => runner.node.resize(bytes));
+    // A supervisor of release 0.2.0, which may restart a member after the package was upgraded, sends a number.
+    process.on("message", (share: MemoryShare | number) =>
+      runner.node.resize(
+        typeof share === "number" ? { containerBytes: share, collectorBytes: share } : share,
+      ),
+    );
   if (await runner.node.ready) {
     // With a callback, `send` does not throw if the parent has just died.
     if (isSupervised) process.send?.("ready", () => {});

@@ -21,9 +21,11 @@ export function applyTransaction(
   const { state } = executor;
   if (state.shard.isActive && executor.refusesSlots(execCommand, item, 0, out)) return true;
   out.beginsTransaction();
+  state.shard.usage.beginTransaction(item);
   let isDone = true;
   if (isUnchanged(state, item)) isDone = applyCommands(executor, item, out, perform);
   else out.nullArray();
+  state.shard.usage.end();
   if (!isDone) {
     out.undoesTransaction();
     out.error(discarded + state.budget.error);
@@ -53,12 +55,11 @@ function applyCommands(
   branch.begin();
   return executor.transaction(out, (step) => {
     forEachQueued(item, (command, args, db) => {
-      if (branch.isSkipping && command.insideMulti !== "branch") {
-        out.null();
-        return true;
-      }
-      if (table.commandsById[command.id] !== undefined) return step(command, args, db);
-      perform(command, args);
+      const isSkipped = branch.isSkipping && command.insideMulti !== "branch";
+      if (!isSkipped && table.commandsById[command.id] !== undefined) return step(command, args, db);
+      executor.state.shard.usage.observe(command, args, db);
+      if (isSkipped) out.null();
+      else perform(command, args);
       return true;
     });
   });

@@ -382,6 +382,7 @@ export class Executor implements NestedExecutor {
     const handler = this.table.handlersById[command.id];
     assert(handler !== undefined, "only engine commands reach the executor");
     this.#prepare(command, args, db, out);
+    this.state.shard.usage.observe(command, args, db);
     out.begins(command, args);
     handler(x);
     // The read found an expired key and will be retried (see `read`), so cancel the remaining slices.

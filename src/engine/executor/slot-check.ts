@@ -1,8 +1,7 @@
-import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { shardScopeOf } from "../../protocol/commands/sharding.ts";
-import { hasTagBefore, SlotSpan } from "../../protocol/commands/slot-span.ts";
+import { SlotSpan, slotOfPattern } from "../../protocol/commands/slot-span.ts";
 import { commandOf, commands } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { homeShard, ownerOf } from "../../protocol/shard-map.ts";
@@ -51,16 +50,9 @@ export function partialRefusal(
   if (scope === "home" && shard.ownership.shard !== homeShard)
     return `ERR ${nameOf(command)} needs the databases 1 to 15, which are in shard 0: select one of them before you run the script`;
   if (scope !== "shards" || coversOneShard || shard.record(redirectRecord) === "moved") return "";
-  const at = command.sharding.patternAt?.(args) ?? 0;
-  const slot = at === 0 || args.lengthOf(at) > limits.keyBytesMax ? -1 : slotOfPattern(args.copyOf(at));
+  const slot = slotOfPattern(command, args);
   if (slot >= shard.ownership.first && slot <= shard.ownership.last) return "";
   return `ERR ${nameOf(command)} needs all shards, but a script runs in only one: send the command directly.`;
-}
-
-/** Returns the slot of all keys that match a glob pattern, or -1 if a wildcard or an escape precedes the end of its hash tag. */
-function slotOfPattern(pattern: Buffer): number {
-  const wildcard = pattern.toString("latin1").search(/[*?[\\]/);
-  return wildcard < 0 || hasTagBefore(pattern, wildcard) ? keySlot(pattern) : -1;
 }
 
 /**

@@ -67,6 +67,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   const { randomState } = luaRun;
   client.begin(x, mayWrite);
   client.callerOut = out;
+  state.shard.usage.beginScript(x.command, x.args, x.db);
   try {
     // KEYS and ARGV count too, since a request can be larger than the memory of a script.
     allocate(x.args.to - x.args.from + bytesPerArgument * x.args.count);
@@ -88,6 +89,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     // If the script used random numbers, advance the revision, so that the next script gets a new seed.
     if (luaRun.randomState !== randomState && state.isInTransaction) x.changed = true;
     if (isMeasured) state.scriptGrowth.record(signature, state.recordBytes - bytesBefore);
+    state.shard.usage.end();
     client.end();
     finish();
   }

@@ -154,7 +154,7 @@ export class State {
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables, this);
     this.users = new Users(this.tables);
-    this.shard = new ShardState(this.tables, () => this.keyspaces[0]!);
+    this.shard = new ShardState(this.tables, () => this.keyspaces[0]!, this);
     this.sessions = new Sessions(context, this, (id) => {
       this.users.sessionOwners.remove(id);
       this.shard.sessionEnded(id);

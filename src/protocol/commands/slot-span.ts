@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../arguments.ts";
 import { keySlot, slotCount } from "../key-slot.ts";
 import type { Command } from "./definition.ts";
@@ -74,8 +75,17 @@ export class SlotSpan {
   }
 }
 
+/** Returns the slot of all keys that match a command's glob pattern; -1 without one, or if a wildcard or an escape precedes the end of its hash tag. */
+export function slotOfPattern({ sharding }: Command, args: Arguments): number {
+  const at = sharding.patternAt?.(args) ?? 0;
+  if (at === 0 || args.lengthOf(at) > limits.keyBytesMax) return -1;
+  const pattern = args.copyOf(at);
+  const wildcard = pattern.toString("latin1").search(/[*?[\\]/);
+  return wildcard < 0 || hasTagBefore(pattern, wildcard) ? keySlot(pattern) : -1;
+}
+
 /** Whether a pattern has a complete hash tag before the position of its first wildcard. */
-export function hasTagBefore(pattern: Buffer, wildcard: number): boolean {
+function hasTagBefore(pattern: Buffer, wildcard: number): boolean {
   const open = pattern.indexOf(openBrace);
   const close = open < 0 ? -1 : pattern.indexOf(closeBrace, open);
   return close > open + 1 && close < wildcard;

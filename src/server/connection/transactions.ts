@@ -4,7 +4,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
-import { execCommand } from "../../protocol/commands/table.ts";
+import { commandOf, execCommand } from "../../protocol/commands/table.ts";
 import { readConditions } from "../../protocol/conditions.ts";
 import { databaseAt } from "../commands/parsing.ts";
 import type { ClientContext } from "../context.ts";
@@ -207,6 +207,7 @@ export function watch({ state, out, server }: ClientContext, args: Arguments): v
     out.error("ERR WATCH inside MULTI is not allowed");
     return;
   }
+  server.replica.store.shard.usage.observe(commandOf(args), args, state.db);
   if (state.port.returnsWatchedRevisions) {
     // The client's own member keeps the revisions, so that they outlast the link and a split.
     out.array(args.count - 1);

@@ -4,6 +4,7 @@ import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { type Compaction, overdueChanges, RecentRevisions } from "../../watches/history-limit.ts";
 import type { Stats } from "../stats/stats.ts";
+import { SplitSurplus } from "./split-surplus.ts";
 
 /**
  * Determines what counts towards maxmemory, and how much of it the change history (earlier values of keys,
@@ -19,11 +20,23 @@ export class MemoryBudget {
   readonly #replica: Replica;
   readonly #settings: Settings;
   readonly #stats: Stats;
+  readonly #surplus: SplitSurplus;
 
   constructor(replica: Replica, settings: Settings, stats: Stats) {
     this.#replica = replica;
     this.#settings = settings;
     this.#stats = stats;
+    this.#surplus = new SplitSurplus(replica);
+  }
+
+  tick(): void {
+    if (this.#settings.hasDefaultLimit) this.#surplus.tick();
+    this.wasExhausted = this.isExhausted;
+  }
+
+  /** See `SplitSurplus`. A split does not change an explicit maxmemory. */
+  get surplusBytes(): number {
+    return this.#settings.hasDefaultLimit ? this.#surplus.bytes : 0;
   }
 
   /**
@@ -40,7 +53,13 @@ export class MemoryBudget {
   }
 
   get countedBytes(): number {
-    return this.programBytes + this.#replica.store.residentBytes - this.etcdBytes - this.#excessBytes;
+    return (
+      this.programBytes +
+      this.#replica.store.residentBytes -
+      this.etcdBytes -
+      this.#excessBytes -
+      this.surplusBytes
+    );
   }
 
   /** Whether leases have used up their share of maxmemory. */

@@ -11,6 +11,19 @@ export function containerBytesOf(
   return containerBytes || (memoryBytes < systemBytes ? memoryBytes : Number.POSITIVE_INFINITY);
 }
 
+/** The memory of a member that shares a container with a supervisor and other members. */
+export interface MemoryShare {
+  /** The limit from which the default `maxmemory` and the budgets follow; absent to keep the current one. */
+  readonly containerBytes?: number | undefined;
+  /** The limit for the garbage collector, which leaves out the supervisor and the copy of a split. */
+  readonly collectorBytes: number;
+}
+
+/** Returns one of `shares` equal parts of a container's memory. */
+export function memberShareOf(containerBytes: number, shares: number): number {
+  return Math.max(Math.floor(containerBytes / shares), limits.containerBytesMin);
+}
+
 /** Returns a warning if the process is likely to exceed its container's memory limit, otherwise undefined. */
 export function containerWarning(containerBytes: number, maxmemoryBytes: number): string | undefined {
   const limit = `the container's memory limit of ${Math.round(containerBytes / 2 ** 20)} MiB`;

@@ -9,7 +9,7 @@ import type { SettingsWriter } from "./settings-writer.ts";
 export interface DefaultMaxmemoryParts {
   readonly settings: Settings;
   readonly replica: Replica;
-  readonly budget: Pick<MemoryBudget, "countedBytes">;
+  readonly budget: Pick<MemoryBudget, "countedBytes" | "surplusBytes">;
   readonly evictor: Pick<Evictor, "wasWithinDefault" | "reconfigure">;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -30,6 +30,8 @@ export class DefaultMaxmemory {
   /** The default for this node's container; 0 if there is no limit, or if `maxmemory` is configured. */
   #ownBytes: number;
   #hasLoggedExcess = false;
+  /** Whether a split or move has reduced the share of this member. */
+  #hasShrunk = false;
 
   constructor(parts: DefaultMaxmemoryParts, writer: SettingsWriter) {
     this.#parts = parts;
@@ -41,6 +43,7 @@ export class DefaultMaxmemory {
 
   /** Sets the memory limit of this node, which takes effect with the next `refresh`. */
   resize(containerBytes: number): void {
+    this.#hasShrunk ||= defaultMaxmemoryFor(containerBytes) < this.#ownBytes;
     if (this.#ownBytes > 0) this.#ownBytes = defaultMaxmemoryFor(containerBytes);
   }
 
@@ -62,7 +65,7 @@ export class DefaultMaxmemory {
       if (bytes > 0 && (lowest === 0 || bytes < lowest)) [lowest, owner] = [bytes, id];
     }
     const wasWithin = evictor.wasWithinDefault;
-    evictor.wasWithinDefault = lowest > 0 && this.#stored(withinRow) === lowest;
+    evictor.wasWithinDefault = lowest > 0 && (this.#stored(withinRow) === lowest || this.#keepsEvicting);
     this.#use(lowest, owner);
     if (evictor.wasWithinDefault !== wasWithin) evictor.reconfigure();
   }
@@ -74,14 +77,22 @@ export class DefaultMaxmemory {
     if (!settings.hasDefaultLimit) {
       // The data can now grow beyond the recorded default.
       if (replica.leads) this.#store(withinRow, 0);
-    } else if (budget.countedBytes <= settings.maxmemoryBytes) {
+    } else if (budget.countedBytes <= settings.maxmemoryBytes || this.#keepsEvicting) {
       if (replica.leads) this.#store(withinRow, settings.maxmemoryBytes);
+      if (this.#stored(withinRow) <= this.#ownBytes) this.#hasShrunk = false;
     } else if (!evictor.wasWithinDefault && !this.#hasLoggedExcess) {
       this.#hasLoggedExcess = true;
       logger.error(
         "the data exceeds the default maxmemory: all keys are kept, but writes that need memory are rejected; raise the container's memory limit, set maxmemory, or delete keys",
       );
     }
+  }
+
+  /** Whether the data was within the default until a split or move lowered it. Unlike in a smaller container, a cache then evicts. */
+  get #keepsEvicting(): boolean {
+    const { replica, budget } = this.#parts;
+    const isSplitting = replica.store.shard.ownership.split !== undefined || budget.surplusBytes > 0;
+    return (this.#hasShrunk || isSplitting) && this.#stored(withinRow) > 0;
   }
 
   #use(bytes: number, owner: string): void {

@@ -149,7 +149,7 @@ export class ReplicatedSettings {
     const { replica, clock } = this.#parts;
     if (replica.persistence === undefined && this.#isShared) this.#applyStored();
     if (replica.persistence === undefined || replica.unavailability?.everything !== undefined) return;
-    if (!this.#isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
+    if (!this.isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
     if (!replica.store.settings.isSupported) {
       if (replica.store.revision > 0) this.#upgradeGraceEndMs = clock.monotonicMs() + upgradeGraceMs;
       if (replica.leads) this.#sendLeaderEvicts();
@@ -157,10 +157,10 @@ export class ReplicatedSettings {
     }
     this.#applyStored();
     this.defaultLimit.refresh();
-    if (this.#isCaughtUp) this.defaultLimit.record();
+    if (this.isCaughtUp) this.defaultLimit.record();
     for (const setting of clusterSettings) this.#recordPrecedence(setting);
     this.#offerLimit();
-    if (replica.leads && this.#isCaughtUp) this.#recordLeaderEvicts();
+    if (replica.leads && this.isCaughtUp) this.#recordLeaderEvicts();
     this.#writer.flush();
   }
 
@@ -184,7 +184,7 @@ export class ReplicatedSettings {
    * Whether this member has caught up with the leader's log since startup or its last snapshot install. Until
    * then, its stored settings may be arbitrarily stale.
    */
-  get #isCaughtUp(): boolean {
+  get isCaughtUp(): boolean {
     return this.#caughtUpAtLoad === this.#parts.replica.store.settings.snapshotLoads;
   }
 
@@ -258,7 +258,7 @@ export class ReplicatedSettings {
     if (Object.keys(changes).length > 0) current.update(changes);
     if (replica.persistence === undefined) return;
     const evicts = this.#storedLeaderEvicts;
-    if (!this.#isCaughtUp) this.#setLeaderEvicts(undefined, true);
+    if (!this.isCaughtUp) this.#setLeaderEvicts(undefined, true);
     else if (evicts !== undefined || clock.monotonicMs() > this.#upgradeGraceEndMs)
       this.#setLeaderEvicts(evicts ?? false);
     else this.#setLeaderEvicts(this.#parts.evictor.leaderEvicts);

@@ -5,6 +5,8 @@ import type { PeerReply } from "../../peers/requests.ts";
 import { poll } from "../../platform/retry.ts";
 import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { VoterShortage } from "../../server/shards.ts";
+import { checkMergeMemory, splitOverrun } from "../checks/memory.ts";
+import { admitSplit, type ProposedSplit, reportOn } from "../checks/split.ts";
 import type { ShardParts } from "../parts.ts";
 import { LeaderSpread } from "./leader-spread.ts";
 import { Machines } from "./machines.ts";
@@ -69,16 +71,22 @@ export class Controller {
       return this.#machines.receive(report as MachineReport, known);
     });
     requests.onLeaderAction("operation", () => this.#record.sync().then(() => this.#status()));
-    requests.onLeaderAction("start-split", ({ token, shard, slot }) =>
-      this.#start(String(token), (state) => {
-        const cut = (): Cut =>
-          requestedCut(parts.directory.map, shard as number | undefined, slot as number | undefined);
-        return this.#beginSplit(state, String(token), cut);
-      }),
-    );
-    requests.onLeaderAction("start-merge", ({ token, shard }) =>
+    const cutOf = ({ shard, slot }: PeerReply): Cut =>
+      requestedCut(parts.directory.map, shard as number | undefined, slot as number | undefined);
+    requests.onLeaderAction("start-split", ({ token, isForced, ...fields }) =>
       this.#start(String(token), (state) =>
-        this.#beginMerge(state, String(token), shard as number | undefined),
+        this.#beginSplit(state, String(token), () => cutOf(fields), { isForced: isForced === true }),
+      ),
+    );
+    // This is an action of its own, because release 0.2.0 would ignore a field of "start-split", and split.
+    requests.onLeaderAction("preview-split", async (fields) => {
+      this.#activate();
+      await this.#checkCluster();
+      return reportOn(parts, this.#machines, await this.#place(cutOf(fields)));
+    });
+    requests.onLeaderAction("start-merge", ({ token, shard, force }) =>
+      this.#start(String(token), (state) =>
+        this.#beginMerge(state, String(token), shard as number | undefined, force === true),
       ),
     );
     requests.onLeaderAction("start-rebalance", ({ token, ...request }) =>
@@ -148,6 +156,10 @@ export class Controller {
     const state = this.#record.read();
     const operation = runningOf(state);
     if (operation?.kind === "rebalance" && !this.#knowsMachines(operation)) return;
+    if (operation?.kind === "split" && operation.isChecked && operation.ending === undefined) {
+      const error = splitOverrun(this.#parts.directory.map, this.#machines, operation);
+      if (error) return this.#record.update(state, { operation: { ...operation, ending: "failed", error } });
+    }
     if (operation !== undefined) return this.#runner.step(state, operation);
     if (this.#machines.isEmpty || (await this.#runner.removeLateLearner(state))) return;
     if (!(await this.#grow(state))) await this.#leaders.step();
@@ -223,7 +235,7 @@ export class Controller {
     try {
       const cut = (): Cut | undefined =>
         directory.map.length < wanted ? growthCut(directory.map, wanted) : undefined;
-      await this.#beginSplit(state, "", cut, wanted);
+      await this.#beginSplit(state, "", cut, { wantedShards: wanted });
       this.#machines.setRefusal(undefined);
     } catch (error) {
       if (!(error instanceof KvorumError) || error.code !== "ERR" || !isServing()) throw error;
@@ -239,34 +251,51 @@ export class Controller {
     state: ControlState,
     token: string,
     choose: () => Cut | undefined,
-    wantedShards?: number,
+    { wantedShards, isForced = false }: { readonly wantedShards?: number; readonly isForced?: boolean },
   ): Promise<void> {
     const { directory, server } = this.#parts;
     await this.#checkCluster();
     const cut = choose();
     if (cut === undefined) return;
-    const { parent, first } = cut;
-    await directory.ask(parent.shard, "check-split");
-    await this.#awaitMachines(directory.map);
+    const split = await this.#place(cut);
+    await admitSplit(this.#parts, this.#machines, { ...split, wantedShards }, isForced);
+    const { parent, first, machines } = split;
     const { map } = directory;
-    const machines = machinesForSplit(map, parent, this.#machines.available);
     const shard = nextShardNumber(map, state.lastShard);
     const ticket = Math.max(state.lastTicket, ...map.map((info) => info.ticket)) + 1;
     const plan = { parent: parent.shard, shard, first, last: parent.last, machines, ticket, wantedShards };
-    const operation: Operation = { ...this.#newOperation(state, token), kind: "split", ...plan, attempts: 1 };
+    const operation: Operation = {
+      ...this.#newOperation(state, token),
+      kind: "split",
+      ...plan,
+      attempts: 1,
+      isChecked: !isForced,
+    };
     await this.#record.update(state, { lastTicket: ticket, operation });
     server.parts.logger.info(
       `splitting shard ${parent.shard}: the slots ${first} to ${parent.last} move to shard ${shard} on ${machines.join(", ")}`,
     );
   }
 
-  async #beginMerge(state: ControlState, token: string, requested: number | undefined): Promise<void> {
+  async #place(cut: Cut): Promise<ProposedSplit> {
+    const { directory } = this.#parts;
+    await this.#awaitMachines(directory.map);
+    return { ...cut, machines: machinesForSplit(directory.map, cut.parent, this.#machines.available) };
+  }
+
+  async #beginMerge(
+    state: ControlState,
+    token: string,
+    requested: number | undefined,
+    isForced: boolean,
+  ): Promise<void> {
     const { directory, server } = this.#parts;
     await this.#checkCluster();
     const { map } = directory;
     const pair = requestedPair(map, requested);
     await this.#awaitMachines(map);
     await checkMerge(this.#parts, pair);
+    if (!isForced) await checkMergeMemory(this.#parts, this.#machines, pair);
     const { shard, first, last, members } = pair.source;
     const ticket = Math.max(state.lastTicket, ...map.map((info) => info.ticket)) + 1;
     const operation: Operation = {

@@ -150,6 +150,7 @@ export class Machines {
       removed,
       isRetiring: this.#isRetiring(report.id),
       merged: this.#mergedShardsIn(report),
+      merging: this.#merging,
       refusal: this.#refusal,
     };
   }
@@ -177,6 +178,11 @@ export class Machines {
       return (reply as MoveProgress | undefined)?.phase === "moved" ? [incarnation] : [];
     });
     return (await Promise.all(removed)).flat();
+  }
+
+  get #merging(): Assignments["merging"] {
+    const operation = runningOf(this.#record.read());
+    return operation?.kind === "merge" ? { shard: operation.shard, into: operation.into } : undefined;
   }
 
   #mergedShardsIn({ members }: MachineReport): number[] {

@@ -11,7 +11,19 @@ export type MachineReport = {
   /** The number of machines in its `cluster` setting; absent in release 0.2.0. */
   readonly founders?: number;
   readonly members: readonly MemberReport[];
+  /** Absent if the supervisor runs release 0.2.0. */
+  readonly memory?: MachineMemory;
+  /** Whether the machine had no data when its supervisor started. */
+  readonly isNew?: boolean;
 };
+
+export interface MachineMemory {
+  /** The limit of the container, or else the physical memory. */
+  readonly bytes: number;
+  readonly isContainer: boolean;
+  /** The number of parts into which a container's limit is divided. */
+  readonly shares: number;
+}
 
 /** A member that has a data directory or a process on a machine. */
 export interface MemberReport {
@@ -41,6 +53,8 @@ export type Assignments = {
   readonly isRetiring?: boolean;
   /** The shards in the report that were merged into others. Their directories are no longer needed. */
   readonly merged?: readonly number[];
+  /** The source and the target of the running merge. */
+  readonly merging?: { readonly shard: number; readonly into: number } | undefined;
   /** Why the cluster does not add the shards that the `shards` setting asks for; absent unless it has refused. */
   readonly refusal?: string | undefined;
 };

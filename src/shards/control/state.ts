@@ -51,6 +51,8 @@ export interface SplitOperation extends OperationBase {
   readonly attempts: number;
   /** The value of the `shards` setting that has caused the split; absent if an operator has requested it. */
   readonly wantedShards?: number | undefined;
+  /** Set unless the split was forced. It is then undone if the data outgrows the memory. */
+  readonly isChecked?: boolean;
 }
 
 export interface MergeOperation extends OperationBase {

@@ -121,8 +121,7 @@ export class LocalCluster {
       platform: systemPlatform,
       launcher: systemLauncher({ args, environment, onOutput: (id, line) => onOutput(node, id, line) }),
       homeRestart: "never",
-      // The environment already has each member's share.
-      containerBytes: Number.POSITIVE_INFINITY,
+      containerBytes: settings.machineBytes,
       logger: { info: print, error: print },
     });
   }

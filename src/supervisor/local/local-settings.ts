@@ -52,6 +52,17 @@ export class LocalSettings {
     this.environment.KVORUM_CLUSTER_SECRET = secret;
   }
 
+  /** The memory that the members of one node share; Infinity without a container, or if the user has set that of each member. */
+  get machineBytes(): number {
+    const { memoryBytes, systemBytes } = systemProcess;
+    const { environment, args } = this.#options;
+    const isSet =
+      environment.KVORUM_CONTAINER_MEMORY || args.some((arg) => arg.startsWith("--container-memory"));
+    return isSet || memoryBytes >= systemBytes
+      ? Number.POSITIVE_INFINITY
+      : memoryBytes / this.plan.nodes.length;
+  }
+
   /** Returns the arguments with which `kvorum` runs a node. */
   argumentsOf(node: PlannedNode, more: Flags = {}): string[] {
     const flags = Object.entries({ ...this.#flagsOf(node), ...more });

@@ -8,7 +8,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { isEtcdKey } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { splitObstacle } from "./split.ts";
+import { hasHistory, hasLeases } from "./split.ts";
 
 /** Reads that visit all keys of a database, because the index is not ordered by slot. */
 export const slotKeyCommands: EngineCommands = {
@@ -67,13 +67,17 @@ function getKeysInSlot(x: Execution): void {
 function checkSplittable(x: Execution): void {
   const { state } = x;
   const unmarked = lastUnmarkedRevision(state);
-  let obstacle = splitObstacle(state);
+  let obstacle = state.leases.hasKeysIn(0) ? hasLeases : "";
   const visit = ({ arena }: Keyspace, handle: number): boolean => {
     if (state.etcdDatabase !== 0 || state.shard.isSharded) return false;
     if (isEtcdKey(arena, handle) || mayBeEtcdKey(arena, handle, unmarked)) obstacle ||= hasEtcdKeys;
     return obstacle === "";
   };
-  walkKeys(x, visit, ({ out }) => (obstacle === "" ? out.ok() : out.error(obstacle)));
+  walkKeys(x, visit, ({ out }) => {
+    // The history comes last, because a forced split discards it if nothing else is in the way.
+    if (obstacle === "" && !state.history.isKept(0)) out.ok();
+    else out.error(obstacle || hasHistory);
+  });
 }
 
 const hasEtcdKeys =

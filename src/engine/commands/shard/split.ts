@@ -27,14 +27,10 @@ export const splitSteps: Readonly<Record<string, Step>> = {
   adopt,
 };
 
-/** Returns why database 0 cannot be split now, or "". */
-export function splitObstacle({ history, leases }: State): string {
-  if (history.isKept(0))
-    return "ERR database 0 has a history for watches or etcd clients, which needs all of its keys in one shard: move those clients to another database, then run ETCD STOPHISTORY";
-  if (leases.hasKeysIn(0))
-    return "ERR database 0 has keys with leases or locks, which cannot span shards: move their clients to another database";
-  return "";
-}
+export const hasHistory =
+  "ERR database 0 has a history for watches or etcd clients, which needs all of its keys in one shard: move those clients to another database, then run ETCD STOPHISTORY";
+export const hasLeases =
+  "ERR database 0 has keys with leases or locks, which cannot span shards: move their clients to another database";
 
 /** PREPARE ticket shard first: announces the split, so that members stop submitting its slots' commands directly. */
 function prepare({ state, args }: Execution, ticket: number): boolean | string {
@@ -48,8 +44,8 @@ function prepare({ state, args }: Execution, ticket: number): boolean | string {
   if (!isNew || shard >= limits.shardsMax) return `ERR ${shard} is not available as the number of a shard`;
   if (!(first > ownership.first && first <= ownership.last))
     return `ERR shard ${ownership.shard} has the slots ${ownership.first} to ${ownership.last}: split it at a slot after the first`;
-  const obstacle = splitObstacle(state);
-  if (obstacle !== "") return obstacle;
+  if (state.history.isKept(0)) return hasHistory;
+  if (state.leases.hasKeysIn(0)) return hasLeases;
   if (state.rules.clusterClientPorts && !state.shard.isSharded)
     state.shard.setRecord(clusterClientPortsRecord, "1");
   state.shard.update({ lastTicket: ticket, split: { ticket, shard, first } });

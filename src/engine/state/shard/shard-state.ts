@@ -3,6 +3,7 @@ import type { ShardLocation } from "../../../protocol/shard-map.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
+import { type CutSize, measureCut } from "./cut-size.ts";
 import { DeferredExpiry } from "./deferred-expiry.ts";
 import { ForeignSize, slotOfRecord } from "./foreign-size.ts";
 import {
@@ -15,6 +16,7 @@ import {
   unsplit,
 } from "./ownership.ts";
 import { SessionSlots } from "./session-slots.ts";
+import { Usage, type UsageSource } from "./usage.ts";
 
 /** The name of the record that is "moved" while the shard's leader has `redirect moved`. */
 export const redirectRecord = "redirect";
@@ -36,6 +38,8 @@ export type ShardView = Pick<
   | "shardOfSession"
   | "foreignSize"
   | "sampleKeys"
+  | "measureCut"
+  | "usage"
 >;
 
 /**
@@ -57,6 +61,7 @@ export class ShardState {
   justFrozen: Split | undefined;
   readonly deferredExpiry: DeferredExpiry;
   readonly sessionSlots: SessionSlots;
+  readonly usage: Usage;
   readonly #database: () => Keyspace;
   readonly #foreignSize = new ForeignSize();
   readonly #rows: TextRows;
@@ -66,7 +71,8 @@ export class ShardState {
   #loaded: readonly [ownership: string, locations: string] = ["", ""];
 
   /** `database` returns database 0. */
-  constructor(store: Tables, database: () => Keyspace) {
+  constructor(store: Tables, database: () => Keyspace, source: UsageSource) {
+    this.usage = new Usage(source, this);
     this.#database = database;
     this.deferredExpiry = new DeferredExpiry(store, database);
     this.sessionSlots = new SessionSlots(store);
@@ -178,6 +184,11 @@ export class ShardState {
     const { phase, ownership } = this;
     if (phase === "frozen") return ownership.exporting === undefined;
     return phase !== "awaitingRelease" && phase !== "merged";
+  }
+
+  /** Local: measures the keys on both sides of a slot, in steps. */
+  measureCut(cut: number): Generator<void, CutSize> {
+    return measureCut(this.#database, this.ownership, cut);
   }
 
   /** Returns the ID for a new session: the lowest after `revision` that no other shard can issue. */

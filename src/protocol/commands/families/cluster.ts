@@ -160,7 +160,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         arity: -2,
         summary:
           "Starts to move the upper slots of a shard, by default the largest, to a new one, and returns the status",
-        syntax: "[shard] [AT slot]",
+        syntax: "[shard] [AT slot] [DRYRUN | FORCE]",
       },
       {
         ...shardControl,

@@ -41,18 +41,22 @@ async function list(shards: Shards): Promise<Value> {
   }));
 }
 
-/** SHARD SPLIT [shard] [AT slot] */
+/** SHARD SPLIT [shard] [AT slot] [DRYRUN | FORCE] */
 function split(connection: ClientContext, args: Arguments): void {
-  const hasShard = args.count % 2 === 1;
+  const mode = ["dryrun", "force"].find((word) => args.is(args.count - 1, word));
+  const count = args.count - Number(mode !== undefined);
+  const hasShard = count % 2 === 1;
   const at = hasShard ? 3 : 2;
-  const hasSlot = args.count > at;
+  const hasSlot = count > at;
   const shard = hasShard ? Number(args.integer(2)) : undefined;
   const slot = hasSlot ? Number(args.integer(at + 1)) : undefined;
-  if (hasSlot && (args.count !== at + 2 || !args.is(at, "at"))) connection.out.error(syntaxError);
+  if (hasSlot && (count !== at + 2 || !args.is(at, "at"))) connection.out.error(syntaxError);
   else if (shard !== undefined && !(shard >= 0)) connection.out.error("ERR Invalid shard");
   else if (slot !== undefined && !(slot >= 0 && slot < slotCount)) connection.out.error("ERR Invalid slot");
+  else if (mode === "dryrun")
+    reply(connection, (shards) => ask(shards, "preview-split", { shard, slot }) as Promise<Value>);
   else {
-    const fields = { token: tokenOf(connection), shard, slot };
+    const fields = { token: tokenOf(connection), shard, slot, isForced: mode === "force" };
     reply(connection, (shards) => control(shards, "start-split", fields));
   }
 }
@@ -101,14 +105,17 @@ async function control(
   action: string,
   fields?: PeerReply,
 ): Promise<ShardOperation | undefined> {
-  const { operation } = await shards.ask(homeShard, action, fields).catch((error: Error) => {
+  return (await ask(shards, action, fields)).operation as ShardOperation | undefined;
+}
+
+function ask(shards: Shards, action: string, fields?: PeerReply): Promise<PeerReply> {
+  return shards.ask(homeShard, action, fields).catch((error: Error) => {
     if (!/unknown (question|action)/.test(error.message)) throw error;
     throw new KvorumError(
       "ERR",
       "the leader runs an older release of kvorum: upgrade all members, then try again",
     );
   });
-  return operation as ShardOperation | undefined;
 }
 
 /** The number of requests of each server. Simulated runs share a process, and must not influence each other. */

@@ -1,0 +1,61 @@
+import { slotCount } from "../../../protocol/key-slot.ts";
+import type { Ownership } from "./ownership.ts";
+
+/** The lowest and the highest slot that a command has used, and a description of their keys. */
+interface Span {
+  readonly min: number;
+  readonly max: number;
+  readonly keys: string;
+}
+
+type Use = Span & { readonly atMs: number };
+
+/** Within this period, a span is stored only if no earlier one contains it. */
+const periodMs = 10_000;
+/** The oldest spans beyond this number are dropped. Random keys add about 50 in each period. */
+const spansMax = 1_024;
+/** A span of this fraction of a shard's slots conflicts with practically every split. */
+const saturatedShare = 0.99;
+
+/** The spans of slots that one command has used recently. */
+export class RecentSpans {
+  /** By `min` and `max`, the oldest first. */
+  readonly #uses = new Map<number, Use>();
+  /** For each slot, the highest `max` of this period's spans that contain it. */
+  readonly #reach = new Uint16Array(slotCount);
+  #periodStartMs = 0;
+  /** The number of the shard's slots in this period. */
+  #width = 0;
+  #isSaturated = false;
+
+  /** Whether further spans of this period would add nothing, so that their keys need not be hashed. */
+  isSaturated(nowMs: number): boolean {
+    return this.#isSaturated && this.#isInPeriod(nowMs);
+  }
+
+  add(span: Span, { first, last }: Ownership, atMs: number): void {
+    const { min, max } = span;
+    const reach = this.#reach;
+    if (!this.#isInPeriod(atMs) || this.#width !== last - first + 1) {
+      reach.fill(0);
+      this.#periodStartMs = atMs;
+      this.#width = last - first + 1;
+    }
+    if (reach[min]! >= max) return;
+    for (let slot = min; slot < max && reach[slot]! < max; slot++) reach[slot] = max;
+    this.#isSaturated = max - min >= saturatedShare * this.#width;
+    const id = min * slotCount + max;
+    this.#uses.delete(id);
+    this.#uses.set(id, { min, max, keys: span.keys, atMs });
+    if (this.#uses.size > spansMax) this.#uses.delete(this.#uses.keys().next().value!);
+  }
+
+  latest(matches: (min: number, max: number) => boolean): Use | undefined {
+    return [...this.#uses.values()].findLast(({ min, max }) => matches(min, max));
+  }
+
+  /** The wall clock may also move backward. */
+  #isInPeriod(nowMs: number): boolean {
+    return Math.abs(nowMs - this.#periodStartMs) < periodMs;
+  }
+}

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ShardInfo } from "../../protocol/shard-map.ts";
+import { memoryProblems, splitOverrun } from "./memory.ts";
+
+const MiB = 2 ** 20;
+const memory = { bytes: 1024 * MiB, isContainer: true, shares: 1 };
+
+/** Checks the first split of a machine with 1 GiB. Sizes are in MiB. */
+function problemsOf(kept: number, moved: number, maxmemory?: number, isContainer = true): string {
+  const after = [kept, moved].map((size) => ({
+    keptBytes: size * MiB,
+    maxmemoryBytes: maxmemory && maxmemory * MiB,
+  }));
+  const during = after.map(() => (kept + moved) * MiB);
+  return memoryProblems("n1", { ...memory, isContainer }, { during, after, shares: 2 }).join();
+}
+
+test("memory must suffice for the copy, for each share, and for the maxmemory of all shards", () => {
+  assert.equal(problemsOf(150, 150), "");
+  assert.match(
+    problemsOf(10, 200),
+    /^Each member on n1 would get a maxmemory of 256 MiB, but one needs about 30. MiB/,
+  );
+  assert.equal(problemsOf(10, 200, 400), "");
+  assert.equal(problemsOf(10, 200, undefined, false), "");
+  assert.match(problemsOf(200, 200, 0, false), /^n1 has 1024 MiB of memory, but needs about 1224 MiB while/);
+  assert.match(problemsOf(1, 1, 600), /^maxmemory applies to each shard.* 1200 MiB/);
+});
+
+test("a split is undone if the data outgrows the memory during the copy", () => {
+  const machines = { get: (id: string) => ({ id, peer: "", shards: 1, members: [], memory }) };
+  const overrunAt = (size: number): string | undefined => {
+    const parent = { shard: 0, bytes: size * MiB, members: [{ id: "n1" }] } as unknown as ShardInfo;
+    return splitOverrun([parent], machines, { parent: 0, shard: 1, machines: ["n1"] });
+  };
+  assert.equal(overrunAt(340), undefined);
+  assert.match(overrunAt(400)!, /n1 no longer has enough memory/);
+});

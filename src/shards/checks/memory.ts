@@ -1,0 +1,155 @@
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { ShardInfo } from "../../protocol/shard-map.ts";
+import { refusalOf } from "../../protocol/split-report.ts";
+import { defaultMaxmemoryFor, memberShareOf } from "../../server/memory/container.ts";
+import type { Machines } from "../control/machines.ts";
+import type { Pair } from "../control/merge.ts";
+import { type Cut, hasMember } from "../control/placement.ts";
+import type { MachineMemory } from "../control/reports.ts";
+import type { SplitOperation } from "../control/state.ts";
+import type { ShardParts } from "../parts.ts";
+import type { Findings } from "./commands.ts";
+import type { ShardMemory } from "./observer.ts";
+
+/** What an operation does to the members of one machine. */
+export interface MemoryChange {
+  /** The data of each process while the copy exists. */
+  readonly during: readonly number[];
+  /** The members that get more data or a smaller share, as they are afterwards. */
+  readonly after: readonly Pick<ShardMemory, "keptBytes" | "maxmemoryBytes">[];
+  /** The number of shares into which the memory is then divided. */
+  readonly shares: number;
+}
+
+/** The factor on the data for buffers and garbage during a copy. Half of this margin is for data that is written meanwhile. */
+const copyFactor = 1.25;
+const copyFactorMin = 1.125;
+/** The factor for gaps between records, and for the error of the measurement. */
+const gapFactor = 1.1;
+
+/** Checks the memory of the machines `ids`, each of which gets a member of the new shard. */
+export async function checkSplitMemory(
+  parts: ShardParts,
+  machines: Machines,
+  { parent, first }: Cut,
+  ids: readonly string[],
+): Promise<Findings> {
+  const shards = await measure(parts, { parent, first });
+  const copy = shards.find(({ shard }) => shard === parent.shard)!;
+  const notes = [
+    `Shard ${parent.shard} keeps about ${mib(copy.keptBytes)}, and the new shard gets about ${mib(copy.movedBytes)}`,
+  ];
+  const problems = ids.toSorted().flatMap((id) => {
+    const memory = machines.get(id)?.memory;
+    if (memory === undefined) {
+      notes.push(`The memory of ${id} was not checked, because its supervisor runs an older release`);
+      return [];
+    }
+    const present = shards.filter((info) => hasMember(info, id));
+    const during = [...present, copy].map(({ residentBytes }) => residentBytes);
+    const after = [...present, { ...copy, keptBytes: copy.movedBytes }];
+    notes.push(
+      `${id} needs about ${mib(peakOf(during, copyFactor))} of its ${mib(memory.bytes)} of memory during the split`,
+    );
+    return memoryProblems(id, memory, { during, after, shares: Math.max(memory.shares, after.length) });
+  });
+  return { problems, notes };
+}
+
+/** Throws KvorumError unless the target of a merge, and each of its machines, has memory for the source's data. */
+export async function checkMergeMemory(parts: ShardParts, machines: Machines, pair: Pair): Promise<void> {
+  const shards = await measure(parts);
+  const source = shards.find(({ shard }) => shard === pair.source.shard)!;
+  const target = shards.find(({ shard }) => shard === pair.target.shard)!;
+  const { maxmemoryBytes = 0, freeBytes = 0 } = target;
+  const added = source.keptBytes;
+  const problems = machines.available.flatMap((id) => {
+    const memory = machines.get(id)?.memory;
+    if (memory === undefined || !hasMember(target, id)) return [];
+    const present = shards.filter((info) => hasMember(info, id));
+    const during = present.map((info) => info.residentBytes + (info === target ? added : 0));
+    const after = [{ ...target, keptBytes: target.keptBytes + added }];
+    return memoryProblems(id, memory, {
+      during,
+      after,
+      shares: present.includes(source) ? present.length - 1 : memory.shares,
+    });
+  });
+  const missingBytes = gapFactor * added - freeBytes;
+  if (maxmemoryBytes > 0 && missingBytes > 0)
+    problems.push(
+      `The data of both shards does not fit into the maxmemory of shard ${target.shard}. Raise it to ${mib(maxmemoryBytes + missingBytes)}, or delete keys`,
+    );
+  if (problems.length > 0) throw refusalOf("merge", problems);
+}
+
+/** Returns why a split must be undone because the data has grown since its check; undefined if it still fits. */
+export function splitOverrun(
+  map: readonly ShardInfo[],
+  machines: Pick<Machines, "get">,
+  split: Pick<SplitOperation, "parent" | "shard" | "machines">,
+): string | undefined {
+  if (map.some(({ shard }) => shard === split.shard)) return undefined;
+  const copy = map.filter(({ shard }) => shard === split.parent);
+  const full = split.machines.find((id) => {
+    const during = [...map.filter((info) => hasMember(info, id)), ...copy].map(({ bytes }) => bytes);
+    return peakOf(during, copyFactorMin) > (machines.get(id)?.memory?.bytes ?? Number.POSITIVE_INFINITY);
+  });
+  return (
+    full &&
+    `the data has grown, and ${full} no longer has enough memory for the copy: add memory, or delete keys`
+  );
+}
+
+/** Returns why a machine's memory does not suffice during or after an operation. */
+export function memoryProblems(
+  id: string,
+  memory: MachineMemory,
+  { during, after, shares }: MemoryChange,
+): string[] {
+  const problems: string[] = [];
+  const peakBytes = peakOf(during, copyFactor);
+  if (peakBytes > memory.bytes)
+    problems.push(
+      `${id} has ${mib(memory.bytes)} of memory, but needs about ${mib(peakBytes)} while the data is copied. Add memory or machines, or delete keys`,
+    );
+  if (!memory.isContainer) return problems;
+  const defaultBytes = defaultMaxmemoryFor(memberShareOf(memory.bytes, shares));
+  const sizes = after.map(({ keptBytes, maxmemoryBytes }) => (maxmemoryBytes === undefined ? keptBytes : 0));
+  const neededBytes = limits.programBytesMax + gapFactor * Math.max(...sizes);
+  if (neededBytes > defaultBytes)
+    problems.push(
+      `Each member on ${id} would get a maxmemory of ${mib(defaultBytes)}, but one needs about ${mib(neededBytes)}, and would reject writes or evict keys. Raise the memory limit to ${mib((shares * neededBytes) / limits.containerDataShare)}, add machines, or delete keys`,
+    );
+  const allowedBytes = after.reduce((sum, { maxmemoryBytes = 0 }) => sum + maxmemoryBytes, 0);
+  if (shares > memory.shares && allowedBytes > memory.bytes - limits.supervisorBytes)
+    problems.push(
+      `maxmemory applies to each shard, so the members on ${id} could grow to ${mib(allowedBytes)}, too much for its ${mib(memory.bytes)} of memory. Lower maxmemory to ${mib(defaultBytes)}, or raise the memory limit`,
+    );
+  return problems;
+}
+
+function measure({ directory }: ShardParts, cut?: Cut): Promise<(ShardInfo & ShardMemory)[]> {
+  return Promise.all(
+    directory.map.map(async (info) => {
+      const { shard, bytes } = info;
+      const fields = shard === cut?.parent.shard ? { cut: cut.first } : {};
+      const memory = await directory.ask(shard, "memory", fields).catch((error: unknown) => {
+        if (!(error instanceof KvorumError) || error.code !== "ERR") throw error;
+        // Release 0.2.0 does not have this action.
+        const movedBytes = "cut" in fields ? bytes / 2 : 0;
+        return { residentBytes: bytes, keptBytes: bytes - movedBytes, movedBytes };
+      });
+      return { ...info, ...(memory as ShardMemory) };
+    }),
+  );
+}
+
+function peakOf(data: readonly number[], factor: number): number {
+  return data.reduce((sum, bytes) => sum + limits.programBytesMax + factor * bytes, limits.supervisorBytes);
+}
+
+function mib(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
+}

@@ -1,0 +1,92 @@
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { Conflict } from "../../engine/state/shard/usage.ts";
+import { yieldToEventLoop } from "../../platform/clock.ts";
+import type { ShardParts } from "../parts.ts";
+
+/** The fields of the action "conflicts": the slots of a shard, and the first slots of the shards that would split off. */
+export type ConflictQuery = {
+  readonly first: number;
+  readonly last: number;
+  readonly cuts: readonly number[];
+};
+
+export type ConflictReply = {
+  readonly conflicts: readonly (Omit<Conflict, "atMs"> & { readonly ageMs: number })[];
+  /** For how long the member has been serving clients. */
+  readonly observedMs: number;
+};
+
+/** The result of the action "memory". */
+export type ShardMemory = {
+  /** The memory of the data, including keys of other shards that await deletion. */
+  readonly residentBytes: number;
+  /** The data that the shard keeps, and that of a new shard if the request has the field `cut`. */
+  readonly keptBytes: number;
+  readonly movedBytes: number;
+  /** The explicit `maxmemory`, which is 0 for no limit; absent if it follows from the container's limit. */
+  readonly maxmemoryBytes?: number | undefined;
+  /** The data that can be added below that limit. */
+  readonly freeBytes?: number;
+};
+
+/** Answers the controller's questions about this member before a split. */
+export class Observer {
+  readonly #parts: ShardParts;
+  #servingSinceMs: number | undefined;
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+    parts.requests.onAction("conflicts", (query) => this.#conflicts(query as ConflictQuery));
+    parts.requests.onAction("memory", ({ cut }) => this.#memory(cut as number | undefined));
+    this.tick();
+  }
+
+  tick(): void {
+    const { own, server } = this.#parts;
+    const { isCaughtUp } = server.replicatedSettings;
+    own.state.usage.wallMs = server.clock.wallMs();
+    own.state.usage.isCatchingUp = !isCaughtUp;
+    if (isCaughtUp) this.#servingSinceMs ??= server.clock.monotonicMs();
+  }
+
+  #conflicts({ first, last, cuts }: ConflictQuery): ConflictReply {
+    const { own, server } = this.#parts;
+    const { isSharded, usage } = own.state;
+    const [wallMs, nowMs] = [server.clock.wallMs(), server.clock.monotonicMs()];
+    const redirects = server.settings.redirect === "moved";
+    // With `redirect moved`, the first split restricts commands to one slot. Whatever spans shards already fails.
+    const breaks = (min: number, max: number): boolean =>
+      (redirects && !isSharded) ||
+      (min >= first && max <= last && cuts.some((cut) => min < cut && cut <= max));
+    const conflicts = usage
+      .conflicts(wallMs - limits.splitLookBackMs, breaks)
+      .filter(({ kind }) => kind === "keys" || !isSharded)
+      .map(({ atMs, ...conflict }) => ({ ...conflict, ageMs: Math.max(0, wallMs - atMs) }));
+    return { conflicts, observedMs: nowMs - (this.#servingSinceMs ?? nowMs) };
+  }
+
+  async #memory(cut: number | undefined): Promise<ShardMemory> {
+    const { own, server } = this.#parts;
+    const { settings, replica } = server;
+    const { residentBytes, gapBytes } = replica.store;
+    const bytes = Math.max(0, own.info.bytes - gapBytes);
+    const common = {
+      freeBytes: settings.maxmemoryBytes - server.budget.countedBytes + gapBytes,
+      residentBytes,
+      maxmemoryBytes: settings.isMaxmemoryDefault ? undefined : settings.maxmemoryBytes,
+    };
+    if (cut === undefined) return { ...common, keptBytes: bytes, movedBytes: 0 };
+    for (const steps = own.state.measureCut(cut); own.isCurrent; await yieldToEventLoop(server.clock)) {
+      const { done, value } = steps.next();
+      // Each shard has everything except the other's keys.
+      if (done)
+        return {
+          ...common,
+          keptBytes: Math.max(0, bytes - value.movedBytes),
+          movedBytes: Math.max(0, bytes - value.keptBytes),
+        };
+    }
+    throw new KvorumError("LOADING", `${own.id} is loading a snapshot`);
+  }
+}

@@ -1,0 +1,74 @@
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { hasHistory } from "../../engine/commands/shard/split.ts";
+import { evenFirstSlot } from "../../protocol/shard-map.ts";
+import { refusalOf, type SplitReport } from "../../protocol/split-report.ts";
+import type { Machines } from "../control/machines.ts";
+import type { Cut } from "../control/placement.ts";
+import type { ShardParts } from "../parts.ts";
+import { checkCommands } from "./commands.ts";
+import { checkSplitMemory } from "./memory.ts";
+
+export interface ProposedSplit extends Cut {
+  /** The machines of the new shard. */
+  readonly machines: readonly string[];
+  /** The value of the `shards` setting, if it causes the split. */
+  readonly wantedShards?: number | undefined;
+}
+
+/** Finds out what a split would break. It changes nothing. */
+export async function reportOn(
+  parts: ShardParts,
+  machines: Machines,
+  split: ProposedSplit,
+): Promise<SplitReport> {
+  const { parent, first, wantedShards = 0 } = split;
+  // A cluster does not begin to grow if a later cut would be refused.
+  const even = Array.from({ length: wantedShards }, (_, at) => evenFirstSlot(at, wantedShards));
+  const query = { first: parent.first, last: parent.last, cuts: even.includes(first) ? even : [first] };
+  const hadClients = parent.keys > 0 && machines.get(parts.own.id)?.isNew !== true;
+  const [obstacle, commands, memory] = await Promise.all([
+    obstacleOf(parts, split),
+    checkCommands(parts, query, hadClients ? limits.splitObservationMsMin : 0),
+    checkSplitMemory(parts, machines, split, split.machines),
+  ]);
+  return {
+    ...{ shard: parent.shard, first, last: parent.last, machines: split.machines.toSorted() },
+    problems: [...(obstacle === "" ? [] : [obstacle]), ...commands.problems, ...memory.problems],
+    notes: [...commands.notes, ...memory.notes],
+    forcible: Number(isForcible(obstacle)),
+  };
+}
+
+/** Throws KvorumError if a split would break something. A forced split discards the history of database 0. */
+export async function admitSplit(
+  parts: ShardParts,
+  machines: Machines,
+  split: ProposedSplit,
+  isForced: boolean,
+): Promise<void> {
+  if (isForced) {
+    const obstacle = await obstacleOf(parts, split);
+    if (!isForcible(obstacle)) throw refusalOf("split", [obstacle], false);
+    // Only an unsplit cluster has that history, so the controller's shard is the parent.
+    if (obstacle !== "") await parts.own.call("ETCD", "STOPHISTORY");
+    return;
+  }
+  const { problems, forcible } = await reportOn(parts, machines, split);
+  if (problems.length > 0) throw refusalOf("split", problems, forcible === 1);
+}
+
+/** Returns why the parent's data cannot be split, or "". */
+async function obstacleOf({ directory }: ShardParts, { parent }: Cut): Promise<string> {
+  try {
+    await directory.ask(parent.shard, "check-split");
+    return "";
+  } catch (error) {
+    if (error instanceof KvorumError && error.code === "ERR") return error.message;
+    throw error;
+  }
+}
+
+function isForcible(obstacle: string): boolean {
+  return obstacle === "" || hasHistory.endsWith(obstacle);
+}
