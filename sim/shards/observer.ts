@@ -45,7 +45,7 @@ export class ShardObserver<Node extends NodeView = NodeView> {
       seen.index = member.appliedIndex;
       // A new shard's first entry is a configuration, after which its state still names the parent.
       if (seen.index === member.placed.index) continue;
-      this.#owners.applied(seen.index, node.ownership!);
+      this.#owners.applied(seen.index, node.ownership!, member.store.revision);
       if (seen.index % hashEvery === 0) this.#hash(node);
     }
   }
