@@ -11,6 +11,7 @@ import type { Finder, Mutant } from "./mutant.ts";
 import { reads } from "./reads.ts";
 import { replication } from "./replication.ts";
 import { sessions } from "./sessions.ts";
+import { merges } from "./merges.ts";
 import { shards } from "./shards.ts";
 import { stateCheck } from "./state-check.ts";
 import { storage } from "./storage.ts";
@@ -34,6 +35,7 @@ export const mutants: readonly Mutant[] = [
   ...etcd,
   ...stateCheck,
   ...shards,
+  ...merges,
 ];
 
 /** The bugs that this kind of test has to find. */

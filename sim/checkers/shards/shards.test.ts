@@ -20,7 +20,7 @@ function textsOf(violations: readonly Violation[]): string[] {
 
 function judgeOwners(...states: readonly (readonly [number, Ownership])[]): string[] {
   const owners = new Owners();
-  for (const [index, ownership] of states) owners.applied(index, ownership);
+  for (const [index, ownership] of states) owners.applied(index, ownership, index);
   owners.settled();
   return textsOf(owners.finish());
 }
@@ -28,6 +28,17 @@ function judgeOwners(...states: readonly (readonly [number, Ownership])[]): stri
 test("a released and a canceled split leave one owner, whatever lagging members have applied", () => {
   assert.deepEqual(judgeOwners([2, frozen], [4, forked], [3, released], [5, adopted], [1, prepared]), []);
   assert.deepEqual(judgeOwners([2, frozen], [3, unsplit], [4, forked]), []);
+});
+
+test("the target of a merge must continue above the revision of its source", () => {
+  const source = [
+    [3, released],
+    [8, adopted],
+    [9, { ...adopted, last: adopted.first - 1 }],
+  ] as const;
+  const target = { ...unsplit, lastMerged: adopted.shard };
+  assert.deepEqual(judgeOwners(...source, [10, target]), []);
+  assert.match(judgeOwners(...source, [4, target]).join(), /at revision 4, but shard 1 had reached 8/);
 });
 
 test("two owners of a slot are a violation, even if one gives it up later", () => {

@@ -19,6 +19,7 @@ import { Directories } from "./directories.ts";
 import { HostFaults, hostFaults, stepFaultNames } from "./faults.ts";
 import { Host } from "./host.ts";
 import { HostedNode } from "./hosted-node.ts";
+import { StaleMaps } from "./stale-maps.ts";
 import { OperationSteps } from "./steps.ts";
 
 /** What a series of runs must reach. */
@@ -47,6 +48,7 @@ export class ControlRun extends NodesRun {
   readonly #administrator: Administrator;
   readonly #auditor: Auditor;
   readonly #directories = new Directories();
+  readonly #staleMaps = new StaleMaps();
   readonly #reached = new FaultCounts();
   readonly #steps = new OperationSteps((step, node) => this.#aimAt(step, node));
 
@@ -217,6 +219,7 @@ export class ControlRun extends NodesRun {
 
   #look(node: HostedNode): void {
     this.#directories.look(node);
+    this.#staleMaps.look(node);
     this.#steps.look(node);
   }
 

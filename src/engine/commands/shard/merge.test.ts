@@ -191,6 +191,19 @@ test("only the changed parts of a large collection are sent again", () => {
   assert.equal(String(pair.target.reply("LINDEX", "a", 19_999)), "element 0");
 });
 
+test("the keys of each part are spread over the target's index, where they would otherwise collide", () => {
+  const pair = new Pair();
+  pair.source.run("MSET", ...Array.from({ length: 10_000 }, (_, i) => [`{a}${i}`, i]).flat());
+  pair.begin();
+  pair.round(false, () => {
+    const keyspace = pair.target.engine.keyspaces[0]!;
+    let inUpperHalf = 0;
+    keyspace.walk(2 ** 30, Number.POSITIVE_INFINITY, () => inUpperHalf++);
+    assert.ok(Math.abs(inUpperHalf / keyspace.records - 0.5) < 0.1);
+  });
+  assert.equal(pair.target.engine.keyspaces[0]!.records, 10_000);
+});
+
 test("the target reports no event for the import, and the expiry of keys and fields once it owns them", () => {
   const pair = new Pair(5_000);
   const events: string[] = [];

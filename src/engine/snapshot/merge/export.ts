@@ -9,8 +9,9 @@ import { BatchWriter, type FinalState, operations } from "./batch.ts";
 import { KeyWriter } from "./key-writer.ts";
 import { rebaseDeadline } from "./rebase.ts";
 
-const hashCount = 2 ** 31;
-const keysPerStep = 16;
+const hashBits = 31;
+/** The expected keys in a range of hashes, at most. They are neighbors in the target's index too. */
+const keysPerRange = 4;
 /** The cost of visiting a key, as an equivalent number of bytes. */
 const keyCost = 16;
 /** The memory of an entry in the set of changed keys, without the key. */
@@ -29,9 +30,14 @@ export class ShardExport {
   readonly #batch = new BatchWriter();
   readonly #keys: KeyWriter;
   readonly #stopListening: () => void;
-  /** The hash at which the first round continues. */
+  /**
+   * The first round divides the hashes into 2^`#rangeBits` ranges, and visits them in bit-reversed order. In
+   * ascending order, all keys would collide in one part of the target's index.
+   */
+  readonly #rangeBits: number;
+  /** The number of visited ranges. */
   #cursor = 0;
-  /** The keys before the cursor that must be written again, as latin1 text, oldest change first. */
+  /** The keys in visited ranges that must be written again, as latin1 text, oldest change first. */
   readonly #changed = new Set<string>();
   #changedBytes = 0;
   #takenBytes = 0;
@@ -44,6 +50,7 @@ export class ShardExport {
     this.#state = state;
     this.#keyspace = state.keyspaces[0]!;
     this.#offsetMs = offsetMs;
+    this.#rangeBits = 32 - Math.clz32(this.#keyspace.records / keysPerRange);
     this.#keys = new KeyWriter(state, this.#batch, offsetMs);
     this.#stopListening = state.changes.listen((changes) => {
       // Keys that expire after the freeze are removed and reported by the target.
@@ -53,7 +60,7 @@ export class ShardExport {
 
   /** The fraction of the first round that is done. */
   get progress(): number {
-    return this.#cursor / hashCount;
+    return this.#cursor / 2 ** this.#rangeBits;
   }
 
   /** Whether a flush or a snapshot has replaced all keys. The export must not continue then. */
@@ -74,7 +81,7 @@ export class ShardExport {
   /** Yields the batches of one round. The last round must begin after the shard was frozen. */
   *round(isLast: boolean): Generator<Buffer, void> {
     this.largestKey = undefined;
-    const keys = this.#cursor < hashCount ? this.#writeAll() : this.#writeChanged(this.#changed.size);
+    const keys = this.progress < 1 ? this.#writeAll() : this.#writeChanged(this.#changed.size);
     for (const steps of [keys, this.#writeScripts(), this.#writeSessions()])
       for (const _ of steps) yield this.#take();
     if (isLast) this.#writeFinalState();
@@ -93,27 +100,33 @@ export class ShardExport {
 
   #track({ db, key }: Change): void {
     if (db !== 0 || key === undefined || this.hasOverflowed) return;
-    if (this.#cursor < hashCount && this.#keyspace.hashElement(key, 0, key.length) >= this.#cursor) return;
+    const range = this.#keyspace.hashElement(key, 0, key.length) >>> (hashBits - this.#rangeBits);
+    if (reverseBits(range, this.#rangeBits) >= this.#cursor) return;
     const { size } = this.#changed;
     if (this.#changed.add(key.toString("latin1")).size > size)
       this.#changedBytes += changedKeyBytes + key.length;
   }
 
   *#writeAll(): Generator<void, void> {
-    const keyspace = this.#keyspace;
-    const span = new Span();
-    while (this.#cursor < hashCount) {
-      const keys: Buffer[] = [];
-      const next = keyspace.walk(this.#cursor, keysPerStep, (handle) => {
-        if (!this.#state.shard.isForeign(keyspace, handle))
-          keys.push(readKeyOf(keyspace.arena, handle, span).copy());
-      });
-      this.#cursor = next < 0 ? hashCount : next;
-      this.#batch.extraCost += keysPerStep * keyCost;
-      for (const key of keys) yield* this.#write(key);
+    while (this.progress < 1) {
+      this.#batch.extraCost += keysPerRange * keyCost;
+      for (const key of this.#keysIn(reverseBits(this.#cursor++, this.#rangeBits))) yield* this.#write(key);
       if (this.#changedBytes > limits.mergeChangedBytesMax / 4) yield* this.#writeChanged(this.#changed.size);
       if (this.#batch.isFull) yield;
     }
+  }
+
+  #keysIn(range: number): Buffer[] {
+    const keyspace = this.#keyspace;
+    const width = 2 ** (hashBits - this.#rangeBits);
+    const end = (range + 1) * width;
+    const keys: Buffer[] = [];
+    for (let next = end - width; next >= 0 && next < end; )
+      next = keyspace.walk(next, keysPerRange, (handle, hash) => {
+        if (hash < end && !this.#state.shard.isForeign(keyspace, handle))
+          keys.push(readKeyOf(keyspace.arena, handle, span).copy());
+      });
+    return keys;
   }
 
   *#writeChanged(count: number): Generator<void, void> {
@@ -172,3 +185,11 @@ export class ShardExport {
     this.#batch.append(Buffer.from(JSON.stringify(final)));
   }
 }
+
+function reverseBits(value: number, bits: number): number {
+  let reversed = 0;
+  for (let bit = 0; bit < bits; bit++) reversed = (reversed << 1) | ((value >>> bit) & 1);
+  return reversed;
+}
+
+const span = new Span();

@@ -1,0 +1,34 @@
+import type { Mutant } from "./mutant.ts";
+
+const inOperations = { foundBy: ["simulator"], run: { operations: 6 } } as const;
+
+/** Bugs in merges. docs/internals/sharding.md has the rules that they break. */
+export const merges: readonly Mutant[] = [
+  {
+    name: "stale-map-sweeps-merged-keys",
+    bug: "The target of a merge gives its new slots back to the source in an outdated map, and deletes their keys.",
+    rule: "A shard with a tombstone is never located again.",
+    ...inOperations,
+    file: "engine/commands/shard/shard.js",
+    right: " && merged?.[location.shard] === undefined",
+    wrong: "",
+  },
+  {
+    name: "revision-goes-back",
+    bug: "The target of a merge continues with its own revision, although the source's was higher.",
+    rule: "Each part of a merge raises the target's revision above the source's.",
+    ...inOperations,
+    file: "engine/snapshot/merge/import.js",
+    right: "state.revision = Math.max(state.revision, revision);",
+    wrong: "",
+  },
+  {
+    name: "changes-not-copied",
+    bug: "The source of a merge stops tracking changed keys at PREPARE instead of FREEZE.",
+    rule: "The last round of a merge has all changes up to the freeze.",
+    ...inOperations,
+    file: "engine/snapshot/merge/export.js",
+    right: 'state.shard.phase !== "frozen"',
+    wrong: 'state.shard.phase === "serving"',
+  },
+];
