@@ -146,7 +146,19 @@ async function underLoad(cluster: ShardedCluster, ...steps: (() => Promise<unkno
 test("cluster clients see no error when a leader stops", async () => {
   await using cluster = await ShardedCluster.start(3, supervised);
   await cluster.split();
-  await underLoad(cluster, async () => cluster.nodes.get(await cluster.leaderOf(1))!.stop());
+  await underLoad(cluster, async () => {
+    const leader = await cluster.leaderOf(1);
+    const reader = await connect(cluster, leader);
+    await reader.call("READONLY");
+    const stopped = cluster.nodes.get(leader)!.stop();
+    // The member keeps redirecting a client that has not left yet, even one that may read from followers.
+    let redirects = 0;
+    await until(
+      async () => String(await reader.call("GET", high)).startsWith("-MOVED") && ++redirects === 5,
+      20,
+    );
+    await stopped;
+  });
 });
 
 async function merge(cluster: ShardedCluster, shard: number): Promise<void> {
