@@ -134,7 +134,7 @@ export class Administrator extends RedisClient {
     const { nodes, plan } = this.#parts;
     // Shard numbers are not reused, and a delayed request may start one more split.
     const hasNumber = nodes.some(({ shard }) => shard === this.#highestShard + 2);
-    if (kind === "split" && shards < plan.shards && hasNumber) return ["SPLIT"];
+    if (kind === "split" && shards < plan.shards && hasNumber) return ["SPLIT", "FORCE"];
     if (kind === "merge" && shards > 1) return ["MERGE"];
     const used = nodes.filter(({ identity }) => identity !== undefined);
     const drained = kind === "drain" ? (machine ?? this.random.pick(used).host.id) : undefined;

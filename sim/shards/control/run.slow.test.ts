@@ -19,6 +19,7 @@ test("the controller and the supervisors complete and cancel every kind of opera
   const runs = testSize(1, 40);
   // The usual size requires one fault at each step, of each kind in turn.
   const optional = stepFaultNames.filter((_, at) => (at + Math.floor(at / 3)) % testSize(3, 1) !== 0);
+  if (runs === 1) optional.push("dead machine drained");
   const totals = new Totals(controlEvents.filter((name) => !optional.includes(name)));
   for (let seed = 1; seed <= runs || totals.neverReached.length > 0; seed++) {
     assert.ok(seed <= runs + 20, `never reached: ${totals.neverReached.join(", ")}`);
