@@ -98,15 +98,19 @@ describe("settings and functions", { concurrency: true }, () => {
   });
 });
 
-test("a subscriber gets each event once through splits and the loss of a member", async () => {
-  await using cluster = await ShardedCluster.start(3, { "notify-keyspace-events": "Ex$" });
+/** Asserts that a subscriber at n1 gets each event of the keys that are written at `writerId` during `change` once. */
+async function checkEvents(
+  cluster: ShardedCluster,
+  writerId: string,
+  change: () => Promise<void>,
+): Promise<void> {
   using subscriber = await connect(
     cluster,
     "n1",
     "SUBSCRIBE __keyevent@0__:expired",
     "SUBSCRIBE __keyevent@0__:set",
   );
-  using writer = await cluster.client("n2");
+  using writer = await cluster.client(writerId);
   const expected: string[] = [];
   let isWriting = true;
   const writing = (async () => {
@@ -119,8 +123,7 @@ test("a subscriber gets each event once through splits and the loss of a member"
     }
   })();
   try {
-    await cluster.split(await cluster.split());
-    await cluster.kill("n1.1");
+    await change();
     const { length } = expected;
     await until(() => expected.length > length + 200);
   } finally {
@@ -128,6 +131,25 @@ test("a subscriber gets each event once through splits and the loss of a member"
   }
   await writing;
   assert.deepEqual((await subscriber.replies(expected.length)).map(String).sort(), expected.sort());
+}
+
+test("a subscriber gets each event once through a split and the loss of a member", async () => {
+  await using cluster = await ShardedCluster.start(3, { "notify-keyspace-events": "Ex$" });
+  await checkEvents(cluster, "n2", () => cluster.split().then(() => cluster.kill("n1.1")));
+});
+
+test("a subscriber gets each event once through merges, and caches are invalidated", async () => {
+  await using cluster = await ShardedCluster.start(1, { "notify-keyspace-events": "Ex$" });
+  const shards = cluster.nodes.get("n1")!.shards!;
+  await checkEvents(cluster, "n1", async () => {
+    await cluster.split(await cluster.split());
+    for (const shard of [2, 1]) {
+      using tracker = await connect(cluster, "n1", "HELLO 3", "CLIENT TRACKING ON", `GET {${high}}`);
+      const plan = { ticket: 10 - shard, into: shard - 1 };
+      await until(async () => (await shards.ask(shard, "merge", plan)).phase === "released", 20);
+      assert.deepEqual(await tracker.reply(), ["invalidate", null]);
+    }
+  });
 });
 
 test("a subscriber gets the misses of another shard, and the expirations that follow its restart", async () => {

@@ -303,3 +303,21 @@ test("an offline merge copies long values and cached scripts", () => {
   assert.deepEqual([target.run("PTTL", "a"), target.run("EVALSHA", digest, 0)], ["500", "7"]);
   assert.equal(stateHash(loadedCopy(target.engine)), stateHash(target.engine));
 });
+
+test("the target reports a key that expires between the freeze and its copy", () => {
+  const pair = new Pair(5_000);
+  const events: string[] = [];
+  pair.target.engine.changes.listen((changes) =>
+    events.push(...changes.map(({ key, event }) => `${key} ${event}`)),
+  );
+  pair.begin();
+  pair.round();
+  pair.source.run("SET", "{a}", "v", "PX", 5);
+  for (const name of ["MERGE-PREPARE", "MERGE-FREEZE"]) step(pair.source, name, 1);
+  pair.pass(10);
+  pair.round(true);
+  pair.release();
+  assert.equal(pair.target.run("EXISTS", "{a}"), "0");
+  pair.pass(1);
+  assert.deepEqual(events, ["{a} expired"]);
+});
