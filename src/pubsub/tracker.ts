@@ -1,9 +1,9 @@
 import { PushMessage } from "../protocol/push-message.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { ForwardedRead } from "./forwarded-reads.ts";
 import type { Invalidation } from "./invalidation.ts";
 import { NameMap } from "./name-map.ts";
 import type { Prefix } from "./prefixes.ts";
+import type { TrackedRead } from "./tracked-reads.ts";
 
 /** A connection that can receive invalidation messages. */
 export interface TrackedClient {
@@ -33,7 +33,7 @@ export class Tracker {
   noLoop = false;
   /** Whether the client may cache keys of other shards: it has forwarded a read, or is a plain client with BCAST. */
   spansShards = false;
-  readonly forwardedReads: Set<ForwardedRead> = new Set();
+  readonly forwardedReads: Set<TrackedRead> = new Set();
   /** The client's BCAST prefixes, keyed by latin1 text. */
   readonly prefixes: NameMap<Prefix> = new NameMap();
 

@@ -5,10 +5,10 @@ import type { Command } from "../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../protocol/commands/keys.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { ShardFeeds } from "./contract.ts";
-import { type ForwardedRead, ForwardedReads } from "./forwarded-reads.ts";
 import { Invalidation } from "./invalidation.ts";
 import { NameMap } from "./name-map.ts";
 import { Prefixes } from "./prefixes.ts";
+import { type TrackedRead, TrackedReads } from "./tracked-reads.ts";
 import type { Tracker } from "./tracker.ts";
 
 export interface TrackingParts {
@@ -44,7 +44,7 @@ export class Tracking {
   feeds: ShardFeeds | undefined;
   /** For each link that executes the commands of a NOLOOP client, that client as `ID@MEMBER`. */
   readonly forwardedWriters: WeakMap<ReplyWriter, string> = new WeakMap();
-  readonly #forwarded = new ForwardedReads();
+  readonly #forwarded = new TrackedReads();
   readonly #parts: TrackingParts;
   /** The clients that have tracking enabled. */
   readonly trackers: Set<Tracker> = new Set();
@@ -118,7 +118,7 @@ export class Tracking {
   }
 
   /** Called before a read is forwarded. If the changes of a shard do not arrive, the client must not keep the reply. */
-  beginForwarded(tracker: Tracker, keys: readonly string[]): ForwardedRead {
+  beginForwarded(tracker: Tracker, keys: readonly string[]): TrackedRead {
     const read = this.#forwarded.add(tracker, keys);
     tracker.spansShards = true;
     if (!this.feeds?.isComplete) for (const key of keys) read.changed.add(key);
@@ -126,7 +126,7 @@ export class Tracking {
   }
 
   /** Called after the reply to a forwarded read. Tracks its keys, or invalidates those that have changed meanwhile. */
-  endForwarded(read: ForwardedRead): void {
+  endForwarded(read: TrackedRead): void {
     const { tracker, keys, changed } = read;
     if (!this.#forwarded.remove(read)) return;
     if (changed.size > 0) tracker.sendInvalidation(new Invalidation([...changed]));

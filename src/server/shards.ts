@@ -8,6 +8,7 @@ export interface VoterShortage {
   readonly voters: number;
   readonly intended: number;
 }
+
 import type { CallArgument } from "../replica/caller.ts";
 
 /** Keeps the users, settings and functions of all shards equal. src/shards/shared/state implements this. */

@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { call } from "../../src/replica/caller.ts";
-import type { RawClient } from "../support/server/raw-client.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { callAt } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
@@ -223,11 +223,15 @@ test("a cluster client gets only the events and invalidations of its shard", asy
   await using cluster = await ShardedCluster.start(1, { "notify-keyspace-events": "E$m" });
   await cluster.split();
   await cluster.kill("n1");
-  await (await cluster.startNode("n1", { redirect: "moved" })).ready;
+  const { host } = cluster.addressOf("n1");
+  await (await cluster.startNode("n1", { "cluster-client-listen": `${host}:7100` })).ready;
   const commands = ["HELLO 3", "CLIENT TRACKING ON BCAST", "PSUBSCRIBE *"];
-  using client = await connect(cluster, "n1", ...commands);
-  using _plain = await connect(cluster, "n1.1", ...commands);
+  using client = await RawClient.connect(7100, host);
+  await client.pipeline(commands.map((command) => command.split(" ")));
+  using plain = await connect(cluster, "n1", ...commands);
+  await untilAll(cluster, "PUBSUB NUMPAT", 1);
   using _writer = await connect(cluster, "n1.1", `GET ${high}`, `SET ${high} 1`, "PUBLISH end 1");
+  assert.equal((await plain.replies(4)).filter((reply) => String(reply).endsWith(high)).length, 3);
   assert.deepEqual(await client.reply(), ["pmessage", "*", "end", "1"]);
   await callAt(cluster, "n1", "SET", low, 1);
   assert.deepEqual(await client.replies(2), [

@@ -1,5 +1,5 @@
 import type { ShardInfo } from "../../../protocol/shard-map.ts";
-import type { ForwardedRead } from "../../../pubsub/forwarded-reads.ts";
+import type { TrackedRead } from "../../../pubsub/tracked-reads.ts";
 import { errorOf, errorReply, isError } from "../reply-frames.ts";
 
 export const anySlot: number = -1;
@@ -54,7 +54,7 @@ export abstract class Job {
   changesSettings = false;
   /** The keys that a client with CLIENT TRACKING may cache, and their registration once the job is sent. */
   trackedKeys: string[] | undefined;
-  trackedRead: ForwardedRead | undefined;
+  trackedRead: TrackedRead | undefined;
   /** The errors of the parts; undefined if there is none. */
   #errors: string[] | undefined;
   #hasSucceeded = false;

@@ -3,7 +3,7 @@ import { NameMap } from "./name-map.ts";
 import type { Tracker } from "./tracker.ts";
 
 /** A read of a tracking client that another member is executing. */
-export interface ForwardedRead {
+export interface TrackedRead {
   readonly tracker: Tracker;
   readonly keys: readonly string[];
   /** The keys that may have changed since the read was sent. */
@@ -11,19 +11,18 @@ export interface ForwardedRead {
 }
 
 /** The outstanding forwarded reads. A change can overtake a reply, because they arrive on different connections. */
-export class ForwardedReads {
-  readonly #byKey: NameMap<Set<ForwardedRead>> = new NameMap();
+export class TrackedReads {
+  readonly #byKey: NameMap<Set<TrackedRead>> = new NameMap();
 
-  add(tracker: Tracker, keys: readonly string[]): ForwardedRead {
+  add(tracker: Tracker, keys: readonly string[]): TrackedRead {
     const read = { tracker, keys, changed: new Set<string>() };
-    for (const key of keys)
-      this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<ForwardedRead>()).add(read));
+    for (const key of keys) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<TrackedRead>()).add(read));
     tracker.forwardedReads.add(read);
     return read;
   }
 
   /** Returns false if the read was already removed. */
-  remove(read: ForwardedRead): boolean {
+  remove(read: TrackedRead): boolean {
     for (const key of read.keys) {
       const reads = this.#byKey.get(key);
       if (reads?.delete(read) && reads.size === 0) this.#byKey.delete(key);
