@@ -53,6 +53,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "write-after-freeze": oneSplit,
   "stale-read-at-parent": oneSplit,
   "session-id-reused": oneSplit,
+  "forwarded-write-applied-twice": { failovers: 2 },
   "erase-before-cancel": { operations: 2, voters: 1, clients: 0, faults: ["pause"] },
 };
 

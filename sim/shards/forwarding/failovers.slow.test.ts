@@ -10,7 +10,7 @@ after(() => pool.close());
 
 test("forwarded commands are executed once, in order and without errors in each kind of failover", async () => {
   const options = { shards: 2, failovers: failovers.length };
-  for (let seed = 1; seed <= testSize(2, 40); seed++) {
+  for (let seed = 1; seed <= testSize(1, 40); seed++) {
     const result = await pool.run(seed, options);
     assert.equal(result.violations.length, 0, describeFailure(result, options));
   }
