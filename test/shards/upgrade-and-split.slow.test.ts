@@ -23,7 +23,10 @@ test(
     const keys = Array.from({ length: 500 }, (_, i) => `key:${i}`);
     const { host, port } = cluster.addressOf();
     using before = await RawClient.connect(port, host);
-    assert.equal(await before.call("MSET", ...keys.flatMap((key) => [key, `value of ${key}`])), "OK");
+    assert.deepEqual(
+      new Set(await before.pipeline(keys.map((key) => ["SET", key, `value of ${key}`]))),
+      new Set(["OK"]),
+    );
 
     const upgrade = async (id: string, shards: number): Promise<void> => {
       await cluster.stopMachine(id);

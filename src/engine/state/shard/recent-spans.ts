@@ -14,8 +14,8 @@ type Use = Span & { readonly atMs: number };
 const periodMs = 10_000;
 /** The oldest spans beyond this number are dropped. Random keys add about 50 in each period. */
 const spansMax = 1_024;
-/** A span of this fraction of a shard's slots conflicts with practically every split. */
-const saturatedShare = 0.99;
+/** The interval of `skipsNext`. It is prime, so that it does not follow a pattern of the clients. */
+const sampleInterval = 31;
 
 /** The spans of slots that one command has used recently. */
 export class RecentSpans {
@@ -26,11 +26,20 @@ export class RecentSpans {
   #periodStartMs = 0;
   /** The number of the shard's slots in this period. */
   #width = 0;
-  #isSaturated = false;
+  #hasWideSpan = false;
+  #calls = 0;
 
-  /** Whether further spans of this period would add nothing, so that their keys need not be hashed. */
-  isSaturated(nowMs: number): boolean {
-    return this.#isSaturated && this.#isInPeriod(nowMs);
+  /**
+   * Whether the keys of the next call need not be hashed. Once a command that is called often has spanned more than half of
+   * the shard, it prevents a split in the middle, and a sample suffices for the other slots.
+   */
+  skipsNext(nowMs: number): boolean {
+    return (
+      this.#hasWideSpan &&
+      this.#isInPeriod(nowMs) &&
+      ++this.#calls > spansMax &&
+      this.#calls % sampleInterval !== 0
+    );
   }
 
   add(span: Span, { first, last }: Ownership, atMs: number): void {
@@ -38,12 +47,14 @@ export class RecentSpans {
     const reach = this.#reach;
     if (!this.#isInPeriod(atMs) || this.#width !== last - first + 1) {
       reach.fill(0);
+      this.#hasWideSpan = false;
+      this.#calls = 0;
       this.#periodStartMs = atMs;
       this.#width = last - first + 1;
     }
     if (reach[min]! >= max) return;
     for (let slot = min; slot < max && reach[slot]! < max; slot++) reach[slot] = max;
-    this.#isSaturated = max - min >= saturatedShare * this.#width;
+    this.#hasWideSpan ||= 2 * (max - min) > this.#width;
     const id = min * slotCount + max;
     this.#uses.delete(id);
     this.#uses.set(id, { min, max, keys: span.keys, atMs });

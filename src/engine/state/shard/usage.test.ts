@@ -97,6 +97,39 @@ test("one spanning command among many others is found for exactly its cuts, unti
   assert.notEqual(conflictsOf(client, middle, client.now - 20_000), "");
 });
 
+test("two keys conflict exactly if their slots differ, whatever their braces", () => {
+  const keys = [
+    "",
+    "a",
+    "ab",
+    "{a}",
+    "{a}b",
+    "{ab}",
+    "{a",
+    "{}a",
+    "{}b",
+    "{}{a}b",
+    "{}{a}c",
+    "}a",
+    "}b",
+    "{{a}b",
+    "{{a}c",
+  ];
+  keys.push(...["a", "b", "{a}"].map((end) => "x".repeat(48) + end));
+  const client = newestClient();
+  for (const one of keys)
+    for (const other of keys) {
+      client.now += 20_000;
+      client.run("MSET", one, 1, other, 1);
+      const differs = keySlot(Buffer.from(one)) !== keySlot(Buffer.from(other));
+      assert.equal(
+        client.engine.shard.usage.conflicts(client.now, () => true).length,
+        Number(differs),
+        `${one} ${other}`,
+      );
+    }
+});
+
 test("the sides of a cut are measured by their memory, not by their keys", () => {
   const client = newestClient();
   for (let i = 0; i < 5_000; i++) {

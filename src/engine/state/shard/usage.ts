@@ -110,7 +110,7 @@ export class Usage {
     if (this.#depth++ > 0) return;
     this.#unit = command;
     this.#span.clear();
-    this.#skipsKeys = this.#spans.get(command.id)?.isSaturated(this.#nowMs) === true;
+    this.#skipsKeys = this.#spans.get(command.id)?.skipsNext(this.#nowMs) === true;
   }
 
   #add(command: Command, args: Arguments, db: number): void {
@@ -144,24 +144,40 @@ export class Usage {
 
 /** A span that remembers the cause of its lowest and of its highest slot. */
 class NamedSpan extends SlotSpan {
-  readonly #lowest = new Cause();
-  readonly #highest = new Cause();
+  #lowest = new Cause();
+  #highest = new Cause();
 
   get keys(): string {
     return `${this.#lowest} and ${this.#highest}`;
   }
 
   override add(slot: number, label = "a key pattern"): void {
-    if (slot < this.min) this.#lowest.label = label;
-    if (slot > this.max) this.#highest.label = label;
-    super.add(slot);
+    const cause = this.#extend(slot);
+    if (cause !== undefined) cause.label = label;
+  }
+
+  override addCommand(command: Command, args: Arguments): this {
+    if (!hasFixedKeysById[command.id]) return super.addCommand(command, args);
+    const { firstKey, lastKey, keyStep } = command;
+    const last = lastKey < 0 ? args.count + lastKey : Math.min(lastKey, args.count - 1);
+    for (let at = firstKey; at <= last; at += keyStep) this.addKey(args, at);
+    return this;
   }
 
   override addKey({ bytes, start, end }: Arguments, at: number): void {
-    const slot = keySlot(bytes, start[at]!, end[at]!);
-    if (slot < this.min) this.#lowest.setKey(bytes, start[at]!, end[at]!);
-    if (slot > this.max) this.#highest.setKey(bytes, start[at]!, end[at]!);
+    const from = start[at]!;
+    const to = end[at]!;
+    if (!this.isEmpty && this.#lowest.hasSlotOf(bytes, from, to)) return;
+    this.#extend(keySlot(bytes, from, to))?.setKey(bytes, from, to);
+  }
+
+  /** Adds a slot, and returns the cause to set if it is a new end of the span. A single slot has only `#lowest`. */
+  #extend(slot: number): Cause | undefined {
+    const { min, max } = this;
     super.add(slot);
+    if (slot >= min) return slot > max ? this.#highest : undefined;
+    if (min === max) [this.#lowest, this.#highest] = [this.#highest, this.#lowest];
+    return this.#lowest;
   }
 }
 
@@ -177,6 +193,20 @@ class Cause {
     copyBytes(bytes, from, Math.min(to, from + shownKeyBytes), this.#key, 0);
   }
 
+  /** Whether a key equals this one up to the end of its hash tag. This is faster than hashing it. */
+  hasSlotOf(bytes: Buffer, from: number, to: number): boolean {
+    if (this.label !== "") return false;
+    const key = this.#key;
+    const length = Math.min(this.#length, to - from, shownKeyBytes);
+    for (let i = 0, open = -1; i < length; i++) {
+      const byte = key[i];
+      if (byte !== bytes[from + i]) return false;
+      if (byte === openBrace && open < 0) open = i;
+      else if (byte === closeBrace && open >= 0) return i > open + 1;
+    }
+    return length === this.#length && length === to - from;
+  }
+
   toString(): string {
     if (this.label !== "") return this.label;
     const text = this.#key
@@ -186,6 +216,8 @@ class Cause {
   }
 }
 
+const openBrace = 123;
+const closeBrace = 125;
 const shownKeyBytes = 48;
 const otherDatabase = "another database";
 
@@ -212,3 +244,7 @@ const mayConflictById: readonly boolean[] = commands.map((command) => {
     mayNeedDatabaseById[id]! || (hasSeveralKeys && !maySpread(command) && script === undefined && !isInternal)
   );
 });
+
+const hasFixedKeysById: readonly boolean[] = commands.map(
+  ({ firstKey, flags }) => firstKey > 0 && !flags.includes("movablekeys"),
+);
