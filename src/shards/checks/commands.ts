@@ -3,7 +3,7 @@ import type { Conflict } from "../../engine/state/shard/usage.ts";
 import { pause } from "../../platform/clock.ts";
 import type { SplitReport } from "../../protocol/split-report.ts";
 import type { ShardParts } from "../parts.ts";
-import type { ConflictQuery, ConflictReply } from "./observer.ts";
+import type { ConflictQuery, ConflictReply } from "./probe.ts";
 
 export type Findings = Pick<SplitReport, "problems" | "notes">;
 

@@ -10,7 +10,7 @@ import type { MachineMemory } from "../control/reports.ts";
 import type { SplitOperation } from "../control/state.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Findings } from "./commands.ts";
-import type { ShardMemory } from "./observer.ts";
+import type { ShardMemory } from "./probe.ts";
 
 /** What an operation does to the members of one machine. */
 export interface MemoryChange {

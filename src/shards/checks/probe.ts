@@ -31,7 +31,7 @@ export type ShardMemory = {
 };
 
 /** Answers the controller's questions about this member before a split. */
-export class Observer {
+export class SplitProbe {
   readonly #parts: ShardParts;
   #servingSinceMs: number | undefined;
 
