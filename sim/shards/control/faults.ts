@@ -96,7 +96,10 @@ export class HostFaults {
     const choices = Object.entries(stepFaults)
       .flatMap(([fault, kinds]) => kinds.map((kind) => ({ kind, name: `${fault} at ${step}` })))
       .filter(({ kind, name }) => this.#kinds.includes(kind) && isWanted(name));
-    if (choices.length === 0) return this.aim(host, chance);
+    if (choices.length === 0) {
+      this.aim(host, chance);
+      return;
+    }
     const { kind, name } = this.#random.pick(choices);
     this.#world.scheduler.after(0, () => {
       if (process.isAlive && this.#inject(kind, host, process)) this.aimed.count(name);

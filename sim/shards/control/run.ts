@@ -179,7 +179,7 @@ export class ControlRun extends NodesRun {
       if (members.length < Math.max(this.plan.faults.aims.length > 0 ? 1 : 3, this.plan.members))
         this.violations.add(`Shard ${members[0]!.shard} has only ${members.length} voters.`);
     this.observer.settled(
-      Array.from(shards, (members) => members?.[0]!.ownership!.first ?? -1),
+      Array.from(shards, (members) => members?.[0]?.ownership?.first ?? -1),
       permanentKeys,
       [...workloadKeys, ...queueKeys],
     );
