@@ -1,6 +1,10 @@
 import type { Mutant } from "./mutant.ts";
 
-const inOperations = { foundBy: ["simulator"], run: { operations: 6 } } as const;
+/** With this aim, a run consists of one split and one merge. */
+const inOperations = {
+  foundBy: ["simulator"],
+  run: { operations: 8, aims: ["crash at merge ready"] },
+} as const;
 
 /** Bugs in merges. docs/internals/sharding.md has the rules that they break. */
 export const merges: readonly Mutant[] = [

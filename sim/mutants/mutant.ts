@@ -40,6 +40,6 @@ export interface Mutant extends Patch {
    */
   readonly run?: Pick<
     RunOptions,
-    "shards" | "stalls" | "failovers" | "operations" | "programs" | "applications" | "faults"
+    "shards" | "stalls" | "failovers" | "operations" | "programs" | "applications" | "faults" | "aims"
   >;
 }

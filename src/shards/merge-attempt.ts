@@ -17,6 +17,11 @@ export type MergePlan = {
 
 /** The parts that await their commit at the same time. More would delay the target's clients. */
 const windowParts = 4;
+/**
+ * In the first round, the source waits this many times as long as it took to read a batch. Applying it takes each
+ * member of the target about as long, and they would otherwise fall behind and delay their clients.
+ */
+const restFactor = 2;
 const retryMs = 50;
 /** A round of changes that takes this long is short enough for the freeze. */
 const shortRoundMs = 50;
@@ -111,6 +116,7 @@ export class MergeAttempt {
 
   /** Resolves when the target has committed all parts of a round. */
   async #sendRound(data: ShardExport, isLast: boolean): Promise<void> {
+    const { clock } = this.#parts.server;
     const parts = this.#partsOf(data.round(isLast));
     const window: { readonly part: ImportPart; readonly reply: Promise<ImportPosition> }[] = [];
     for (let isRead = false; !isRead || window.length > 0; ) {
@@ -120,12 +126,13 @@ export class MergeAttempt {
         await this.#confirm(part, await reply);
         continue;
       }
+      const startMs = clock.monotonicMs();
       const { done = false, value: part } = data.mustWait ? {} : parts.next();
       isRead = done;
       this.percent = Math.max(this.percent, Math.floor(99 * data.progress));
       if (part) window.push({ part, reply: this.#send(part) });
-      // Clients are served between two batches.
-      if (!done) await new Promise<void>((resolve) => this.#parts.server.clock.nextTurn(resolve));
+      const restMs = data.progress < 1 ? restFactor * (clock.monotonicMs() - startMs) : 0;
+      if (!done) await pause(clock, Math.ceil(restMs));
     }
   }
 
