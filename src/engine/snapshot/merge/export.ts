@@ -6,7 +6,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { BatchWriter, type FinalState, operations } from "./batch.ts";
-import { KeyWriter } from "./key-writer.ts";
+import { KeyExporter } from "./key-exporter.ts";
 import { rebaseDeadline } from "./rebase.ts";
 
 const hashBits = 31;
@@ -28,7 +28,7 @@ export class ShardExport {
   readonly #keyspace: Keyspace;
   readonly #offsetMs: number;
   readonly #batch = new BatchWriter();
-  readonly #keys: KeyWriter;
+  readonly #keys: KeyExporter;
   readonly #stopListening: () => void;
   /**
    * The first round divides the hashes into 2^`#rangeBits` ranges, and visits them in bit-reversed order. In
@@ -53,7 +53,7 @@ export class ShardExport {
     this.#keyspace = state.keyspaces[0]!;
     this.#offsetMs = offsetMs;
     this.#rangeBits = 32 - Math.clz32(this.#keyspace.records / keysPerRange);
-    this.#keys = new KeyWriter(state, this.#batch, offsetMs);
+    this.#keys = new KeyExporter(state, this.#batch, offsetMs);
     this.#stopListening = state.changes.listen((changes) => {
       // Keys that expire after the freeze are removed and reported by the target.
       if (state.shard.phase !== "frozen") for (const change of changes) this.#track(change);

@@ -30,7 +30,7 @@ const removalsPerSplice = 1_024;
  * Encodes keys of database 0 for a merge. Of a large collection that it has written before, it writes only the
  * changed leaves, so that a long and busy queue does not prolong the freeze.
  */
-export class KeyWriter {
+export class KeyExporter {
   readonly #state: State;
   readonly #keyspace: Keyspace;
   readonly #batch: BatchWriter;
