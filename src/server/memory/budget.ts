@@ -35,7 +35,7 @@ export class MemoryBudget {
   }
 
   /** See `SplitSurplus`. A split does not change an explicit maxmemory. */
-  get surplusBytes(): number {
+  get #surplusBytes(): number {
     return this.#settings.hasDefaultLimit ? this.#surplus.bytes : 0;
   }
 
@@ -58,7 +58,7 @@ export class MemoryBudget {
       this.#replica.store.residentBytes -
       this.etcdBytes -
       this.#excessBytes -
-      this.surplusBytes
+      this.#surplusBytes
     );
   }
 

@@ -1,9 +1,6 @@
 import type { Replica } from "../../replica/contract.ts";
 import { foreignSizeOf } from "../../replica/own-keys.ts";
 
-/** Defragmentation has ended once it has freed nothing for this many ticks of 100 ms. */
-const idleTicksMax = 100;
-
 /**
  * The memory that a member is about to release after a split: the other shard's keys, and then the gaps that they
  * leave. Its share of the container is already the smaller one, so counting this would reject writes or evict keys.
@@ -11,7 +8,6 @@ const idleTicksMax = 100;
 export class SplitSurplus {
   readonly #replica: Replica;
   #bytes = 0;
-  #idleTicks = 0;
   /** The highest slot of the shard at the last measurement; -1 if it had no keys to delete. */
   #measuredLast = -1;
 
@@ -32,7 +28,7 @@ export class SplitSurplus {
     this.#measuredLast = sweepAt === undefined ? -1 : last;
     if (sweepAt === undefined && this.#bytes === 0) return;
     const bytes = foreignSizeOf(this.#replica).bytes + store.gapBytes;
-    if (sweepAt !== undefined || bytes < this.#bytes) [this.#bytes, this.#idleTicks] = [bytes, 0];
-    else if (++this.#idleTicks > idleTicksMax) this.#bytes = 0;
+    // Defragmentation pauses during snapshots and leaves some gaps, so these stay exempt until they are freed or filled.
+    this.#bytes = sweepAt === undefined ? Math.min(bytes, this.#bytes) : bytes;
   }
 }

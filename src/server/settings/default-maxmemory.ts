@@ -9,7 +9,7 @@ import type { SettingsWriter } from "./settings-writer.ts";
 export interface DefaultMaxmemoryParts {
   readonly settings: Settings;
   readonly replica: Replica;
-  readonly budget: Pick<MemoryBudget, "countedBytes" | "surplusBytes">;
+  readonly budget: Pick<MemoryBudget, "countedBytes">;
   readonly evictor: Pick<Evictor, "wasWithinDefault" | "reconfigure">;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -90,8 +90,8 @@ export class DefaultMaxmemory {
 
   /** Whether the data was within the default until a split or move lowered it. Unlike in a smaller container, a cache then evicts. */
   get #keepsEvicting(): boolean {
-    const { replica, budget } = this.#parts;
-    const isSplitting = replica.store.shard.ownership.split !== undefined || budget.surplusBytes > 0;
+    const { split, sweepAt } = this.#parts.replica.store.shard.ownership;
+    const isSplitting = split !== undefined || sweepAt !== undefined;
     return (this.#hasShrunk || isSplitting) && this.#stored(withinRow) > 0;
   }
 
