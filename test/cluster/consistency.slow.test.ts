@@ -129,17 +129,26 @@ test("a stale read with MAXLAG is immediate if the lag is known to be within it,
 test("CONSISTENCY AWAIT waits for a revision, and reports the current one on timeout", async () => {
   await using cluster = await Cluster.start(...ids);
   const leader = await cluster.leader("n1");
-  // A member's first write also opens its session, which takes a revision, so all writes go to one member.
   await cluster.call(leader, "SET", "k", "v");
   using follower = await cluster.client(ids.find((id) => id !== leader)!);
   using writer = await cluster.client(leader);
-  const revision = (await writer.call("CONSISTENCY", "AWAIT", "0", "0")) as number;
+  // The members' own writes at startup also take revisions, so the reply is compared with the leader's.
+  const current = async (): Promise<number> => {
+    await writer.call("GET", "k");
+    return (await writer.call("CONSISTENCY", "AWAIT", "0", "0")) as number;
+  };
+  const awaitAtLeast = async (least: number, ...args: number[]): Promise<void> => {
+    const reply = (await follower.call("CONSISTENCY", "AWAIT", ...args)) as number;
+    assert.ok(reply >= least && reply <= (await current()), `revision ${reply}, expected ${least}`);
+  };
+  const revision = await current();
+  const future = revision + 50;
   assert.ok(revision > 0);
-  assert.equal(await follower.call("CONSISTENCY", "AWAIT", revision, "0"), revision);
-  assert.equal(await follower.call("CONSISTENCY", "AWAIT", revision + 1, "30"), revision, "nobody writes");
-  const waits = follower.call("CONSISTENCY", "AWAIT", revision + 1, "0");
-  assert.equal(await writer.call("SET", "k", "w"), "OK");
-  assert.equal(await waits, revision + 1);
+  await awaitAtLeast(revision, revision, 0);
+  await awaitAtLeast(revision, future, 30);
+  const waits = awaitAtLeast(future, future, 0);
+  await Promise.all(Array.from({ length: 50 }, () => writer.call("SET", "k", "w")));
+  await waits;
   await follower.call("READONLY");
   assert.equal(await follower.call("GET", "k"), "w");
   for (const wrong of [
