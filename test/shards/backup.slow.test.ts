@@ -41,8 +41,8 @@ async function assertAll(cluster: ShardedCluster, value: string): Promise<void> 
 }
 
 /** Restores a backup as the data of a new cluster at other addresses, and starts its shards. */
-async function restored(path: string, data: string, shards: number): Promise<ShardedCluster> {
-  outputOf(await runKvorum(["restore", path, "--data", data]));
+async function restored(path: string, data: string, shards: number, ...args: string[]): Promise<ShardedCluster> {
+  outputOf(await runKvorum(["restore", path, "--data", data, ...args]));
   assert.equal(outputOf(await runKvorum(["check", data])).match(/: whole$/gm)?.length, shards);
   const cluster = await ShardedCluster.start(1);
   await cluster.kill("n1");
@@ -248,4 +248,30 @@ test("kvorum start --shards backs up all shards into one directory, and runs wha
   await using reader = new KvClient({ addresses: [formatAddress(copy.addressOf("n1.1"))] });
   for (const key of keys) assert.equal(await reader.get(key), "scheduled");
   assert.equal(await copy.split(), 2);
+});
+
+test("restore --shards 1 gives an unsplit cluster with the data of all shards", async () => {
+  using folder = new TemporaryFolder();
+  const [name, data] = [join(folder.path, "monday.kvorum"), join(folder.path, "data")];
+  await using cluster = await ShardedCluster.start(1, { redirect: "moved" });
+  await setAll(cluster, "unsplit");
+  await cluster.split(await cluster.split());
+  await setAll(cluster, "split");
+  await callOwner(cluster, "HSET", "a", "field", "value");
+  await callOwner(cluster, "PEXPIRE", "a", "600000");
+  const expiresMs = Number(await callOwner(cluster, "PEXPIRETIME", "a"));
+  await callAt(cluster, "n1.2", "FUNCTION", "LOAD", "#!lua name=shop\nredis.register_function('one', function() return 1 end)");
+  await untilSettled(cluster);
+  outputOf(await runAt(cluster, "n1", "backup", name));
+  assert.match((await runKvorum(["restore", name, "--data", data, "--shards", "2"])).stderr, /expected 1, or/);
+
+  await using copy = await restored(name, data, 1, "--shards", "1");
+  await assertAll(copy, "split");
+  const send = (...words: string[]) => callAt(copy, "n1", ...words);
+  assert.equal(await send("DBSIZE"), keys.length + 1);
+  assert.equal(await send("HGET", "a", "field"), "value");
+  assert.ok(Math.abs(Number(await send("PEXPIRETIME", "a")) - expiresMs) < 1_000);
+  assert.equal(await send("FCALL", "one", "0"), 1);
+  assert.equal(await send("MSET", "a", "1", "b", "2"), "OK");
+  assert.equal(await send("MOVE", "a", "1"), 1);
 });

@@ -31,17 +31,10 @@ export interface RestoredShard {
  * set, or if the directory is not empty.
  */
 export async function restoreShards(options: RestoreShardsOptions): Promise<RestoredShard[]> {
-  const { disk, random, directory, nodeId, files, source = disk, onProgress = () => {} } = options;
-  let steps = 0;
+  const { disk, random, directory, nodeId, files, onProgress = () => {} } = options;
+  const set = await verifySet(options, (part) => onProgress(part / 2));
+  let steps = files.length;
   const stepProgress = (part: number): void => onProgress((steps + part) / (2 * files.length));
-  const verified: Backup[] = [];
-  for (const file of files) {
-    verified.push({ file, meta: await verifySnapshot(source, file, stepProgress) });
-    steps++;
-  }
-  const problem = setProblem(verified);
-  if (problem !== "") throw new KvorumError("ERR", `the backup is incomplete: ${problem}`);
-  const set = inSlotOrder(verified);
   const members = set.map((backup) => memberOf(options, backup));
   const locks: DiskLock[] = [];
   try {
@@ -74,6 +67,19 @@ export async function restoreShards(options: RestoreShardsOptions): Promise<Rest
   } finally {
     for (const lock of locks) await lock.release();
   }
+}
+
+/** Resolves with the backups in slot order. Rejects with KvorumError if they are corrupt or not a complete set. */
+export async function verifySet(
+  { disk, source = disk, files }: RestoreShardsOptions,
+  onProgress: (part: number) => void,
+): Promise<Backup[]> {
+  const verified: Backup[] = [];
+  for (const [at, file] of files.entries())
+    verified.push({ file, meta: await verifySnapshot(source, file, (part) => onProgress((at + part) / files.length)) });
+  const problem = setProblem(verified);
+  if (problem !== "") throw new KvorumError("ERR", `the backup is incomplete: ${problem}`);
+  return inSlotOrder(verified);
 }
 
 function memberOf({ directory, nodeId }: RestoreShardsOptions, backup: Backup): RestoredShard {

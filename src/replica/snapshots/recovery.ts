@@ -44,7 +44,7 @@ export async function loadNewest(
   let damage: Error | undefined;
   for (const meta of store.all) {
     try {
-      await load(engine, store, meta, clock, onProgress);
+      await loadSnapshot(engine, store, meta, clock, onProgress);
       return { base: meta, ...(damage && { damage }) };
     } catch (error) {
       if (!isSnapshotDamage(error)) throw error;
@@ -63,9 +63,10 @@ function isSnapshotDamage(error: unknown): error is Error {
   return error instanceof KvorumError && error.code === "ERR" && !isNewer(error.message);
 }
 
-async function load(
+/** Loads a snapshot into an empty engine. */
+export async function loadSnapshot(
   engine: Engine,
-  store: SnapshotStore,
+  store: Pick<SnapshotStore, "read">,
   meta: SnapshotMeta,
   clock: Clock,
   onProgress: (fraction: number) => void,

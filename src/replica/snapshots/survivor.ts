@@ -21,6 +21,7 @@ import { Applier } from "../apply/applier.ts";
 import { configurationsOf, firstOf, isAloneIn } from "../members/members.ts";
 import { isMissingEntries } from "./lost-log-end.ts";
 import { loadNewest, replay } from "./recovery.ts";
+import { type State, stateFile, writeState } from "./state-file.ts";
 import { stateMetaOf } from "./state-meta.ts";
 
 export interface SurvivorParts {
@@ -57,8 +58,6 @@ export interface SurvivorShard {
   readonly pendingChild?: number;
 }
 
-/** The file that holds the state while the directory is converted from the old cluster to the new one. */
-const stateFile = "recovery.kvorum";
 
 /**
  * Converts a surviving member's data directory into the first node of a new cluster, with all its data. It is
@@ -184,10 +183,6 @@ function newGroup(random: Random): number {
   return (1 + random.uint32()) * (limits.splitsMax + 1);
 }
 
-interface State {
-  readonly engine: Engine;
-  readonly meta: SnapshotMeta;
-}
 
 /**
  * Applies the whole log. Entries that are not known to be committed may have been acknowledged by the lost members, so they are
@@ -281,27 +276,3 @@ async function survivorInfoOf(
   };
 }
 
-/** Writes recovery.kvorum atomically, through a temporary file. */
-async function writeState({ disk, directory, clock }: SurvivorParts, { engine, meta }: State): Promise<void> {
-  const path = join(directory, stateFile);
-  const partial = `${path}.partial`;
-  await removeIfExists(disk, partial);
-  await withFile(disk, partial, { mode: "create" }, async (file) => {
-    const writer = new SnapshotFileWriter(file, clock);
-    writer.isUnthrottled = true;
-    await writer.begin(meta);
-    const image = new SnapshotImage(engine);
-    try {
-      for (let hasMore = true; hasMore; ) {
-        hasMore = image.next(limits.imageRecordsPerTurn);
-        for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) await writer.write(chunk);
-        await yieldToEventLoop(clock);
-      }
-    } finally {
-      image.close();
-    }
-    await writer.end();
-  });
-  await disk.rename(partial, path);
-  await disk.syncDirectory(directory);
-}
