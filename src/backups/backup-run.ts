@@ -7,6 +7,7 @@ import {
   type Backup,
   firstGap,
   inSlotOrder,
+  isMergedAway,
   isPartial,
   isTentative,
   ownershipOf,
@@ -66,7 +67,7 @@ export class BackupRun {
         if (attempt === attemptsMax)
           throw new KvorumError(
             "ERR",
-            `no file was created, because ${problem}. If kvorum shard list shows a split, try again after it`,
+            `no file was created, because ${problem}. If kvorum shard list shows a split or merge, try again after it`,
           );
       } finally {
         for (const { file: partial } of this.#saved.splice(0)) await removeIfExists(disk, partial);
@@ -102,7 +103,9 @@ export class BackupRun {
 
   /** The shards that the saved snapshots name. A shard occurs once for each snapshot that knows it. */
   get #locations(): ShardLocation[] {
-    return this.#saved.flatMap(({ meta }) => meta.sharding?.locations ?? []);
+    return this.#saved
+      .flatMap(({ meta }) => meta.sharding?.locations ?? [])
+      .filter(({ shard }) => !isMergedAway(shard, this.#saved));
   }
 
   /** Downloads a snapshot from the first member of a shard that can provide one. */

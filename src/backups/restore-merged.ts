@@ -45,8 +45,13 @@ export async function restoreMerged(options: RestoreMergedOptions): Promise<Snap
   }
 }
 
-async function mergeAll(options: RestoreMergedOptions, set: readonly Backup[], onProgress: (part: number) => void): Promise<State> {
-  const loadAt = (at: number): Promise<Engine> => load(options, set[at]!, (part) => onProgress((at + part) / set.length));
+async function mergeAll(
+  options: RestoreMergedOptions,
+  set: readonly Backup[],
+  onProgress: (part: number) => void,
+): Promise<State> {
+  const loadAt = (at: number): Promise<Engine> =>
+    load(options, set[at]!, (part) => onProgress((at + part) / set.length));
   const engine = await loadAt(0);
   for (let at = 1; at < set.length; at++) {
     const source = await loadAt(at);
@@ -59,7 +64,11 @@ async function mergeAll(options: RestoreMergedOptions, set: readonly Backup[], o
   return { engine, meta: { ...home, ...stateMetaOf(engine), createdWallMs } };
 }
 
-async function load({ disk, source = disk, clock }: RestoreShardsOptions, { file, meta }: Backup, onProgress: (part: number) => void): Promise<Engine> {
+async function load(
+  { disk, source = disk, clock }: RestoreShardsOptions,
+  { file, meta }: Backup,
+  onProgress: (part: number) => void,
+): Promise<Engine> {
   const engine = new Engine(meta.hashKey);
   const read: SnapshotStore["read"] = async (_, onChunk) => {
     if (JSON.stringify(await readSnapshotFile(source, file, onChunk, onProgress)) !== JSON.stringify(meta))
@@ -70,14 +79,24 @@ async function load({ disk, source = disk, clock }: RestoreShardsOptions, { file
 }
 
 /** Adds the libraries that only the source has, or has in a newer version. */
-function mergeLibraries({ functions: target }: Engine, { functions: source }: Engine, onConflict: (problem: string) => void): void {
+function mergeLibraries(
+  { functions: target }: Engine,
+  { functions: source }: Engine,
+  onConflict: (problem: string) => void,
+): void {
   for (const library of source.sorted) {
     const { name, functions, bytes } = library;
     const [code, known] = [source.codeOf(library), target.libraries.get(name)];
     const newerMs = (source.changes.get(name)?.atMs ?? 0) - (target.changes.get(name)?.atMs ?? 0);
     if (newerMs < 0 || (known !== undefined && target.codeOf(known) === code)) continue;
-    const problem = known !== undefined && newerMs === 0 ? "a lower shard has another version" : target.refusalOf(functions, bytes, known);
+    const problem =
+      known !== undefined && newerMs === 0
+        ? "a lower shard has another version"
+        : target.refusalOf(functions, bytes, known);
     if (problem === "") target.add(name, functions, code);
-    else onConflict(`the library ${name} was not restored (${problem}): load the right version with FUNCTION LOAD REPLACE`);
+    else
+      onConflict(
+        `the library ${name} was not restored (${problem}): load the right version with FUNCTION LOAD REPLACE`,
+      );
   }
 }

@@ -41,7 +41,12 @@ async function assertAll(cluster: ShardedCluster, value: string): Promise<void> 
 }
 
 /** Restores a backup as the data of a new cluster at other addresses, and starts its shards. */
-async function restored(path: string, data: string, shards: number, ...args: string[]): Promise<ShardedCluster> {
+async function restored(
+  path: string,
+  data: string,
+  shards: number,
+  ...args: string[]
+): Promise<ShardedCluster> {
   outputOf(await runKvorum(["restore", path, "--data", data, ...args]));
   assert.equal(outputOf(await runKvorum(["check", data])).match(/: whole$/gm)?.length, shards);
   const cluster = await ShardedCluster.start(1);
@@ -260,10 +265,19 @@ test("restore --shards 1 gives an unsplit cluster with the data of all shards", 
   await callOwner(cluster, "HSET", "a", "field", "value");
   await callOwner(cluster, "PEXPIRE", "a", "600000");
   const expiresMs = Number(await callOwner(cluster, "PEXPIRETIME", "a"));
-  await callAt(cluster, "n1.2", "FUNCTION", "LOAD", "#!lua name=shop\nredis.register_function('one', function() return 1 end)");
+  await callAt(
+    cluster,
+    "n1.2",
+    "FUNCTION",
+    "LOAD",
+    "#!lua name=shop\nredis.register_function('one', function() return 1 end)",
+  );
   await untilSettled(cluster);
   outputOf(await runAt(cluster, "n1", "backup", name));
-  assert.match((await runKvorum(["restore", name, "--data", data, "--shards", "2"])).stderr, /expected 1, or/);
+  assert.match(
+    (await runKvorum(["restore", name, "--data", data, "--shards", "2"])).stderr,
+    /expected 1, or/,
+  );
 
   await using copy = await restored(name, data, 1, "--shards", "1");
   await assertAll(copy, "split");

@@ -49,7 +49,10 @@ function counters(name: string, send: Send): Loop {
 function queue(name: string, producer: Redis, worker: Redis): Loop {
   return new Loop(name, async (count) => {
     const key = tags[count % tags.length] + name;
-    const [job] = await Promise.all([worker.blpop(key, 0), sleep(100).then(() => producer.rpush(key, count))]);
+    const [job] = await Promise.all([
+      worker.blpop(key, 0),
+      sleep(100).then(() => producer.rpush(key, count)),
+    ]);
     assert.deepEqual(job, [key, String(count)]);
   });
 }
@@ -58,12 +61,17 @@ test("a cluster grows to four shards, replaces all its machines and shrinks agai
   await using cluster = await ShardedProcesses.start();
   const connect = (machine: string): Redis => {
     // A reconnection would hide that a running machine has closed the connection.
-    const client = new Redis({ ...cluster.addressOf(machine), retryStrategy: () => null }).on("error", () => {});
+    const client = new Redis({ ...cluster.addressOf(machine), retryStrategy: () => null }).on(
+      "error",
+      () => {},
+    );
     t.after(() => client.disconnect());
     return client;
   };
   const keys = Array.from({ length: testSize(2_000, 100_000) }, (_, at) => `key:${at}`);
-  await connect("n1").pipeline(keys.map((key) => ["set", key, key, "EX", 3600])).exec();
+  await connect("n1")
+    .pipeline(keys.map((key) => ["set", key, key, "EX", 3600]))
+    .exec();
 
   Logger.init("off");
   const addresses = cluster.founders.map((id) => cluster.addressOf(id));
@@ -71,11 +79,14 @@ test("a cluster grows to four shards, replaces all its machines and shrinks agai
   const glide = await GlideClusterClient.createClient({ addresses, requestTimeout: 30_000 });
   const own = new KvClient(addresses.map(formatAddress));
   const loops = new Map([
-    ["anywhere", [
-      counters("ioredis Cluster", (name, ...args) => ioredis.call(name.toLowerCase(), ...args)),
-      counters("valkey-glide", (...words) => glide.customCommand(words)),
-      counters("KvClient", (_, key) => own.incr(key!)),
-    ]],
+    [
+      "anywhere",
+      [
+        counters("ioredis Cluster", (name, ...args) => ioredis.call(name.toLowerCase(), ...args)),
+        counters("valkey-glide", (...words) => glide.customCommand(words)),
+        counters("KvClient", (_, key) => own.incr(key!)),
+      ],
+    ],
   ]);
   const all = () => [...loops.values()].flat();
   t.after(async () => {
@@ -84,10 +95,17 @@ test("a cluster grows to four shards, replaces all its machines and shrinks agai
     glide.close();
     await own.close();
   });
-  const assertNoFailure = (when: string) => assert.deepEqual(all().flatMap(({ failure }) => (failure ? `${when}: ${failure}` : [])), []);
+  const assertNoFailure = (when: string) =>
+    assert.deepEqual(
+      all().flatMap(({ failure }) => (failure ? `${when}: ${failure}` : [])),
+      [],
+    );
   const usePlainClients = (id: string) => {
     const client = connect(id);
-    loops.set(id, [counters(id, (...words) => client.call(...words)), queue(`jobs at ${id}`, client, connect(id))]);
+    loops.set(id, [
+      counters(id, (...words) => client.call(...words)),
+      queue(`jobs at ${id}`, client, connect(id)),
+    ]);
   };
   const stopClients = async (id: string) => {
     await Promise.all(loops.get(id)!.map((loop) => loop.stop()));
@@ -110,12 +128,15 @@ test("a cluster grows to four shards, replaces all its machines and shrinks agai
     await stopClients(id);
     await operate("rebalance", "--drain", id);
     await cluster.stopMachine(id);
-    for (const member of (await cluster.list())[0]!.members) if (!loops.has(member.id)) usePlainClients(member.id);
+    for (const member of (await cluster.list())[0]!.members)
+      if (!loops.has(member.id)) usePlainClients(member.id);
   }
   for (let shards = 4; shards > 1; shards--) await operate("merge");
   for (const id of [...loops.keys()]) await stopClients(id);
 
-  const layout = (await cluster.list()).map(({ members }) => members.map(({ id, kind }) => `${id} ${kind}`).sort());
+  const layout = (await cluster.list()).map(({ members }) =>
+    members.map(({ id, kind }) => `${id} ${kind}`).sort(),
+  );
   assert.deepEqual(layout, [["n4 voter", "n5 voter", "n6 voter"]]);
   const client = connect("n4");
   assert.deepEqual(await client.mget(keys), keys);

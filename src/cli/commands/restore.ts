@@ -50,7 +50,10 @@ interface RestoreCommandOptions {
   readonly json?: true;
 }
 
-async function restore(path: string, { data, id, shards: count, json }: RestoreCommandOptions): Promise<void> {
+async function restore(
+  path: string,
+  { data, id, shards: count, json }: RestoreCommandOptions,
+): Promise<void> {
   if (!nodeIdPattern.test(id))
     throw new UsageError(`--id: expected ${nodeIdExpected}, got ${JSON.stringify(id)}`);
   const location = await locateBackups(path);
@@ -58,7 +61,9 @@ async function restore(path: string, { data, id, shards: count, json }: RestoreC
   const file = files[0]!;
   await refuseOtherFormat(location.source, file);
   if (count !== undefined && count !== "1" && count !== String(files.length))
-    throw new UsageError(`--shards: expected 1, or the backup's number of shards (${files.length}); for another number, use kvorum shard split or merge afterwards`);
+    throw new UsageError(
+      `--shards: expected 1, or the backup's number of shards (${files.length}); for another number, use kvorum shard split or merge afterwards`,
+    );
   const bar = await progressBar("restoring");
   const options = {
     disk: systemDisk,
@@ -78,7 +83,10 @@ async function restore(path: string, { data, id, shards: count, json }: RestoreC
     return;
   }
   const conflicts: string[] = [];
-  const restored = files.length > 1 ? restoreMerged({ ...options, files, onConflict: (text) => conflicts.push(text) }) : restoreBackup({ ...options, file });
+  const restored =
+    files.length > 1
+      ? restoreMerged({ ...options, files, onConflict: (text) => conflicts.push(text) })
+      : restoreBackup({ ...options, file });
   const meta = await restored.finally(bar.stop);
   await printNotes(conflicts);
   const text = `restored ${keysText([meta])} into ${data}, as a new cluster; revisions continue after ${meta.revision}\n${start}`;

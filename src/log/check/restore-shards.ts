@@ -76,7 +76,10 @@ export async function verifySet(
 ): Promise<Backup[]> {
   const verified: Backup[] = [];
   for (const [at, file] of files.entries())
-    verified.push({ file, meta: await verifySnapshot(source, file, (part) => onProgress((at + part) / files.length)) });
+    verified.push({
+      file,
+      meta: await verifySnapshot(source, file, (part) => onProgress((at + part) / files.length)),
+    });
   const problem = setProblem(verified);
   if (problem !== "") throw new KvorumError("ERR", `the backup is incomplete: ${problem}`);
   return inSlotOrder(verified);

@@ -48,3 +48,22 @@ test("a restored shard forgets addresses, a pending split, and shards that are n
     locations: locations.slice(0, 2).map((location) => ({ ...location, members: [] })),
   });
 });
+
+test("a set never contains a shard together with the record of its merge", () => {
+  const merged = { 2: 1 };
+  const informed = backup("informed", 5, { last: 99, merged });
+  const emptied = backup("emptied", 5, { shard: 2, first: 200, last: 199, merged });
+  const grown = backup("grown", 6, { shard: 1, first: 100, merged });
+  assert.match(setProblem([informed, middle, top]), /^top is of shard 2, which was merged/);
+  assert.deepEqual(newestSet([low, informed, middle, top, emptied]), [low, middle, top]);
+  assert.deepEqual(newestSet([low, informed, middle, top, emptied, grown]), [informed, grown]);
+});
+
+test("the restored target of a merge deletes the keys that it has imported", () => {
+  const importing = { ticket: 2, shard: 1, last: 16_383, next: 5, keys: 9, status: "ready" } as const;
+  const { ownership } = restoredRows({ ownership: { ...unsplit, last: 99, importing }, locations: [] }, [
+    low,
+    high,
+  ]);
+  assert.deepEqual([ownership.importing, ownership.sweepAt], [undefined, 0]);
+});

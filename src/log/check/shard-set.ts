@@ -1,5 +1,5 @@
 import type { ShardRows } from "../../engine/snapshot/shard-rows.ts";
-import { type Ownership, unsplit } from "../../engine/state/shard/ownership.ts";
+import { type Ownership, phaseOf, unsplit } from "../../engine/state/shard/ownership.ts";
 import { slotCount } from "../../protocol/key-slot.ts";
 import type { SnapshotMeta } from "../snapshots/snapshot-file.ts";
 
@@ -23,6 +23,11 @@ export function isPartial(meta: SnapshotMeta): boolean {
 /** Whether a snapshot is of a new shard whose parent may still cancel the split and keep the slots. */
 export function isTentative(meta: SnapshotMeta): boolean {
   return ownershipOf(meta).parent !== undefined;
+}
+
+/** Whether a shard was merged into another one, according to any of the backups. */
+export function isMergedAway(shard: number, backups: readonly Backup[]): boolean {
+  return backups.some(({ meta }) => ownershipOf(meta).merged?.[shard] !== undefined);
 }
 
 /** Describes the part of the cluster in a snapshot, such as "shard 1 (slots 8192-16383)". */
@@ -53,6 +58,9 @@ export function setProblem(backups: readonly Backup[]): string {
   for (const [at, { file, meta }] of sorted.entries()) {
     const before = sorted[at - 1];
     if (isTentative(meta)) return `${file} was taken before ${shardText(meta)} had received its slots`;
+    const { shard } = ownershipOf(meta);
+    if (isMergedAway(shard, backups))
+      return `${file} is of shard ${shard}, which was merged into another one`;
     if (before === undefined) continue;
     if (before.meta.clusterId !== meta.clusterId)
       return `${before.file} and ${file} are from different clusters`;
@@ -70,28 +78,33 @@ export function setProblem(backups: readonly Backup[]): string {
  */
 export function newestSet(backups: readonly Backup[]): Backup[] | undefined {
   const newestFirst = backups
-    .filter(({ meta }) => !isTentative(meta))
+    .filter(({ meta }) => !isTentative(meta) && phaseOf(ownershipOf(meta)) !== "merged")
     .sort(
       ({ meta: a }, { meta: b }) =>
         b.revision - a.revision || b.index - a.index || b.createdWallMs - a.createdWallMs,
     );
-  const deadEnds = new Set<number>();
-  const coverFrom = (slot: number): Backup[] | undefined => {
-    if (slot === slotCount) return [];
-    if (deadEnds.has(slot)) return undefined;
+  const deadEnds = new Set<string>();
+  const coverFrom = (slot: number, lower: Backup[]): Backup[] | undefined => {
+    // A restored cluster would erase a shard that another one knows to be merged.
+    const shards = lower.map(({ meta }) => ownershipOf(meta).shard);
+    if (shards.some((shard) => isMergedAway(shard, lower))) return undefined;
+    if (slot === slotCount) return lower;
+    const merged = Object.assign({}, ...lower.map(({ meta }) => ownershipOf(meta).merged));
+    const position = `${slot} ${shards} ${Object.keys(merged)}`;
+    if (deadEnds.has(position)) return undefined;
     for (const backup of newestFirst) {
       const { first, last } = ownershipOf(backup.meta);
-      const rest = first === slot ? coverFrom(last + 1) : undefined;
-      if (rest !== undefined) return [backup, ...rest];
+      const set = first === slot ? coverFrom(last + 1, [...lower, backup]) : undefined;
+      if (set !== undefined) return set;
     }
-    deadEnds.add(slot);
+    deadEnds.add(position);
     return undefined;
   };
-  return coverFrom(0);
+  return coverFrom(0, []);
 }
 
 /**
- * Returns the rows with which a shard of a complete set starts in a new cluster. A pending split is canceled.
+ * Returns the rows with which a shard of a complete set starts in a new cluster. A pending split or merge is canceled.
  * Shards that are not in the set are removed, since the set has their slots in an earlier backup of their parent.
  * All addresses are removed, because they would redirect clients to the old cluster.
  */
@@ -99,8 +112,9 @@ export function restoredRows({ ownership, locations }: ShardRows, set: readonly 
   if (set.length === 1)
     return { ownership: { ...ownership, split: undefined, sessionFloor: undefined }, locations: [] };
   const shards = new Set(set.map(({ meta }) => ownershipOf(meta).shard));
+  const { exporting: _, importing, ...settled } = ownership;
   return {
-    ownership: { ...ownership, split: undefined },
+    ownership: { ...settled, split: undefined, ...(importing && { sweepAt: 0 }) },
     locations: locations.filter(({ shard }) => shards.has(shard)).map((one) => ({ ...one, members: [] })),
   };
 }

@@ -16,7 +16,10 @@ export interface State {
 }
 
 /** Writes recovery.kvorum atomically, through a temporary file. */
-export async function writeState({ disk, directory, clock }: Pick<RestoreOptions, "disk" | "directory" | "clock">, { engine, meta }: State): Promise<void> {
+export async function writeState(
+  { disk, directory, clock }: Pick<RestoreOptions, "disk" | "directory" | "clock">,
+  { engine, meta }: State,
+): Promise<void> {
   const path = join(directory, stateFile);
   const partial = `${path}.partial`;
   await removeIfExists(disk, partial);

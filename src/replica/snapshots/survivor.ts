@@ -2,17 +2,16 @@ import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { Engine } from "../../engine/engine.ts";
-import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import { phaseOf } from "../../engine/state/shard/ownership.ts";
 import { replaceWithBackup } from "../../log/check/restore.ts";
 import { isPartial, ownershipOf } from "../../log/check/shard-set.ts";
 import { corruptionFile } from "../../log/directory/corruption-mark.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
 import { type Identity, readIdentity } from "../../log/directory/identity.ts";
-import { removeIfExists, withFile } from "../../log/file-helpers.ts";
-import { SnapshotFileWriter, type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
+import { removeIfExists, } from "../../log/file-helpers.ts";
+import { type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../../log/snapshots/verify-snapshot.ts";
-import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
+import { type Clock, } from "../../platform/clock.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
@@ -57,7 +56,6 @@ export interface SurvivorShard {
   /** The new shard of a split whose outcome is not in the survivor's log. */
   readonly pendingChild?: number;
 }
-
 
 /**
  * Converts a surviving member's data directory into the first node of a new cluster, with all its data. It is
@@ -183,7 +181,6 @@ function newGroup(random: Random): number {
   return (1 + random.uint32()) * (limits.splitsMax + 1);
 }
 
-
 /**
  * Applies the whole log. Entries that are not known to be committed may have been acknowledged by the lost members, so they are
  * kept too.
@@ -275,4 +272,3 @@ async function survivorInfoOf(
     ...((isFrozen || isPartial(meta) || (await hasOtherShards(parts, clusterId))) && { shard }),
   };
 }
-
