@@ -36,7 +36,7 @@ import type { Pause } from "./pause.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
 import type { MemoryReport } from "./settings/memory-report.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
-import type { Shards, VoterShortage, SharedState } from "./shards.ts";
+import type { Shards, SharedState, VoterShortage } from "./shards.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
 import type { Stats } from "./stats/stats.ts";
@@ -124,6 +124,8 @@ export interface ServerContext {
   readonly sharedState: SharedState | undefined;
   /** Returns the shards that lack voters. Only the leader of shard 0 reports any. */
   readonly voterShortages: () => readonly VoterShortage[];
+  /** Returns whether a drain has removed all members of a machine. Only the leader of shard 0 reports that. */
+  readonly isRetired: (machine: string) => boolean;
   /** Connected clients by id, in the order in which they connected. */
   readonly clients: ReadonlyMap<number, ClientContext>;
   /** A cached monotonic time in ms, refreshed every 100 ms. */

@@ -24,6 +24,9 @@ test("the only founder is retired and used again, and a missing voter is reporte
   assert.match(await rebalance("--drain", "n1"), /n1 will stop serving at .*:7000.*2 members were moved/s);
   await cluster.machines.get("n1")!.sees(/n1 is retired/, "stderr");
   assert.equal(existsSync(join(cluster.directoryOf("n1"), "identity.json")), false);
+  const removal = await cluster.run("member", "remove", "n1");
+  assert.equal(removal.code, 0, removal.stderr);
+  assert.match((await cluster.run("member", "remove", "n9")).stderr, /there is no member n9/);
 
   // The address in n2's --join is gone, and n1 must not found a new cluster.
   for (const id of ["n1", "n2"]) await cluster.killMachine(id);

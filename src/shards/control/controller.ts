@@ -65,7 +65,9 @@ export class Controller {
     this.#runner = new OperationRunner(parts, this.#record, this.#machines);
     this.#leaders = new LeaderSpread(parts, this.#machines);
     parts.server.voterShortages = () => this.#voterShortages();
-    const { requests } = parts;
+    const { requests, own } = parts;
+    parts.server.isRetired = (id) =>
+      own.leads && own.isCurrent && own.number === homeShard && this.#machines.retired.includes(id);
     requests.onLeaderAction("report", ({ report, known }) => {
       this.#activate();
       return this.#machines.receive(report as MachineReport, known);
