@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { hasHistory } from "../../engine/commands/shard/split.ts";
-import { evenFirstSlot } from "../../protocol/shard-map.ts";
+import { evenFirstSlot, type ShardInfo } from "../../protocol/shard-map.ts";
 import { refusalOf, type SplitReport } from "../../protocol/split-report.ts";
 import type { Machines } from "../control/machines.ts";
 import type { Cut } from "../control/placement.ts";
@@ -14,6 +14,23 @@ export interface ProposedSplit extends Cut {
   readonly machines: readonly string[];
   /** The value of the `shards` setting, if it causes the split. */
   readonly wantedShards?: number | undefined;
+}
+
+/**
+ * Whether a split creates an initial shard of a new cluster that has hardly any data. Its memory is not checked,
+ * because the estimate for each process is an upper bound, and would reject configurations that work.
+ */
+export function isInitialSplit(
+  map: readonly Pick<ShardInfo, "keys" | "bytes">[],
+  machines: Pick<Machines, "get">,
+  split: Pick<ProposedSplit, "machines" | "wantedShards">,
+): boolean {
+  const smallestShareBytes = limits.defaultMaxmemoryBytesMin - limits.programBytesMax;
+  return (
+    split.wantedShards !== undefined &&
+    split.machines.every((id) => machines.get(id)?.isNew) &&
+    map.every(({ keys, bytes }) => keys === 0 || bytes <= smallestShareBytes)
+  );
 }
 
 /** Finds out what a split would break. It changes nothing. */
@@ -30,7 +47,9 @@ export async function reportOn(
   const [obstacle, commands, memory] = await Promise.all([
     obstacleOf(parts, split),
     checkCommands(parts, query, hadClients ? limits.splitObservationMsMin : 0),
-    checkSplitMemory(parts, machines, split, split.machines),
+    isInitialSplit(parts.directory.map, machines, split)
+      ? { problems: [], notes: [] }
+      : checkSplitMemory(parts, machines, split, split.machines),
   ]);
   return {
     ...{ shard: parent.shard, first, last: parent.last, machines: split.machines.toSorted() },

@@ -6,7 +6,7 @@ import { poll } from "../../platform/retry.ts";
 import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { VoterShortage } from "../../server/shards.ts";
 import { checkMergeMemory, splitOverrun } from "../checks/memory.ts";
-import { admitSplit, type ProposedSplit, reportOn } from "../checks/split.ts";
+import { admitSplit, isInitialSplit, type ProposedSplit, reportOn } from "../checks/split.ts";
 import type { ShardParts } from "../parts.ts";
 import { LeaderSpread } from "./leader-spread.ts";
 import { Machines } from "./machines.ts";
@@ -159,7 +159,9 @@ export class Controller {
     const operation = runningOf(state);
     if (operation?.kind === "rebalance" && !this.#knowsMachines(operation)) return;
     if (operation?.kind === "split" && operation.isChecked && operation.ending === undefined) {
-      const error = splitOverrun(this.#parts.directory.map, this.#machines, operation);
+      const { map } = this.#parts.directory;
+      const error =
+        !isInitialSplit(map, this.#machines, operation) && splitOverrun(map, this.#machines, operation);
       if (error) return this.#record.update(state, { operation: { ...operation, ending: "failed", error } });
     }
     if (operation !== undefined) return this.#runner.step(state, operation);
