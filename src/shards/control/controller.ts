@@ -265,7 +265,7 @@ export class Controller {
     await admitSplit(this.#parts, this.#machines, { ...split, wantedShards }, isForced);
     const { parent, first, machines } = split;
     const { map } = directory;
-    const shard = nextShardNumber(map, state.lastShard);
+    const shard = nextShardNumber(map, state.lastShard, this.#parts.own.state.ownership.merged);
     const ticket = Math.max(state.lastTicket, ...map.map((info) => info.ticket)) + 1;
     const plan = { parent: parent.shard, shard, first, last: parent.last, machines, ticket, wantedShards };
     const operation: Operation = {

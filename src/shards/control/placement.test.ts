@@ -6,6 +6,7 @@ import {
   growthCut,
   machinesForSplit,
   nextMove,
+  nextShardNumber,
   nextTransfer,
   requestedCut,
   votersAfterRebalance,
@@ -135,4 +136,8 @@ test("leaders are spread evenly, also through a chain of transfers, and only to 
     nextTransfer(mapOf("abc bac cab abc"), () => true),
     undefined,
   );
+});
+
+test("a new shard never gets the number of a merged one, even if a restored record does not know it", () => {
+  assert.equal(nextShardNumber([], 1, { 1: 0, 2: 0 }), 3);
 });

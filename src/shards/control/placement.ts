@@ -1,6 +1,12 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { evenFirstSlot, homeShard, ownerOf, type ShardInfo } from "../../protocol/shard-map.ts";
+import {
+  evenFirstSlot,
+  homeShard,
+  ownerOf,
+  type ShardInfo,
+  type Tombstones,
+} from "../../protocol/shard-map.ts";
 import { machineOf, memberIdOf } from "./reports.ts";
 import type { Move } from "./state.ts";
 
@@ -76,9 +82,12 @@ export function machinesForSplit(map: ShardMap, parent: ShardInfo, available: re
     .sort((a, b) => leadersOn(map, a) - leadersOn(map, b));
 }
 
-/** Returns the number for a new shard. Throws KvorumError if there is none left. */
-export function nextShardNumber(map: ShardMap, lastShard: number): number {
-  const shard = Math.max(lastShard, ...map.map((one) => one.shard)) + 1;
+/**
+ * Returns the number for a new shard. Throws KvorumError if there is none left. After a restore, `lastShard` may
+ * be below a merged shard, because the backup of shard 0 may be older than the others.
+ */
+export function nextShardNumber(map: ShardMap, lastShard: number, merged: Tombstones = {}): number {
+  const shard = Math.max(lastShard, ...map.map((one) => one.shard), ...Object.keys(merged).map(Number)) + 1;
   if (shard < limits.shardsMax) return shard;
   throw new KvorumError("ERR", `a cluster may have ${limits.shardsMax} shards`);
 }
