@@ -134,8 +134,8 @@ test("CONSISTENCY AWAIT waits for a revision, and reports the current one on tim
   using writer = await cluster.client(leader);
   // The members' own writes at startup also take revisions, so the reply is compared with the leader's.
   const current = async (): Promise<number> => {
-    await writer.call("GET", "k");
-    return (await writer.call("CONSISTENCY", "AWAIT", "0", "0")) as number;
+    await cluster.call(leader, "GET", "k");
+    return (await cluster.call(leader, "CONSISTENCY", "AWAIT", "0", "0")) as number;
   };
   const awaitAtLeast = async (least: number, ...args: number[]): Promise<void> => {
     const reply = (await follower.call("CONSISTENCY", "AWAIT", ...args)) as number;
@@ -147,7 +147,7 @@ test("CONSISTENCY AWAIT waits for a revision, and reports the current one on tim
   await awaitAtLeast(revision, revision, 0);
   await awaitAtLeast(revision, future, 30);
   const waits = awaitAtLeast(future, future, 0);
-  await Promise.all(Array.from({ length: 50 }, () => writer.call("SET", "k", "w")));
+  for (let i = 0; i < 50; i++) assert.equal(await writer.call("SET", "k", "w"), "OK");
   await waits;
   await follower.call("READONLY");
   assert.equal(await follower.call("GET", "k"), "w");

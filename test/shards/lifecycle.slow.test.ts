@@ -84,7 +84,7 @@ test("a cluster grows to four shards, replaces all its machines and shrinks agai
       [
         counters("ioredis Cluster", (name, ...args) => ioredis.call(name.toLowerCase(), ...args)),
         counters("valkey-glide", (...words) => glide.customCommand(words)),
-        counters("KvClient", (_, key) => own.incr(key!)),
+        counters("KvClient", (_, key) => own.increment(key!)),
       ],
     ],
   ]);

@@ -90,7 +90,7 @@ export function newestSet(backups: readonly Backup[]): Backup[] | undefined {
     if (shards.some((shard) => isMergedAway(shard, lower))) return undefined;
     if (slot === slotCount) return lower;
     const merged = Object.assign({}, ...lower.map(({ meta }) => ownershipOf(meta).merged));
-    const position = `${slot} ${shards} ${Object.keys(merged)}`;
+    const position = `${slot} ${shards.filter((shard) => isMergedAway(shard, backups))} ${Object.keys(merged)}`;
     if (deadEnds.has(position)) return undefined;
     for (const backup of newestFirst) {
       const { first, last } = ownershipOf(backup.meta);
