@@ -2,6 +2,7 @@ import { type Address, isWildcardHost } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import { clusterClientPortsRecord } from "../../engine/state/shard/shard-state.ts";
 import { pause } from "../../platform/clock.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import type { ClientPort } from "../client-port.ts";
 import type { ServerContext } from "../context.ts";
 
@@ -23,6 +24,7 @@ export class ClusterClients {
   #announce: Partial<Address> = {};
   /** Until when READONLY clients are redirected too, in monotonic ms. */
   #leavingUntilMs = Number.NEGATIVE_INFINITY;
+  #isFinal = false;
 
   constructor(server: ServerContext, port: ClientPort) {
     this.#server = server;
@@ -45,6 +47,14 @@ export class ClusterClients {
   /** Whether this member is about to stop or to be removed. */
   get isLeaving(): boolean {
     return this.#server.coarseMs < this.#leavingUntilMs;
+  }
+
+  /**
+   * Whether the client port redirects too, because it is about to close permanently. A cluster client that
+   * connected before the first split still uses that port, and reloads its slot map only after MOVED.
+   */
+  get redirectsAll(): boolean {
+    return this.#isFinal && this.isLeaving && !this.#server.replica.leads;
   }
 
   /** Returns the address at which cluster clients should reach a member. */
@@ -81,16 +91,17 @@ export class ClusterClients {
    * Resolves once active cluster clients have been redirected, since some libraries fail the commands of a
    * connection that closes. Leadership must have been transferred, unless the shard has no slots left.
    */
-  async leave(): Promise<void> {
+  async leave(isFinal: boolean = false): Promise<void> {
     const { clock, clients, replica } = this.#server;
     const startMs = clock.monotonicMs();
+    this.#isFinal = this.redirectsAll || (isFinal && replica.store.shard.ownership.shard === homeShard);
     // A repeated call does not prolong the wait.
     if (!this.isLeaving) this.#leavingUntilMs = startMs + limits.clusterClientsRedirectedMs;
     const endMs = this.#leavingUntilMs - limits.clusterClientsRedirectedMs + limits.clusterClientsLeaveMsMax;
     const isInUse = (): boolean =>
       [...clients.values()].some(
         ({ state }) =>
-          state.hasClusterSemantics &&
+          (state.hasClusterSemantics || this.#isFinal) &&
           clock.monotonicMs() - state.lastActiveMs < limits.clusterClientsQuietMs,
       );
     const { isSharded, phase } = replica.store.shard;

@@ -99,7 +99,7 @@ async function departAndRemove(parts: ShardParts, id: string): Promise<void> {
   const { network, requests } = parts;
   const peers = network.isUp(id) ? [network.addressOf(id) ?? ""] : [];
   const depart = (undo: boolean): Promise<unknown> =>
-    requests.ask(peers, undefined, "depart", { undo }).catch(() => {});
+    requests.ask(peers, undefined, "depart", { undo, isFinal: true }).catch(() => {});
   const { epoch } = parts.own;
   await depart(false);
   try {

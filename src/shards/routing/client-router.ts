@@ -55,7 +55,10 @@ export class ClientRouter implements Routing {
   }
 
   isDirect(slot: number): boolean {
-    return this.#parts.own.state.isStable(slot) && this.forwarding?.isBusy !== true;
+    const { own, server } = this.#parts;
+    return (
+      own.state.isStable(slot) && this.forwarding?.isBusy !== true && !server.clusterClients.redirectsAll
+    );
   }
 
   route(command: Command, args: Arguments): RoutingVerdict {
@@ -139,6 +142,9 @@ export class ClientRouter implements Routing {
       return this.#parts.gate.hold(this.#connection);
     const refusal = redirects ? clusterRefusal(this.#parts, place.span, place.isNumbered) : undefined;
     if (refusal !== undefined) return this.#refuse(command, args, refusal);
+    const mustMove = server.clusterClients.redirectsAll && this.#connection.stream.ignoresRedirects !== true;
+    if (mustMove && !place.span.isEmpty)
+      return this.#refuse(command, args, movedForCluster(this.#parts, place.min));
     if (isQueued) return EXECUTE;
     const { first, last } = own.state.ownership;
     // A client that follows MOVED would repeat the transaction without its WATCH.

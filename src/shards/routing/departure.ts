@@ -24,7 +24,7 @@ export function addDeparture({ server, requests }: ShardParts, gate: Gate): void
     return false;
   }
 
-  requests.onAction("depart", async ({ undo }) => {
+  requests.onAction("depart", async ({ undo, isFinal }) => {
     if (undo === true) {
       gate.departsUntilMs = Number.NEGATIVE_INFINITY;
       clusterClients.stay();
@@ -32,7 +32,7 @@ export function addDeparture({ server, requests }: ShardParts, gate: Gate): void
     }
     const startMs = clock.monotonicMs();
     gate.departsUntilMs = startMs + limits.departureMs;
-    const [isDrained] = await Promise.all([drain(startMs), clusterClients.leave()]);
+    const [isDrained] = await Promise.all([drain(startMs), clusterClients.leave(isFinal === true)]);
     return { isDrained };
   });
 }
