@@ -67,6 +67,7 @@ function isReading(state: State, { script: namedBy, flags }: Command, script: st
 
 /**
  * Follows the user's name in KVORUM AS if the client runs the script in each shard itself, so that commands such as
- * KEYS may cover only this one. No user name contains a space.
+ * KEYS may cover only this one. No user name ends with it: an ACL name has no space, and an etcd name is UTF-8,
+ * which has no byte 0xff.
  */
-export const oneShardSuffix = " shard";
+export const oneShardSuffix = " shard\xff";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { oneShardSuffix } from "../../scripts/route.ts";
 import { introducedIn } from "../../version.ts";
 import { UserRules } from "./user-rules.ts";
 
@@ -81,4 +82,13 @@ test("a single-key command needs the command, the whole prefix, and the access t
   const denied = ["get both", "get ", "get both;1", "get write:1", "set read:1 v", "set write:1 v get"];
   denied.push("incr write:1", "incr read:1", "strlen both:1", "mget both:1 other", "rename both:1 other");
   assert.deepEqual([...allowed, ...denied].filter(isAllowed), allowed);
+});
+
+test("a script of the etcd user 'default shard' has that user's permissions", () => {
+  const client = new EngineClient();
+  client.engine.raiseVersion(introducedIn.clusterClientPorts);
+  client.run("KVORUM", "USER", "default shard", "on", "~own", "+get");
+  const script = "return {redis.acl_check_cmd('get', 'own'), redis.acl_check_cmd('get', 'other')}";
+  for (const name of ["default shard", `default shard${oneShardSuffix}`])
+    assert.equal(client.run("KVORUM", "AS", Buffer.from(name, "latin1"), "EVAL", script, 0), "[1, nil]");
 });
