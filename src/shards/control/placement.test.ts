@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { evenFirstSlot, lastSlotOf, type ShardInfo } from "../../protocol/shard-map.ts";
+import type { Machines } from "./machines.ts";
 import {
   countMoves,
   growthCut,
@@ -12,6 +13,7 @@ import {
   votersAfterRebalance,
   votersOf,
 } from "./placement.ts";
+import { planRebalance } from "./rebalance-plan.ts";
 import { memberIdOf } from "./reports.ts";
 
 /** Builds a map from one word per shard, whose letters are the machines of its voters. The first one leads. */
@@ -140,4 +142,17 @@ test("leaders are spread evenly, also through a chain of transfers, and only to 
 
 test("a new shard never gets the number of a merged one, even if a restored record does not know it", () => {
   assert.equal(nextShardNumber([], 1, { 1: 0, 2: 0 }), 3);
+});
+
+test("shards that have grown from one voter to three shrink only on request", () => {
+  const machines = {
+    intendedVoters: 1,
+    available: [..."abc"],
+    retired: [],
+    get: () => ({}),
+  } as unknown as Machines;
+  const map = mapOf("abc abc");
+  assert.throws(() => planRebalance(map, machines, { drained: ["c"] }), /add a machine first/);
+  assert.equal(planRebalance(map, machines, { drained: ["b", "c"], voters: 1 }).voters, 1);
+  assert.equal(planRebalance(mapOf("a a"), machines, { drained: ["a"] }).voters, 1);
 });

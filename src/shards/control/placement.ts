@@ -153,6 +153,11 @@ export function countMoves(
   }
 }
 
+/** Returns the number of voters for a rebalance that specifies none. Shards may have grown since `intended` was stored. */
+export function defaultVoters(map: ShardMap, intended: number): number {
+  return map.some((info) => votersOf(info).length >= votersMin) ? Math.max(intended, votersMin) : intended;
+}
+
 /** Returns the intended number of voters once a rebalance is done. A drain without a replacement lowers it. */
 export function votersAfterRebalance(map: ShardMap, intended: number, hasDrained: boolean): number {
   const fewest = Math.min(...map.map((info) => votersOf(info).length));

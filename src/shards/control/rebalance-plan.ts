@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import type { Machines } from "./machines.ts";
-import { countMoves, hasMember } from "./placement.ts";
+import { countMoves, defaultVoters, hasMember } from "./placement.ts";
 import type { ControlState, RebalanceOperation } from "./state.ts";
 
 /** The fields of the action "start-rebalance". */
@@ -20,7 +20,7 @@ interface RebalancePlan extends Pick<ControlState, "retired" | "voters"> {
 export function planRebalance(
   map: readonly ShardInfo[],
   machines: Machines,
-  { drained, included = [], voters = machines.intendedVoters }: RebalanceRequest,
+  { drained, included = [], voters = defaultVoters(map, machines.intendedVoters) }: RebalanceRequest,
 ): RebalancePlan {
   const isKnown = (id: string): boolean =>
     machines.get(id) !== undefined ||
