@@ -23,7 +23,7 @@ interface KeyEvent extends Pick<Change, "revision" | "db" | "event"> {
 }
 
 interface NotifyingShards {
-  readonly feeds: ShardFeeds;
+  readonly feeds: Pick<ShardFeeds, "open">;
   /** Whether a key belongs to this member's shard. */
   owns(db: number, key: Buffer): boolean;
   /** Whether a split or merge has frozen the key's slot. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
+import { clusterClientPortsRecord } from "../../src/engine/state/shard/shard-state.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { call } from "../../src/replica/caller.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -238,4 +239,48 @@ test("a cluster client gets only the events and invalidations of its shard", asy
     ["pmessage", "*", "__keyevent@0__:set", low],
     ["invalidate", [low]],
   ]);
+});
+
+describe("a cluster that 0.2.0 has split", { concurrency: true }, () => {
+  async function start(): Promise<ShardedCluster> {
+    const cluster = await ShardedCluster.start(1, { "notify-keyspace-events": "E$" });
+    await cluster.split();
+    for (const { replica } of cluster.nodes.values())
+      await call(replica, ["KVORUM", "SHARD", "RECORD", clusterClientPortsRecord, "1", ""]);
+    return cluster;
+  }
+
+  for (const id of ["n1", "n1.1"])
+    test(`copies the eviction settings of ${id} only after CONFIG SET names them`, async () => {
+      await using cluster = await start();
+      const limit = ["maxmemory", "1000000000"];
+      const policy = ["maxmemory-policy", "allkeys-lru"];
+      await call(cluster.nodes.get(id)!.replica, ["KVORUM", "SETTINGS", "ALWAYS", 1, ...limit, ...policy]);
+      const status = async (): Promise<string> => String(await callAt(cluster, "n1.1", "KVORUM", "STATUS"));
+      await callAt(cluster, id, "CONFIG", "SET", "maxmemory-samples", "7");
+      await untilAll(cluster, "CONFIG GET maxmemory-samples", ["maxmemory-samples", "7"]);
+      await until(async () => (await status()).includes("settings differ"), 50);
+      for (const setting of [limit, policy]) {
+        const [first, second] = await askAll(cluster, "CONFIG", "GET", setting[0]!);
+        assert.notDeepEqual(first, second);
+        await callAt(cluster, id, "CONFIG", "SET", ...setting);
+        await untilAll(cluster, `CONFIG GET ${setting[0]}`, setting);
+      }
+      await until(async () => !(await status()).includes("settings differ"), 50);
+    });
+
+  test("keeps keyspace events per shard until cluster-client-listen is set", async () => {
+    await using cluster = await start();
+    await cluster.kill("n1");
+    const listen = `${cluster.addressOf("n1").host}:7100`;
+    await (await cluster.startNode("n1", { "cluster-client-listen": listen })).ready;
+    using all = await connect(cluster, "n1", "SUBSCRIBE __keyevent@0__:set");
+    using own = await connect(cluster, "n1.1", "SUBSCRIBE __keyevent@0__:set");
+    for (const key of [low, high, other]) {
+      await callAt(cluster, "n1", "SET", key, 1);
+      const event = ["message", "__keyevent@0__:set", key];
+      assert.deepEqual(await all.reply(), event);
+      if (key !== low) assert.deepEqual(await own.reply(), event);
+    }
+  });
 });

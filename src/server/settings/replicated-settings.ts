@@ -1,4 +1,5 @@
 import { noEviction } from "../../engine/state/eviction/policy.ts";
+import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { catchUp } from "../../replica/caller.ts";
@@ -39,6 +40,13 @@ export const clusterSettings: readonly Setting[] = settings.filter(
 const cacheSettings = sections.get("Memory")!.filter(({ scope }) => scope === "cluster");
 const limit = settingWithKey("maxmemoryBytes");
 const policy = settingWithKey("maxmemoryPolicy");
+/**
+ * The settings that can delete keys, each with the row that holds the value last given to CONFIG SET. In a cluster
+ * that 0.2.0 has split, any other value may be meant for one shard, and is not copied.
+ */
+export const confirmationRows: ReadonlyMap<Setting, string> = new Map(
+  [limit, policy].map((setting) => [setting, `${setting.name} for all shards`]),
+);
 /**
  * The name of the stored record in which the leader reports whether it evicts keys. It is written when the
  * leader's own `maxmemory-policy` disagrees with the stored one.
@@ -119,7 +127,7 @@ export class ReplicatedSettings {
       for (const setting of namedCache)
         this.#replacedAtMs.set(setting, this.#writer.changedAtMs(setting.name));
     }
-    const write = shared.length === 0 ? undefined : this.#replicate(shared);
+    const write = shared.length === 0 ? undefined : this.#replicate(shared, named);
     return write && this.#awaitBriefly(write.then(this.#parts.spread).catch(() => {}));
   }
 
@@ -202,7 +210,7 @@ export class ReplicatedSettings {
   }
 
   /** Replicates this node's current values. Returns the write to the log, or undefined if it has to be deferred. */
-  #replicate(shared: readonly Setting[]): Promise<void> | undefined {
+  #replicate(shared: readonly Setting[], named: readonly Setting[] = []): Promise<void> | undefined {
     const { settings: current, replica } = this.#parts;
     const changedAtMs = this.#timeAfter(shared.map(({ name }) => name));
     const rows: Record<string, string> = {};
@@ -210,6 +218,9 @@ export class ReplicatedSettings {
       rows[setting.name] = textOf(setting, current[setting.key]);
       rows[this.#ownRow("configured", setting)] = this.#configuredText(setting);
     }
+    if (hasLegacySplit(replica.store.shard))
+      for (const [setting, row] of confirmationRows)
+        if (named.includes(setting)) rows[row] = rows[setting.name]!;
     if (this.#writer.canWrite) return this.#writer.write(rows, changedAtMs);
     this.#writer.defer(rows, changedAtMs);
     if (!replica.store.settings.isSupported) {
@@ -373,6 +384,6 @@ export class ReplicatedSettings {
   }
 }
 
-function textOf(setting: Setting, value: unknown): string {
+export function textOf(setting: Setting, value: unknown): string {
   return String(formatValue(setting, value, "start"));
 }

@@ -23,6 +23,11 @@ export const redirectRecord = "redirect";
 /** The name of the record that is set if the slot map names the members' ports for Redis Cluster clients. */
 export const clusterClientPortsRecord = "cluster-client-ports";
 
+/** Whether the cluster was first split by release 0.2.0, whose shards had separate settings and keyspace events. */
+export function hasLegacySplit(shard: ShardView): boolean {
+  return shard.isSharded && shard.record(clusterClientPortsRecord) === "";
+}
+
 /** What the layers above the engine may read of a shard's state. */
 export type ShardView = Pick<
   ShardState,

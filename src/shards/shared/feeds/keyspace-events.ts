@@ -1,3 +1,4 @@
+import { hasLegacySplit } from "../../../engine/state/shard/shard-state.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import { homeShard } from "../../../protocol/shard-map.ts";
 import type { ShardParts, ShardTask } from "../../parts.ts";
@@ -12,10 +13,13 @@ export function keyspaceEventTasks(parts: ShardParts): ShardTask[] {
   const source: FeedSource = new FeedSource(parts, name, () =>
     notices.record(({ revision, db, key, event }) => source.add({ revision, db, key, label: event })),
   );
+  // Applications written for 0.2.0 subscribe at each shard, and would get duplicates.
+  const spansShards = (): boolean => !hasLegacySplit(own.state) || server.settings.clusterClientListen !== "";
   const readers = new FeedReaders(parts, {
     name,
-    isWanted: () => notices.needsAllShards,
+    isWanted: () => notices.needsAllShards && spansShards(),
     received(records, ageMs) {
+      if (!spansShards()) return;
       for (const { db, key, label } of records) notices.publishFromShard(db, key!, label, ageMs);
     },
   });
@@ -25,7 +29,7 @@ export function keyspaceEventTasks(parts: ShardParts): ShardTask[] {
     return db === 0 ? slot >= first && slot <= last : shard === homeShard;
   };
   notices.shards = {
-    feeds: readers,
+    feeds: { open: () => (spansShards() ? readers.open() : undefined) },
     owns,
     isFrozen: (db, key) => own.state.phase === "frozen" && db === 0 && !own.state.isStable(keySlot(key)),
   };

@@ -10,7 +10,7 @@ import { replyValue } from "../../reply-value.ts";
 import { FunctionsKind } from "./functions.ts";
 import { Home } from "./home.ts";
 import type { KindName, SharedKinds, Side } from "./kind.ts";
-import { SettingsKind } from "./settings.ts";
+import { LegacySettingsError, SettingsKind } from "./settings.ts";
 import { UsersKind } from "./users.ts";
 
 /** The interval at which a leader compares its shard with shard 0, in case either has missed a change. */
@@ -196,7 +196,9 @@ export class Reconciler implements SharedState, ShardTask {
 
   async #answerCopy(kind: KindName): Promise<PeerReply> {
     const { own } = this.#parts;
-    await (own.number === homeShard ? this.#catchUp() : this.#reconcileSoon(kind));
+    await (own.number === homeShard ? this.#catchUp() : this.#reconcileSoon(kind)).catch((error) => {
+      if (!(error instanceof LegacySettingsError)) throw error;
+    });
     // The new shard of a frozen split may have left before this copy, and cannot be asked yet.
     if (own.state.phase === "frozen") throw new KvorumError("BUSY", `shard ${own.number} is being split`);
     return { shards: own.state.locations.map(({ shard }) => shard) };

@@ -1,6 +1,12 @@
-import { clusterSettings } from "../../../server/settings/replicated-settings.ts";
+import { KvorumError } from "../../../base/errors.ts";
+import { hasLegacySplit } from "../../../engine/state/shard/shard-state.ts";
+import { clusterSettings, confirmationRows, textOf } from "../../../server/settings/replicated-settings.ts";
+import { defaults } from "../../../settings/table.ts";
 import type { ShardParts } from "../../parts.ts";
 import { type Comparison, compare, type Item, type SharedKind, type Side } from "./kind.ts";
+
+/** All changes were copied, but values from release 0.2.0 still differ. */
+export class LegacySettingsError extends KvorumError {}
 
 /** The values that CONFIG SET has stored for the cluster. Any shard can change them, and the newest change wins. */
 export class SettingsKind implements SharedKind {
@@ -16,14 +22,25 @@ export class SettingsKind implements SharedKind {
   }
 
   read(): Item[] {
-    return clusterSettings.flatMap(({ name }): Item[] => {
+    const names = [...clusterSettings.map(({ name }) => name), ...confirmationRows.values()];
+    return names.flatMap((name): Item[] => {
       const row = this.#parts.server.replica.store.settings.get(name);
       return row === undefined ? [] : [[name, row.value, row.changedAtMs]];
     });
   }
 
   async reconcile(here: Side, home: Side): Promise<void> {
-    const differing = (await compare("settings", here, home)).filter(
+    const { own, server } = this.#parts;
+    const rows = new Map((await compare("settings", here, home)).map((one) => [one.name, one]));
+    const conflicts: string[] = [];
+    for (const [setting, confirmation] of hasLegacySplit(own.state) ? confirmationRows : []) {
+      const row = rows.get(setting.name);
+      if (row === undefined || row.newer.value === rows.get(confirmation)?.newer.value) continue;
+      rows.delete(setting.name);
+      const configured = textOf(setting, server.settings.initial[setting.key] ?? defaults[setting.key]);
+      if (row.newer.value !== (row.older.value || configured)) conflicts.push(setting.name);
+    }
+    const differing = [...rows.values()].filter(
       ({ newer, older }) => newer.atMs !== older.atMs || newer.value !== older.value,
     );
     // Two values with the same time need a new time in both shards.
@@ -36,5 +53,10 @@ export class SettingsKind implements SharedKind {
           .flatMap(({ name, newer }) => [name, newer.value]);
         if (pairs.length > 0) await side.write(["KVORUM", "SETTINGS", "IFNEWER", atMs, ...pairs]);
       }
+    if (conflicts.length > 0)
+      throw new LegacySettingsError(
+        "ERR",
+        `each shard keeps its ${conflicts.join(" and ")} from before the upgrade: use CONFIG SET to choose a value for all shards`,
+      );
   }
 }
