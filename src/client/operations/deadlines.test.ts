@@ -96,15 +96,15 @@ test("an entry that is not removed expires once, never early and only slightly l
       for (const { atMs, ttlMs, removedAfterMs, thing } of things) {
         // The tolerance is one sixteenth plus two ticks.
         const latestMs = atMs + ttlMs + Math.ceil(ttlMs / 16) + 41;
-        if (removedAfterMs !== null && atMs + removedAfterMs <= atMs + ttlMs)
-          assert.equal(thing.expiredMs, undefined);
+        // A tick at the deadline precedes a removal in the same millisecond.
+        if (removedAfterMs !== null && removedAfterMs < ttlMs) assert.equal(thing.expiredMs, undefined);
         else if (removedAfterMs === null || atMs + removedAfterMs > latestMs)
           assert.ok(thing.expiredMs! >= atMs + ttlMs && thing.expiredMs! <= latestMs, `${thing.expiredMs}`);
       }
       assert.deepEqual(deadlines.all(), []);
       assert.equal(clock.running, 0, "no timer runs for nobody");
     }),
-    { numRuns: 30 },
+    { numRuns: 30, examples: [[[{ atMs: 0, ttlMs: 20, removedAfterMs: 20 }]]] },
   );
 });
 
