@@ -37,6 +37,8 @@ export interface Who {
   readonly members?: Configuration["members"];
   /** The log index of the entry that established `members`. */
   readonly membersIndex?: number;
+  /** The Raft group of `members`. It differs from that of the handshake if the node has founded a shard since. */
+  readonly group?: number | undefined;
 }
 
 /**

@@ -151,9 +151,9 @@ export class ClusterLink {
   }
 
   #who(): Who {
-    const { isUnbound, hashKey, founders = [] } = this.#parts.directory.identity;
+    const { isUnbound, hashKey, founders = [], group } = this.#parts.directory.identity;
     if (isUnbound) return { listed: listText(this.#config.listed) };
-    return { hashKey, founders, ...this.#membership?.members };
+    return { hashKey, founders, group, ...this.#membership?.members };
   }
 
   /** Sets the addresses of this node, once its ports are open. */

@@ -250,9 +250,11 @@ export class MembershipManager {
     let newestIndex = 0;
     for (const address of addresses) {
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
-      // During a split, a former member of this shard reports the members of its new one.
-      if (answered === undefined || answered.from.group !== directory.identity.group) continue;
+      if (answered === undefined) continue;
       const who = answered.answer as Who;
+      // During a split, a former member of this shard reports the members of its new one.
+      const { group = answered.from.group } = who;
+      if (group !== answered.from.group || group !== directory.identity.group) continue;
       // The membership in this node's own log counts as a confirmation if the other member reports it too.
       const fate = this.#fateIn(who, ownFate === undefined ? from : from - 1);
       if (fate !== undefined) return this.#stop(fate, fate === "removed" ? "confirmed" : "unconfirmed");
