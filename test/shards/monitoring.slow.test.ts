@@ -35,7 +35,7 @@ test("status and the metrics cover all shards, and ignore the learners of a spli
   );
   assert.equal(
     await shardMetrics(cluster, "n1.1"),
-    "shard 1, shard_first_slot 8192, shard_slots 8192, shard_splitting 0, shards 2, shards_unreachable 0",
+    "shard 1, shard_first_slot 8192, shard_slots 8192, shard_splitting 0, shards 2, shards_lacking_voters 0, shards_unreachable 0",
   );
 
   await cluster.planSplit(1);
