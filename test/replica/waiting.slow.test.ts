@@ -312,3 +312,22 @@ for (const phase of ["before", "after"])
       phase === "before" ? [popped("a"), "$-1\r\n"] : [undefined, "$1\r\na\r\n"],
     );
   });
+
+test("a removal waits for a pop that the previous leader has appended", async (t) => {
+  const cluster = await start();
+  t.after(() => cluster.close());
+  const id = await cluster.leader();
+  const [departing, successor] = ids.filter((other) => other !== id) as [string, string];
+  const worker = cluster.nodes.get(departing)!.client();
+  await worker.call("RPUSH", "l", "a");
+  cluster.loses = ({ to }) => to === departing;
+  const reply = worker.call("LPOP", "l");
+  const next = cluster.nodes.get(successor)!;
+  await until(async () => (await next.client().call("LLEN", "l")) === ":0\r\n");
+  await cluster.nodes.get(id)!.durable.member.transferLeadership(successor);
+  await next.client().call("SET", "k", "v");
+  const removed = next.durable.member.changeMembers({ type: "remove", id: departing });
+  cluster.loses = () => false;
+  await removed;
+  assert.equal(await reply, "$1\r\na\r\n");
+});

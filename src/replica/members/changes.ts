@@ -43,10 +43,8 @@ export class MembershipChanges {
   readonly #parts: MembershipChangesParts;
   #proposed: Proposed[] = [];
   #transfers: Transfer[] = [];
-  /** The last entry that this node has appended for each other member. */
-  readonly #lastForwarded = new Map<NodeId, LogIndex>();
   /** The member whose removal waits for its writes. A removed member gets no entries, so their replies would be lost. */
-  #draining: (Waiting & { readonly id: NodeId }) | undefined;
+  #draining: (Waiting & { readonly id: NodeId; readonly lastIndex: LogIndex }) | undefined;
 
   constructor(parts: MembershipChangesParts) {
     this.#parts = parts;
@@ -59,9 +57,11 @@ export class MembershipChanges {
   change(change: Change): Promise<void> {
     const { type, id } = change;
     if (this.#draining !== undefined) return Promise.reject(refused("changePending", id));
-    if (type !== "remove" || this.#isDrained(id)) return this.#propose(change);
+    // Any entry may be the member's, even one that an earlier leader has appended.
+    const { lastIndex } = this.#parts.consensus.status();
+    if (type !== "remove" || this.#isDrained(id, lastIndex)) return this.#propose(change);
     return new Promise((resolve, reject) => {
-      this.#draining = { id, sinceMs: this.#nowMs, resolve, reject };
+      this.#draining = { id, lastIndex, sinceMs: this.#nowMs, resolve, reject };
     });
   }
 
@@ -72,22 +72,17 @@ export class MembershipChanges {
     );
   }
 
-  /** Records that this leader has appended a member's batch. */
-  forwarded(from: NodeId, index: LogIndex): void {
-    this.#lastForwarded.set(from, index);
-  }
-
-  #isDrained(id: NodeId): boolean {
+  #isDrained(id: NodeId, lastIndex: LogIndex): boolean {
     const { consensus, reports } = this.#parts;
-    if (!consensus.leads || consensus.roster.isAbsent(id)) return true;
-    const stored = consensus.status().peers.find((peer) => peer.id === id)?.match ?? 0;
-    return Math.min(reports.indexOf(id, stored), consensus.commitIndex) >= (this.#lastForwarded.get(id) ?? 0);
+    const stored = consensus.status().peers.find((peer) => peer.id === id)?.match;
+    if (stored === undefined || consensus.roster.isAbsent(id)) return true;
+    return Math.min(reports.indexOf(id, stored), consensus.commitIndex) >= lastIndex;
   }
 
   #removeIfDrained(): void {
     if (this.#draining === undefined) return;
-    const { id, sinceMs, resolve, reject } = this.#draining;
-    if (!this.#isDrained(id) && this.#nowMs - sinceMs < drainMsMax) return;
+    const { id, lastIndex, sinceMs, resolve, reject } = this.#draining;
+    if (!this.#isDrained(id, lastIndex) && this.#nowMs - sinceMs < drainMsMax) return;
     this.#draining = undefined;
     this.#propose({ type: "remove", id }).then(resolve, reject);
   }
