@@ -54,9 +54,9 @@ test("another client's script does not wait for the end of a pipeline", async ()
 
 for (let seed = 1; seed <= testSize(3, 30); seed++)
   test(`interrupted pipelines continue in order after the leader has crashed, seed ${seed}`, async (t) => {
-    const { entryScriptMsMax } = limits;
-    Object.assign(limits, { entryScriptMsMax: 0 });
-    t.after(() => Object.assign(limits, { entryScriptMsMax }));
+    const { entryWorkMsMax } = limits;
+    Object.assign(limits, { entryWorkMsMax: 0 });
+    t.after(() => Object.assign(limits, { entryWorkMsMax }));
     const cluster = new TimedCluster(seed);
     const { nodes, random } = cluster;
     const violations = await cluster.run(async () => {

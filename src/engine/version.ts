@@ -104,7 +104,7 @@ export const introducedIn = {
   copyGrowthLimits: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
   backlogReports: 9,
-  /** A numbered batch is interrupted when its scripts have taken too long, and continues in a later entry. */
+  /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */
   interruptedBatches: 9,
   /** Members tell the leader how far they have applied the log. */
   appliedReports: 9,

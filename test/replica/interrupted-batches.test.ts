@@ -15,13 +15,13 @@ function burst(node: DurableRun, key: string): Promise<string>[] {
 
 /** Starts a cluster whose members admit a whole burst at once, and interrupt it after each script. */
 async function start(t: TestContext, ...others: string[]) {
-  const { entryScriptMsMax } = limits;
+  const { entryWorkMsMax } = limits;
   const cluster = new ClusterRun(["n1"], {}, patientRaft);
   t.after(() => {
-    Object.assign(limits, { entryScriptMsMax });
+    Object.assign(limits, { entryWorkMsMax });
     return cluster.close();
   });
-  Object.assign(limits, { entryScriptMsMax: 0 });
+  Object.assign(limits, { entryWorkMsMax: 0 });
   const leader = await cluster.startNode("n1");
   for (const id of others) {
     await leader.durable.member.changeMembers({ type: "addLearner", id, about: "" });
@@ -104,3 +104,17 @@ test("a client that sends the number of an interrupted batch gets a reply", asyn
   const reply = await leader.client().call("SESSION", "ID", `${id}`, `${low}`, `${low}`, "INCR", "n");
   assert.match(reply, /^\*1\r\n-/);
 });
+
+for (const members of [10, 2 * limits.elementsAtOnce])
+  test(`a burst of SORT STORE on ${members} members is interrupted alike on all nodes`, async (t) => {
+    const { cluster, leader } = await start(t, "n2");
+    const sorts = () => [1, 2, 3, 4].map(() => leader.client().call("SORT", "s", "STORE", "sorted"));
+    for (const _ of [1, 2]) await Promise.all(sorts());
+    await leader.client().call("SADD", "s", ...Array.from({ length: members }, (_, i) => `${i}`));
+    const before = leader.durable.member.appliedIndex;
+    assert.deepEqual(await Promise.all(sorts()), new Array(4).fill(`:${members}\r\n`));
+    assert.ok(leader.durable.member.appliedIndex - before >= 4);
+    await cluster.settled();
+    for (const { engine } of cluster.nodes.values())
+      assert.equal(stateHash(engine), stateHash(leader.engine));
+  });

@@ -28,7 +28,7 @@ async function start(t: TestContext, ...ids: string[]) {
       elapsedMs += scriptMs;
       for (const task of periodic) task();
     }
-    if (command.name === "eval" && speed.isSlow && speed.isCounted) this.scriptSteps += scriptMs * stepsPerMs;
+    if (command.name === "eval" && speed.isSlow && speed.isCounted) this.costlySteps += scriptMs * stepsPerMs;
     return execute.call(this, command, ...rest);
   };
   MortalClock.prototype.monotonicMs = () => systemClock.monotonicMs() + elapsedMs;

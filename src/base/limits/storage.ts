@@ -106,10 +106,10 @@ export const storageLimits = {
    */
   pendingWorkMsMax: 1_000,
   /**
-   * The counted time of a log entry's scripts after which its batch is interrupted. It is far longer than the
+   * The counted time of a log entry's costly commands after which its batch is interrupted. It is far longer than the
    * commit that the continuation needs. A change requires a new engine version.
    */
-  entryScriptMsMax: 500,
+  entryWorkMsMax: 500,
   /**
    * A snapshot file is fsynced each time this many bytes have been written. A larger fsync would delay log
    * writes.

@@ -18,7 +18,7 @@ import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution
 import { serveWaiters } from "./serving.ts";
 import { slotRefusal } from "./slot-check.ts";
 import { forEachWithin } from "./within.ts";
-import { heldWork, requestWork } from "./work.ts";
+import { heldWork, requestWork, storesResult } from "./work.ts";
 import { WriteMemory } from "./write-memory.ts";
 
 /** Executes one command of a transaction. Returns false once the transaction is over its work limit. */
@@ -29,8 +29,8 @@ export class Executor implements NestedExecutor {
   readonly state: State;
   readonly table: CommandTable;
   readonly branch: Branch = new Branch();
-  /** The steps that scripts have taken since the caller reset this field. */
-  scriptSteps = 0;
+  /** The steps that scripts and `storesResult` commands have taken since the caller reset this field. */
+  costlySteps = 0;
 
   readonly #context: ApplyContext;
   readonly #execution: ReusedExecution;
@@ -76,6 +76,7 @@ export class Executor implements NestedExecutor {
     this.#run(command, args, db, out);
     if (state.changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(command.isWrite);
     const { slice } = x;
+    if (storesResult[command.id]) this.costlySteps += x.work;
     if (x.changed) this.#finishWrite(db);
     if (state.waiters.hasReady) this.serveWaiters();
     return slice;
@@ -139,8 +140,8 @@ export class Executor implements NestedExecutor {
       this.#run(command, args, db, out);
       if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
       const steps = x.work + requestWork(command, args);
-      // An aborted script has infinite steps. It reduces the time limit of the following ones instead.
-      if (isScript && Number.isFinite(steps)) this.scriptSteps += steps;
+      // An aborted script has infinite steps. It reduces the time limit of the following ones, which an interruption would undo.
+      if ((isScript || storesResult[command.id]) && Number.isFinite(steps)) this.costlySteps += steps;
       const hasTime = budget.spend(steps, this.#extraWork(), isScript);
       if (!x.changed) return hasTime;
       changedDbs.push(db);
@@ -213,6 +214,7 @@ export class Executor implements NestedExecutor {
       context.isUndoable = false;
       if (!isDone) return false;
       state.isWritingInSlices = false;
+      if (storesResult[x.command.id]) this.costlySteps += x.work;
       if (x.changed) this.#finishWrite(x.db, by);
       this.serveWaiters();
       return true;

@@ -1,10 +1,16 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { hasClaimOption, keysWithIds, parseKeyCount } from "../../protocol/commands/keys.ts";
+import { commands } from "../../protocol/commands/table.ts";
 import { stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import { mediumBytesMax } from "../storage/memory/size-classes.ts";
 import type { Execution } from "./execution.ts";
+
+/** Whether a command, by ID, computes a value from stored values of any size. A change requires a new engine version. */
+export const storesResult: readonly boolean[] = commands.map(({ fullName }) =>
+  /^(?:(?:s|z|geo)\w+store|sort|copy|bitop)$/.test(fullName),
+);
 
 /**
  * Returns the steps (deterministic units of CPU cost, see costs.ts) for a request's keys, arguments and

@@ -30,9 +30,9 @@ import { decodeWallAhead } from "./wall-time-entry.ts";
  * proposed, to the clients ("callers") that wait for them. Throws ApplyError if the engine throws.
  */
 export class Applier {
-  /** Whether the last entry ended before its last command, because its scripts took too long. */
+  /** Whether the last entry ended before its last command, because its commands took too long. */
   isInterrupted = false;
-  /** The steps that the scripts of the current entry may still take. */
+  /** The steps that the costly commands of the current entry may still take. */
   #stepsLeft = 0;
   readonly #engine: Engine;
   readonly #clock: Clock;
@@ -199,7 +199,7 @@ export class Applier {
     return true;
   }
 
-  /** Called before a write. Ends the entry, and returns true, if its scripts have used up their steps. */
+  /** Called before a write. Ends the entry, and returns true, if it has used up its steps. */
   #interruptIfDue(): boolean {
     if (this.#stepsLeft >= 0 || this.#continuation !== undefined) return false;
     const { sessions, budget, rules } = this.#engine;
@@ -242,7 +242,7 @@ export class Applier {
   #begin(payload: Buffer, term: number, isTime: boolean): void {
     this.#reader.begin(payload);
     this.#position = 0;
-    this.#stepsLeft = limits.entryScriptMsMax * stepsPerMs;
+    this.#stepsLeft = limits.entryWorkMsMax * stepsPerMs;
     this.isInterrupted = false;
     const { presence } = this.#engine.waiters;
     presence.isReordered = this.#reader.attempt > 0 || this.#engine.sessions.hasInterruptions;
@@ -320,8 +320,12 @@ export class Applier {
 
   /** Executes the next slice of a time-sliced command. Returns whether the command is done. */
   #runSlice(rest: Slice): boolean {
+    const { executor } = this.#engine;
+    executor.costlySteps = 0;
     try {
-      return rest();
+      const isDone = rest();
+      if (!this.#isContinuationRead) this.#stepsLeft -= executor.costlySteps;
+      return isDone;
     } catch (error) {
       throw this.#isContinuationRead ? error : this.#commandFailed(error);
     }
@@ -372,7 +376,7 @@ export class Applier {
     this.#position++;
     const before = out.length;
     const { executor } = this.#engine;
-    executor.scriptSteps = 0;
+    executor.costlySteps = 0;
     try {
       const command = takeJoinedCommand(this.#engine.longArguments, logged, args);
       if (command.route === "transaction") {
@@ -382,7 +386,7 @@ export class Applier {
         this.#continuationOut = out;
         this.#isContinuationRead = false;
       }
-      this.#stepsLeft -= executor.scriptSteps;
+      this.#stepsLeft -= executor.costlySteps;
     } catch (error) {
       // The client gets an error instead of a partial reply.
       out.truncate(before);

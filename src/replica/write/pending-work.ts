@@ -1,9 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import { forEachWithin } from "../../engine/executor/within.ts";
+import { storesResult } from "../../engine/executor/work.ts";
 import { signatureOf } from "../../engine/state/scripts/script-growth.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { commands, findCommand } from "../../protocol/commands/table.ts";
+import { findCommand } from "../../protocol/commands/table.ts";
 
 /** The potentially slow writes of one batch. */
 export class BatchWork {
@@ -92,11 +93,6 @@ function signatureAt(command: Command | undefined, args: Arguments, at: number):
   if (scriptAt !== undefined) return signatureAt(findCommand(args, at + scriptAt), args, at + scriptAt);
   return storesResult[id] ? id : undefined;
 }
-
-/** Whether a command, by ID, computes a value from stored values of any size. */
-const storesResult: readonly boolean[] = commands.map(({ fullName }) =>
-  /^(?:(?:s|z|geo)\w+store|sort|copy|bitop)$/.test(fullName),
-);
 
 /** Longer than an ordinary garbage collection. */
 const toleranceMs = 50;
