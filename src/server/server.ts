@@ -120,6 +120,7 @@ export class Server implements ServerContext {
    */
   readonly #subscribersToFlush: Connection[] = [];
   readonly #ticks: Timer;
+  #onNoClients: (() => void) | undefined;
   #hasSkippedTimeouts = false;
   #unixListener: Pick<Listener, "close"> | undefined;
   #nextId = 1;
@@ -420,6 +421,7 @@ export class Server implements ServerContext {
       this.#connectionLimits.remove(connection);
       this.stats.hitsBefore += connection.out.hits;
       this.stats.missesBefore += connection.out.misses;
+      if (this.clients.size === 0) this.#onNoClients?.();
     }
     this.backups.end(connection);
     this.slowClients.delete(connection);
@@ -502,14 +504,14 @@ export class Server implements ServerContext {
     }
   }
 
-  #untilNoClients(): Promise<void> {
-    const startMs = this.clock.monotonicMs();
-    return new Promise((resolve) => {
-      const poll = (): void => {
-        if (this.clients.size === 0 || this.clock.monotonicMs() - startMs > limits.shutdownMsMax) resolve();
-        else this.clock.nextTurn(poll);
+  async #untilNoClients(): Promise<void> {
+    if (this.clients.size === 0) return;
+    await new Promise<void>((resolve) => {
+      const timer = this.clock.after(limits.shutdownMsMax, resolve, true);
+      this.#onNoClients = () => {
+        timer.cancel();
+        resolve();
       };
-      poll();
     });
   }
 }

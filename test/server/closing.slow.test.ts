@@ -135,6 +135,23 @@ test("a server that closes answers what it has received, also to a client that r
   }
 });
 
+test("a stopping server is idle while it waits for a client that does not read", async () => {
+  const conversation = new Conversation(local, 1);
+  await conversation.open(1);
+  conversation.take({ client: 0, does: "stop reading" });
+  conversation.take({ client: 0, sends: encodeRequest(["SETRANGE", "big", 5_000_000, "x"]) });
+  conversation.take({ client: 0, sends: encodeRequest(["GET", "big"]) });
+  const closed = conversation.server.close();
+  await new Promise(setImmediate);
+  // This throws if the event loop stays busy.
+  conversation.rest();
+  assert.equal(conversation.server.clients.size, 1);
+  conversation.take({ passesMs: limits.shutdownMsMax });
+  await conversation.settle(closed);
+  conversation.rest();
+  assert.equal(conversation.server.clients.size, 0);
+});
+
 test("a client that is closed in the middle of sending gets the replies to its earlier commands", async () => {
   await using live = await LiveServer.start();
   const get = encodeRequest(["GET", "k"]);
