@@ -40,7 +40,7 @@ export class Expiry {
   remove(limit: number): number {
     let removed = 0;
     let movedBytes = 0;
-    while (removed < limit) {
+    while (removed < limit && !this.#shard.suspendsExpiry) {
       const first = this.#firstToExpire();
       if (this.#defersNext(first)) {
         removed++;

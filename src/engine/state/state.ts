@@ -249,6 +249,7 @@ export class State {
   get earliestDeadline(): number {
     const { sessions, leases, longArguments } = this;
     let earliest = Math.min(sessions.earliestDeadline, leases.earliest, longArguments.earliestDeadline);
+    if (this.shard.suspendsExpiry) return earliest;
     for (const keyspace of this.keyspaces) earliest = Math.min(earliest, keyspace.earliestDeadline);
     return earliest;
   }

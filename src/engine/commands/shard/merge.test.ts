@@ -304,20 +304,26 @@ test("an offline merge copies long values and cached scripts", () => {
   assert.equal(stateHash(loadedCopy(target.engine)), stateHash(target.engine));
 });
 
-test("the target reports a key that expires between the freeze and its copy", () => {
-  const pair = new Pair(5_000);
-  const events: string[] = [];
-  pair.target.engine.changes.listen((changes) =>
-    events.push(...changes.map(({ key, event }) => `${key} ${event}`)),
-  );
-  pair.begin();
-  pair.round();
-  pair.source.run("SET", "{a}", "v", "PX", 5);
-  for (const name of ["MERGE-PREPARE", "MERGE-FREEZE"]) step(pair.source, name, 1);
-  pair.pass(10);
-  pair.round(true);
-  pair.release();
-  assert.equal(pair.target.run("EXISTS", "{a}"), "0");
-  pair.pass(1);
-  assert.deepEqual(events, ["{a} expired"]);
-});
+for (const owner of ["target", "source"] as const)
+  test(`keys and fields that expire between the freeze and their copy are reported by the ${owner} if it gets the slots`, () => {
+    const pair = new Pair(5_000);
+    const events: string[] = [];
+    pair.begin();
+    pair.round();
+    pair.source.run("SET", "{a}", "v", "PX", 5);
+    pair.source.run("HSET", "{a}kept", "g", "v");
+    pair.source.run("HSETEX", "{a}kept", "PX", 6, "FIELDS", 1, "f", "v");
+    pair.source.run("HSETEX", "{a}emptied", "PX", 7, "FIELDS", 1, "f", "v");
+    pair[owner].engine.changes.listen((changes) =>
+      events.push(...changes.map(({ key, event }) => `${key} ${event}`)),
+    );
+    for (const name of ["MERGE-PREPARE", "MERGE-FREEZE"]) step(pair.source, name, 1);
+    pair.pass(10);
+    assert.equal(pair.source.engine.isDue(pair.source.now), false);
+    pair.round(true);
+    if (owner === "target") pair.release();
+    else step(pair.source, "CANCEL", 1);
+    assert.equal(pair[owner].run("EXISTS", "{a}"), "0");
+    pair.pass(1);
+    assert.deepEqual(events, ["{a} expired", "{a}kept hexpired", "{a}emptied hexpired", "{a}emptied del"]);
+  });

@@ -80,10 +80,12 @@ function release({ state: { shard } }: Execution, ticket: number): boolean | str
 }
 
 /** CANCEL ticket: serves the slots of a split or merge again. One that has not begun yet never will. */
-function cancel({ state: { shard } }: Execution, ticket: number): boolean {
+function cancel({ state: { shard, context } }: Execution, ticket: number): boolean {
   const { split, lastTicket, exporting, merged } = shard.ownership;
   if (exporting?.ticket === ticket) {
     if (shard.phase !== "merged") shard.update({ exporting: undefined, split: undefined });
+    // Keys can expire again.
+    context.quietUntil = Number.NEGATIVE_INFINITY;
     return shard.phase !== "merged";
   }
   if (shard.locations.some((known) => known.ticket === ticket)) return false;

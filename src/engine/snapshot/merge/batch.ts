@@ -25,8 +25,6 @@ export const operations = {
   script: 6,
   /** A `FinalState` as JSON. It is the last operation of a merge. */
   finish: 7,
-  /** A key that has expired after the freeze, before its last version was sent. The target reports the event. */
-  expired: 8,
 } as const;
 
 export const batchHeaderBytes = 8;

@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { type Change, expiry } from "../../state/changes.ts";
+import type { Change } from "../../state/changes.ts";
 import { sessionLength, writeSession } from "../../state/sessions/session-chunk.ts";
 import type { State } from "../../state/state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
@@ -40,8 +40,6 @@ export class ShardExport {
   /** The keys in visited ranges that must be written again, as latin1 text, oldest change first. */
   readonly #changed = new Set<string>();
   #changedBytes = 0;
-  /** The keys that have expired since the freeze. */
-  readonly #expired = new Set<string>();
   #takenBytes = 0;
   /** The written version of each session, and the digests of the written scripts. */
   readonly #sessions = new WeakMap<object, string>();
@@ -55,11 +53,8 @@ export class ShardExport {
     this.#rangeBits = 32 - Math.clz32(this.#keyspace.records / keysPerRange);
     this.#keys = new KeyExporter(state, this.#batch, offsetMs);
     this.#stopListening = state.changes.listen((changes) => {
-      // Keys that expire after the freeze are removed and reported by the target.
+      // A key that is evicted after the freeze may stay in the target.
       if (state.shard.phase !== "frozen") for (const change of changes) this.#track(change);
-      else
-        for (const { key, event } of changes)
-          if (event === expiry) this.#expired.add(key!.toString("latin1"));
     });
   }
 
@@ -140,12 +135,7 @@ export class ShardExport {
       if (left-- === 0) return;
       this.#changed.delete(name);
       this.#changedBytes -= changedKeyBytes + name.length;
-      const key = Buffer.from(name, "latin1");
-      if (this.#expired.has(name)) {
-        this.#batch.begin(operations.expired);
-        this.#batch.append(key);
-        if (this.#batch.isFull) yield;
-      } else yield* this.#write(key);
+      yield* this.#write(Buffer.from(name, "latin1"));
     }
   }
 

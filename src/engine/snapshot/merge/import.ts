@@ -50,7 +50,6 @@ export function importBatch(state: State, batch: Buffer): boolean {
 const handlers: Readonly<Record<number, (state: State, body: Buffer, revision: number) => void>> = {
   [operations.update]: update,
   [operations.delete]: remove,
-  [operations.expired]: putExpired,
   [operations.splice]: splice,
   [operations.session]: importSession,
   [operations.script]: importScript,
@@ -86,13 +85,6 @@ function put(state: State, batch: Buffer, at: number, revision: number): void {
   const handle = keyspace.restore(metadata, batch, keyFrom, keyTo, valueTo);
   for (let from = keyFrom + limits.copyBytesPerStep; from < valueTo; from += limits.copyBytesPerStep)
     keyspace.store.fill(handle, batch, keyFrom, from, valueTo);
-}
-
-/** Stores an empty string whose TTL has ended. No client can read it. */
-function putExpired(state: State, key: Buffer, revision: number): void {
-  const metadata = { deadline: state.now, created: revision, modified: revision, version: 1, flags: 0 };
-  remove(state, key);
-  state.keyspaces[0]!.restore(metadata, key, 0, key.length, key.length);
 }
 
 function update(state: State, body: Buffer, revision: number): void {

@@ -157,6 +157,11 @@ export class ShardState {
     return importing?.status === "ready" && slot > last && slot <= importing.last;
   }
 
+  /** Whether a merge has frozen this shard. Its keys and fields then stay past their TTL, so that the target can report their expiry. */
+  get suspendsExpiry(): boolean {
+    return this.phase === "frozen" && this.ownership.exporting !== undefined;
+  }
+
   /** Whether a record belongs to the merge into this shard that is in progress. */
   isImported(keyspace: Keyspace, handle: number): boolean {
     const { importing, sweepAt } = this.ownership;
