@@ -33,6 +33,8 @@ export class Tracker {
   noLoop = false;
   /** Whether the client may cache keys of other shards: it has forwarded a read, or is a plain client with BCAST. */
   spansShards = false;
+  /** The shards whose flush the last invalidation of all keys stands for; undefined once a key is tracked again. */
+  flushedShards: Set<number> | undefined;
   readonly forwardedReads: Set<TrackedRead> = new Set();
   /** The client's BCAST prefixes, keyed by latin1 text. */
   readonly prefixes: NameMap<Prefix> = new NameMap();
@@ -62,6 +64,18 @@ export class Tracker {
     else if (this.redirect !== 0 && target.state.isSubscribed) target.push(invalidation.message);
   }
 
+  /**
+   * Reports that all keys of a shard have changed. Each shard executes FLUSHALL on its own, but one invalidation is
+   * enough if the client reads nothing in between. With BCAST, its reads are unknown.
+   */
+  sendFlush(shard: number, everything: Invalidation): void {
+    if (this.flushedShards === undefined || this.flushedShards.has(shard) || this.isBroadcast) {
+      this.flushedShards = new Set();
+      this.sendInvalidation(everything);
+    }
+    this.flushedShards?.add(shard);
+  }
+
   /** Turns tracking off and clears its option flags. */
   reset(): void {
     this.isOn = false;
@@ -72,6 +86,7 @@ export class Tracker {
     this.isNextChosen = false;
     this.noLoop = false;
     this.spansShards = false;
+    this.flushedShards = undefined;
   }
 }
 

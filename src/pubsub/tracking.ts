@@ -137,6 +137,7 @@ export class Tracking {
 
   /** Invalidates keys that have changed in another shard. `writerOf` finds the client that a label names. */
   changedElsewhere(
+    shard: number,
     changes: Iterable<{ readonly key: Buffer | undefined; readonly label: string }>,
     writerOf: (label: string) => ReplyWriter | undefined,
   ): void {
@@ -147,14 +148,18 @@ export class Tracking {
       else this.#changed(key.toString("latin1"), label === "" ? undefined : writerOf(label));
     }
     this.#broadcast(true);
-    if (isFlushed) this.invalidateOtherShards();
+    if (isFlushed) this.invalidateOtherShards(shard);
   }
 
-  /** Invalidates all keys of the clients that may have cached keys of other shards. */
-  invalidateOtherShards(): void {
+  /** Invalidates all keys of the clients that may have cached keys of other shards. `flushed` is the shard whose flush is the cause, if any. */
+  invalidateOtherShards(flushed?: number): void {
     this.#forwarded.allChanged();
     const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers) if (tracker.spansShards) tracker.sendInvalidation(everything);
+    for (const tracker of this.trackers) {
+      if (!tracker.spansShards) continue;
+      if (flushed === undefined) tracker.sendInvalidation(everything);
+      else tracker.sendFlush(flushed, everything);
+    }
   }
 
   /** Sends the pending invalidations, such as those of BCAST. The server calls this before it sends replies. */
@@ -215,6 +220,7 @@ export class Tracking {
   }
 
   #track(key: string, tracker: Tracker): void {
+    tracker.flushedShards = undefined;
     const readers = this.#readers.get(key);
     if (readers === tracker || (readers instanceof Set && readers.has(tracker))) return;
     this.copies++;
@@ -289,7 +295,7 @@ export class Tracking {
     this.#forwarded.allChanged();
     this.#clear();
     const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers) tracker.sendInvalidation(everything);
+    for (const tracker of this.trackers) tracker.sendFlush(ownShard, everything);
   }
 
   #clear(): void {
@@ -301,6 +307,8 @@ export class Tracking {
   }
 }
 
+/** Stands for this member's shard in `Tracker.sendFlush`. */
+const ownShard = -1;
 /** Maximum number of keys evicted per batch (about 1 ms of work). */
 const evictionBatchSize = 1_000;
 /** Estimated memory per tracked (key, client) pair in bytes, excluding the key itself. */

@@ -220,6 +220,35 @@ test("tracking covers the keys of another shard in every mode", async () => {
   assert.deepEqual(await racing.reply(), ["invalidate", null]);
 });
 
+test("FLUSHALL invalidates a cache once, unless the client reads between the flushes of two shards", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await cluster.split();
+  using client = await connect(cluster, "n1", "HELLO 3", "CLIENT TRACKING ON", `GET ${other}`);
+  using broadcast = await connect(
+    cluster,
+    "n1",
+    "HELLO 3",
+    "CLIENT TRACKING ON BCAST PREFIX none",
+    `GET ${other}`,
+  );
+  const everything = ["invalidate", null];
+  const expectOne = async (shards: number): Promise<void> => {
+    assert.deepEqual(await broadcast.replies(shards), new Array(shards).fill(everything));
+    assert.deepEqual([await client.call("PING"), await client.reply()], [everything, "PONG"]);
+  };
+  for (const keys of [[low, high], [low, high], [high]]) {
+    for (const key of keys) await callAt(cluster, "n1", "SET", key, 1);
+    await callAt(cluster, "n1", "FLUSHALL");
+    await expectOne(2);
+  }
+  await callAt(cluster, "n1", "SET", high, 1);
+  for (const { replica } of cluster.nodes.values()) {
+    assert.equal(await client.call("GET", other), null);
+    await call(replica, ["FLUSHALL"]);
+    await expectOne(1);
+  }
+});
+
 test("a cluster client gets only the events and invalidations of its shard", async () => {
   await using cluster = await ShardedCluster.start(1, { "notify-keyspace-events": "E$m" });
   await cluster.split();

@@ -19,7 +19,7 @@ export function changedKeyTasks(parts: ShardParts): ShardTask[] {
   const readers = new FeedReaders(parts, {
     name,
     isWanted: () => own.state.isActive && tracking.needsAllShards,
-    received: (records) => tracking.changedElsewhere(records, writerOf),
+    received: (records, _ageMs, shard) => tracking.changedElsewhere(shard, records, writerOf),
     interrupted: () => tracking.invalidateOtherShards(),
   });
   tracking.feeds = readers;

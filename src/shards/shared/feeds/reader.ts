@@ -14,7 +14,7 @@ export interface FeedConsumer {
   /** Whether a client of this member needs the feeds. */
   isWanted(): boolean;
   /** Called once for each record, in the order of its shard. The records are valid only during the call. */
-  received(records: Iterable<FeedRecord>, ageMs: number): void;
+  received(records: Iterable<FeedRecord>, ageMs: number, shard: number): void;
   /** Called if a shard is new, gone or unreachable, so that records may be late or missing. */
   interrupted?(): void;
 }
@@ -153,11 +153,12 @@ export class FeedReader {
   }
 
   #received(payload: Buffer): void {
+    const { shard, consumer } = this.#options;
     const fields = new FieldReader();
     fields.begin(payload, 0, payload.length);
     try {
       const [revision, ageMs] = [fields.u48(), fields.u32()];
-      if (fields.left > 0) this.#options.consumer.received(recordsAfter(this.#revision ?? 0, fields), ageMs);
+      if (fields.left > 0) consumer.received(recordsAfter(this.#revision ?? 0, fields), ageMs, shard);
       this.#revision = revision;
     } catch (error) {
       if (!(error instanceof CorruptFrameError)) throw error;
