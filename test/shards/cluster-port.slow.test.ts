@@ -1,18 +1,22 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
+import { join } from "node:path";
 import { test } from "node:test";
 import { GlideClusterClient, Logger } from "@valkey/valkey-glide";
-import { Cluster } from "ioredis";
+import { Cluster, Redis, type RedisOptions } from "ioredis";
 import { formatAddress } from "../../src/base/address.ts";
 import { KvClient } from "../../src/client/index.ts";
 import { clusterClientPortFor } from "../../src/peers/about.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import type { ShardOperation } from "../../src/protocol/shard-operation.ts";
+import { runKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { callAt } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 
 Logger.init("off");
@@ -107,6 +111,51 @@ test("plain and cluster clients are both right after a split", async (t) => {
     await assert.rejects(connect(cluster, "n1"), { code: "ECONNREFUSED" });
     assert.match(errorOf(await (await connect(cluster, "n2")).call("PING")), /^NOAUTH/);
   });
+});
+
+test("the port has the TLS settings of the client port", async (t) => {
+  using folder = new TemporaryFolder();
+  const pathOf = (file: string): string => join(folder.path, "tls", file);
+  const read = (file: string): string => readFileSync(pathOf(file), "utf8");
+  const servername = "db.example";
+  assert.equal((await runKvorum(["cert", pathOf(""), "--host", servername, "--user", "app"])).code, 0);
+  await using cluster = await ShardedCluster.start(1, {
+    ...supervised,
+    "tls-cert-file": pathOf("node.crt"),
+    "tls-key-file": pathOf("node.key"),
+    "tls-ca-cert-file": pathOf("ca.crt"),
+    "tls-auth-clients": "yes",
+    "tls-plain": "no",
+    "tls-cluster": "yes",
+  });
+  const anonymous = { servername, ca: read("ca.crt") };
+  const tls = { ...anonymous, cert: read("client.crt"), key: read("client.key") };
+  const open = (options: Pick<RedisOptions, "host" | "port" | "tls">): Redis => {
+    const redis = new Redis({ ...options, retryStrategy: () => null }).on("error", () => {});
+    t.after(() => redis.disconnect());
+    return redis;
+  };
+  await open({ ...cluster.addressOf("n1"), tls }).acl("SETUSER", "app", "on", "+@all", "~*");
+  await cluster.split();
+
+  const client = new Cluster([cluster.addressOf("n1")], {
+    redisOptions: { tls },
+    slotsRefreshTimeout: 10_000,
+  });
+  t.after(() => client.disconnect());
+  assert.deepEqual([await client.incr(low), await client.incr(high)], [1, 1]);
+  const masters = client.nodes("master");
+  assert.deepEqual(masters.map(({ options }) => options.port).sort(), [12_555, 12_556]);
+  for (const master of masters)
+    assert.deepEqual([await master.dbsize(), await master.acl("WHOAMI")], [1, "app"]);
+
+  const address = addressOf(cluster, "n1.1");
+  const certified = open({ ...address, tls });
+  await assert.rejects(certified.get(low), /MOVED \d+ \S+:12555$/);
+  await assert.rejects(open(address).ping());
+  await assert.rejects(open({ ...address, tls: anonymous }).ping());
+  await certified.config("SET", "tls-auth-clients", "optional");
+  assert.equal(await open({ ...address, tls: anonymous }).acl("WHOAMI"), "default");
 });
 
 /** Increments counters of both shards with ioredis, valkey-glide and KvClient during `steps`, which must cause no error. */
