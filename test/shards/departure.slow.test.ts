@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { unknownInTime } from "../../src/replica/errors.ts";
+import type { WaitingClients } from "../../src/replica/waiting/waiting-clients.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
 
@@ -53,4 +55,18 @@ test("a departing member sends a blocked cluster client to the leader", async ()
   await cluster.nodes.get(id)!.stop();
   const { host, port } = cluster.addressOf(next);
   assert.match(String(await popped), new RegExp(`^-MOVED \\d+ ${host}:${port}$`));
+});
+
+test("a pop that was blocked for the write timeout continues at another member if its member fails it", async () => {
+  await using cluster = await ShardedCluster.start(3, { "write-timeout": "2000" });
+  await cluster.split(0);
+  using worker = await cluster.client("n1");
+  using producer = await cluster.client("n2");
+  const popped = worker.call("BLPOP", queue, 0);
+  assert.equal(await producer.call("BLPOP", stream, 2), null);
+  for (const id of cluster.idsOf(1))
+    (cluster.nodes.get(id)!.replica.waiting as WaitingClients).failAll(unknownInTime);
+  await producer.call("RPUSH", queue, "job");
+  assert.deepEqual(await popped, [queue, "job"]);
+  assert.equal(await producer.call("LLEN", queue), 0);
 });

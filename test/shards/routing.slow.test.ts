@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { after, before, beforeEach, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { slotsMoving } from "../../src/engine/executor/slot-check.ts";
@@ -64,6 +65,31 @@ test("a pipeline over all shards is answered in order, and each key is stored in
     rounds.flatMap((i) => [i, i, `${i}`, i, `${i}`]),
   );
   for (const node of cluster.nodes.values()) assert.equal(node.replica.store.keyspace(0).keys, 1);
+});
+
+test("a forwarded script with no-writes is not logged", async () => {
+  using client = await cluster.client("n1");
+  const body = "return redis.call('GET', KEYS[1])";
+  const script = `#!lua flags=no-writes\n${body}`;
+  const library = `#!lua name=peek\nredis.register_function{function_name='peek', flags={'no-writes'}, callback=function(KEYS) ${body} end}`;
+  await client.call("FUNCTION", "LOAD", library);
+  const digest = String(await client.call("SCRIPT", "LOAD", script));
+  // Only the shard of the key knows this one.
+  await client.call("EVAL", `${script} `, 1, b);
+  const unshared = createHash("sha1").update(`${script} `).digest("hex");
+  const { replica } = cluster.nodes.get("n1.1")!;
+  for (const words of [
+    ["EVAL", script],
+    ["EVALSHA", digest],
+    ["EVALSHA", unshared],
+    ["FCALL", "peek"],
+  ]) {
+    const read = [...words, 1, b];
+    assert.deepEqual(await client.pipeline([["SET", b, 1], read, ["INCR", b], read]), ["OK", "1", 2, "2"]);
+    const before = replica.status!.commitIndex;
+    for (let i = 0; i < 20; i++) assert.equal(await client.call(...read), "2");
+    assert.ok(replica.status!.commitIndex < before + 20, words.join(" "));
+  }
 });
 
 test("large values, RESP3 types and errors arrive unchanged", async () => {

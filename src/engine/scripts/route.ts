@@ -2,7 +2,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commands, findCommand, routed } from "../../protocol/commands/table.ts";
 import type { State } from "../state/state.ts";
-import { nameOfScript, scriptPrograms } from "./programs.ts";
+import { nameAt, nameOfScript, scriptPrograms } from "./programs.ts";
 import { rulesOf } from "./rules.ts";
 
 /** The two variants of a command that runs a script: routed as a read, and routed as a write. */
@@ -36,18 +36,26 @@ export function routedScript(state: State, command: Command, args: Arguments): C
   return isReading(state, runner, args.text(at + 1)) ? route.read : route.write;
 }
 
+/** Whether a result of `routedScript` is a script that is executed as a read. */
+export function isScriptRead(command: Command): boolean {
+  return command === routes[command.id]?.read;
+}
+
 /**
  * Whether a command runs a script that cannot modify keys, even if the cluster has not stored the script yet.
  */
 export function isReadOnlyScript(state: State, command: Command, args: Arguments): boolean {
   if (!runsScript(command)) return false;
   if (command.flags.includes("readonly")) return true;
-  const script = args.text(1);
-  if (command.script === "function") return isReading(state, command, script);
-  const text = command.script === "text" ? script : state.scripts.textOf(script.toLowerCase());
-  return readOnlyHead.test(text ?? "");
+  if (command.script === "function") return isReading(state, command, args.text(1));
+  // Most scripts have no shebang line, and need not be copied.
+  if (command.script === "text")
+    return args.bytes[args.start[1]!] === numberSign && readOnlyHead.test(args.text(1));
+  const name = nameAt(args, 1);
+  return state.scripts.textOf(name, 1) === "#" && readOnlyHead.test(state.scripts.textOf(name)!);
 }
 
+const numberSign = 0x23;
 /** Matches a shebang line that declares the flag `no-writes`. */
 const readOnlyHead = /^#![^\n]*[=,]no-writes[,\s]/;
 

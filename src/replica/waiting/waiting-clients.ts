@@ -281,16 +281,16 @@ export class WaitingClients implements Callers, WaitingCommands {
     const own = all.filter(({ member }) => member === id);
     const ids = new Set(own.map((waiter) => waiter.id));
     for (const [waiter, client] of [...this.#clients])
-      if (!ids.has(waiter)) this.#fail(waiter, client, unknownWait);
+      if (!ids.has(waiter)) this.#interrupt(waiter, client, unknownWait);
     for (const waiter of ids) if (!this.#clients.has(waiter)) this.departures.add(waiter);
     this.confirmations.loaded(all);
   }
 
   /** Answers all blocked clients with an error, because the node applies no more entries. */
   failAll(error: string): void {
-    for (const [id, client] of [...this.#clients]) this.#fail(id, client, error);
+    for (const [id, client] of [...this.#clients]) this.#interrupt(id, client, error);
     for (const origin of this.#resubmissions.keys())
-      this.#fail(noWaiter, { origin, batch: undefined }, error);
+      this.#interrupt(noWaiter, { origin, batch: undefined }, error);
     this.#resubmissions.clear();
   }
 
@@ -311,6 +311,12 @@ export class WaitingClients implements Callers, WaitingCommands {
       this.#fail(id, client, unknownWait);
       this.departures.add(id);
     }
+  }
+
+  /** The probe tells a forwarding member that the command was blocked and has not timed out, so it tries another member. */
+  #interrupt(id: number, client: Client, error: string): void {
+    if (!client.origin.isGone) client.origin.probe?.(() => {});
+    this.#fail(id, client, error);
   }
 
   #fail(id: number, client: Client, error: string): void {

@@ -80,7 +80,7 @@ export class Lane implements LinkUser {
     const isFirst = this.oldest === undefined;
     this.#unsent.push({ job, part, sequence: 0, isAnswered: false });
     if (job.isWrite) this.#hasWrites = true;
-    else this.#hasReads = true;
+    if (isRead(job)) this.#hasReads = true;
     if (isFirst) this.#links.lease(this.shard, job.startMs, (link) => this.#leased(link));
     else this.link?.flushSoon();
   }
@@ -129,6 +129,12 @@ export class Lane implements LinkUser {
     this.oldest!.continueAfter(ids);
   }
 
+  /** The time for which a command was blocked does not count toward the timeout for finding another member. */
+  probed(): void {
+    const job = this.oldest;
+    if (job?.mayBlock) job.startMs = this.#parts.server.clock.monotonicMs();
+  }
+
   wantsMore(): boolean {
     return this.#owner.wantsMore(this);
   }
@@ -171,17 +177,20 @@ export class Lane implements LinkUser {
 
   /**
    * A read cannot be repeated once a later write on its slot is applied. It is therefore numbered too, so that its
-   * reply is stored. If it has been sent without a number, the write waits for its reply.
+   * reply is stored. If it is a script, or has been sent without a number, the write waits for its reply.
    */
   #writeMixed(link: ShardLink): void {
     const [reads, writes] = [new SlotCounts(), new SlotCounts()];
-    for (const { job, sequence } of this.#sent) if (!job.isWrite && sequence === 0) reads.add(job.slot);
-    for (const { job } of this.#unsent) if (job.isWrite) writes.add(job.slot);
+    for (const { job, sequence } of this.#sent)
+      if (job.callsReadOnlyFunction || (!job.isWrite && sequence === 0)) reads.add(job.slot);
+    for (const { job } of this.#unsent) if (!isRead(job)) writes.add(job.slot);
     while (this.#unsent.size > 0) {
-      const { isWrite, slot, canBeNumbered } = this.#unsent.peek()!.job;
-      if (isWrite && reads.overlaps(slot)) return;
-      if (isWrite) writes.add(slot, -1);
-      else if (!canBeNumbered) reads.add(slot);
+      const { job } = this.#unsent.peek()!;
+      const { isWrite, slot } = job;
+      if (!isRead(job)) {
+        if (reads.overlaps(slot)) return;
+        writes.add(slot, -1);
+      } else if (job.callsReadOnlyFunction || !job.canBeNumbered) reads.add(slot);
       this.#writeNext(link, isWrite || writes.overlaps(slot));
     }
   }
@@ -281,4 +290,8 @@ export class Lane implements LinkUser {
     if (this.#storedBytes > idleReplyBytesMax) link.send(link.session!.forgetRequest());
     this.#links.release(link);
   }
+}
+
+function isRead(job: Job): boolean {
+  return !job.isWrite || job.callsReadOnlyFunction;
 }

@@ -124,6 +124,7 @@ class LinkPort implements Port, Routing {
     if (sessionPrefix && connection.state.transaction === undefined && this.#isReadOnly)
       connection.sessionPrefix = undefined;
     const isAccepted = dispatch(connection, args);
+    if (sessionPrefix && isAccepted) this.#numbering.submitted(connection);
     connection.sessionPrefix =
       isAccepted && connection.state.transaction === undefined ? undefined : sessionPrefix;
     return isAccepted;

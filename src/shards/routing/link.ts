@@ -15,6 +15,8 @@ export interface LinkUser {
   flushing?(link: ShardLink): void;
   /** Receives the IDs of `positionFrame`. */
   blockedAfter?(ids: string): void;
+  /** Called for each `probeFrame`, which shows that the command has been blocked until now. */
+  probed?(): void;
   /** Whether the outstanding commands would continue at another member if the link were closed. */
   readonly canMove?: boolean;
 }
@@ -143,11 +145,13 @@ export class ShardLink implements StreamHandler {
     if (reply[0] !== probeFrame[0]) user?.reply(reply);
     else if (reply.length > probeFrame.length)
       user?.blockedAfter?.(reply.toString("latin1", 1, reply.length - 2));
-    // The rest of this iteration's input may show that the client has disconnected, which ends the link.
-    else
+    else {
+      user?.probed?.();
+      // The rest of this iteration's input may show that the client has disconnected, which ends the link.
       this.#clock.nextTurn(() => {
         if (user !== undefined && user === this.user && this.isReusable) this.#stream.write(probeAnswer);
       });
+    }
   };
 
   #flush(): void {

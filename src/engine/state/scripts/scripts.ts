@@ -59,11 +59,11 @@ export class Scripts {
   }
 
   /** Returns the source of the script with this SHA-1 digest, or undefined if it is not cached. */
-  textOf(name: string): string | undefined {
+  textOf(name: string, lengthMax: number = Number.POSITIVE_INFINITY): string | undefined {
     if (!this.#known.has(name)) return undefined;
     this.#rows.seek(tables.scripts, keyOf(name));
     const { bytes, from, to } = this.#rows.readValue(found);
-    return bytes.toString("latin1", from + headBytes, to);
+    return bytes.toString("latin1", from + headBytes, Math.min(to, from + headBytes + lengthMax));
   }
 
   /** Whether SCRIPT LOAD may keep another script of this length permanently. */

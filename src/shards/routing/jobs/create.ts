@@ -50,9 +50,17 @@ export function describe(job: Job, client: Connection, place: Placement): Job {
   const { command, args, transaction, isNumbered, isShardWide } = place;
   const { db, tracker } = client.state;
   job.settings = settingsOf(client, db);
-  const { isLogged, route } = asRead(command, args);
+  const variant = asRead(command, args);
+  const hasNoWrites =
+    variant.isLogged && !isNumbered && client.server.replica.store.isReadOnlyScript(command, args);
+  job.callsReadOnlyFunction = hasNoWrites && command.script === "function";
+  const isLogged = hasNoWrites ? job.callsReadOnlyFunction : variant.isLogged;
   const readsKeys =
-    route === "read" && command.script === undefined && !job.mayBlock && !isShardWide && command.firstKey > 0;
+    variant.route === "read" &&
+    command.script === undefined &&
+    !job.mayBlock &&
+    !isShardWide &&
+    command.firstKey > 0;
   job.protocol = client.out.protocol;
   job.isWrite = isLogged || command.reaches === "joinsLockQueue";
   job.canBeNumbered = !isNumbered && (isLogged || readsKeys);

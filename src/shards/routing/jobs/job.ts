@@ -38,6 +38,8 @@ export abstract class Job {
   canBeNumbered = false;
   /** Whether such an idempotent write may have been applied through a lost link. */
   isInDoubt = false;
+  /** Whether this write is expected to be a read. It is numbered, because the shard may have another version of the function. */
+  callsReadOnlyFunction = false;
   /** The RESP version of the reply. */
   protocol = 2;
   /** The slot of the command's keys; `anySlot` if there may be several. */
@@ -100,9 +102,16 @@ export abstract class Job {
     const isPartial = this.#hasSucceeded || (failures.length > 0 && failures.length < errors.length);
     const error = failures[0] ?? errors[0]!;
     const cause = error.replace(/: this was not applied.*/, "");
-    if (this.isInDoubt)
+    if (this.isInDoubt && errors.some((one) => refusedRetry.test(one)))
       return `UNKNOWN_OUTCOME a connection between shards was lost, and the retry failed: ${cause}`;
     if (!isPartial) return error;
     return `UNKNOWN_OUTCOME only some shards have executed the command: ${cause}`;
   }
 }
+
+/**
+ * Matches the errors with which a member can refuse a retry before it looks for the result of an earlier attempt.
+ * Any other error is that result, or would have been the same for each attempt.
+ */
+const refusedRetry =
+  /^(BUSY|CLUSTERDOWN|CROSSSLOT|EXECABORT|LOADING|MISCONF|MOVED|NOAUTH|NOPERM|NOREPLICAS|NOSESSION|NOT_LEADER|OOM|TOO_LARGE|TRYAGAIN) |^ERR (unknown (sub)?command|\S+ needs a newer release) /;

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ShardParts } from "../parts.ts";
+import { SingleJob } from "./jobs/single.ts";
+import { Lane, type LaneOwner } from "./lane.ts";
+import type { ShardLink } from "./link.ts";
+import { LinkSession } from "./link-session.ts";
+import type { Links } from "./links.ts";
+
+test("a write waits for the replies of the read-only functions before it, which are not stored", () => {
+  const ignore = (): void => {};
+  const sent: string[] = [];
+  const session = new LinkSession(0);
+  session.opened(1, 0);
+  const send = (request: Buffer): number => sent.push(request.includes("next") ? "NEXT" : String(request));
+  const link = { session, send, flushSoon: ignore, actAs: ignore } as unknown as ShardLink;
+  const links: Pick<Links, "lease" | "watchIfDelayed"> = {
+    lease: (_shard, _startMs, take) => take(link),
+    watchIfDelayed: ignore,
+  };
+  const owner = { finished: ignore } as unknown as LaneOwner;
+  const lane = new Lane(1, owner, links as Links, { server: { coarseMs: 0 } } as ShardParts);
+  for (const name of ["FCALL", "FCALL", "SET"]) {
+    const job = new SingleJob({ min: 0, max: 0 }, Buffer.from(name));
+    job.isWrite = job.canBeNumbered = true;
+    job.callsReadOnlyFunction = name === "FCALL";
+    lane.send(job, job);
+  }
+  for (const expected of ["NEXT FCALL NEXT FCALL", ""]) {
+    lane.flushing(link);
+    assert.equal(sent.splice(0).join(" "), expected);
+    lane.reply(Buffer.from(":1\r\n"));
+  }
+  lane.flushing(link);
+  assert.deepEqual(sent, ["NEXT", "SET"]);
+});
