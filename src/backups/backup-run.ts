@@ -18,7 +18,7 @@ import { removeIfExists } from "../log/file-helpers.ts";
 import { partialOf, refuseExisting, renamePartial, writePartial } from "../log/new-file.ts";
 import type { DiskFile } from "../platform/disk/disk.ts";
 import { systemDisk as disk } from "../platform/disk/disk-system.ts";
-import type { ShardLocation } from "../protocol/shard-map.ts";
+import { homeShard, type ShardLocation } from "../protocol/shard-map.ts";
 import type { PhaseProgress } from "../remote/progress.ts";
 import { dial, type ServerConnection } from "../remote/server-connection.ts";
 import type { Target } from "../remote/target.ts";
@@ -35,7 +35,7 @@ export interface BackupOptions {
   readonly progress: PhaseProgress;
 }
 
-/** How often the backup is taken while splits interfere with it. A second split in that time is already rare. */
+/** How often the backup is taken while splits or merges interfere with it. A second one in that time is already rare. */
 const attemptsMax = 3;
 /** The delay before another attempt, in which a split that has frozen its slots normally ends. */
 const retryMs = 1_000;
@@ -49,6 +49,9 @@ export class BackupRun {
   readonly #options: BackupOptions;
   /** The verified snapshots, under their temporary names. */
   #saved: Backup[] = [];
+  #clusterId = "";
+  /** Where further attempts begin if the named node is not in shard 0, because a merge may erase that node. */
+  #home: ShardLocation[] = [];
   #line: ServerConnection | undefined;
   #abortReason: string | undefined;
 
@@ -82,15 +85,24 @@ export class BackupRun {
     this.#line?.destroy(reason);
   }
 
-  /** Downloads snapshots until all slots are covered. Resolves with what a split has left wrong, or with "". */
+  /** Downloads snapshots until all slots are covered. Resolves with what a split or merge has left wrong, or with "". */
   async #downloadAll(): Promise<string> {
     const { file, target } = this.#options;
-    this.#saved.push(await this.#download(target.addresses, file));
+    const start = await (this.#home.length > 0
+      ? this.#downloadShard(this.#home)
+      : this.#download(target.addresses, file));
+    if (typeof start === "string") return start;
+    this.#saved.push(start);
+    this.#clusterId = start.meta.clusterId;
+    if (ownershipOf(start.meta).shard !== homeShard)
+      this.#home = this.#locations.filter(({ shard, members }) => shard === homeShard && members.length > 0);
     for (let gap = firstGap(this.#saved); gap !== undefined; gap = firstGap(this.#saved)) {
       const { first, last } = gap;
       const known = this.#locations.filter((location) => location.first === first);
       if (known.length === 0) return `no shard is known for the slots ${first}-${last}`;
-      this.#saved.push(await this.#downloadShard(known));
+      const backup = await this.#downloadShard(known);
+      if (typeof backup === "string") return backup;
+      this.#saved.push(backup);
     }
     const tentative = this.#saved.find(({ meta }) => isTentative(meta));
     if (tentative !== undefined) return `${shardText(tentative.meta)} has not received its slots yet`;
@@ -108,10 +120,9 @@ export class BackupRun {
       .filter(({ shard }) => !isMergedAway(shard, this.#saved));
   }
 
-  /** Downloads a snapshot from the first member of a shard that can provide one. */
-  async #downloadShard(known: readonly ShardLocation[]): Promise<Backup> {
+  /** Downloads a snapshot from the first member of a shard that can provide one. If none can, resolves with the reason. */
+  async #downloadShard(known: readonly ShardLocation[]): Promise<Backup | string> {
     const { shard, first } = known[0]!;
-    const { clusterId } = this.#saved[0]!.meta;
     const clients = new Set(known.flatMap(({ members }) => members.map(({ client }) => client)));
     const failures: string[] = [];
     for (const client of clients) {
@@ -119,7 +130,8 @@ export class BackupRun {
         const address = parseAddress(client);
         if (address === undefined) continue;
         const backup = await this.#download([address], shardFileOf(this.#options.file, shard));
-        if (backup.meta.clusterId === clusterId && ownershipOf(backup.meta).first === first) return backup;
+        if (backup.meta.clusterId === this.#clusterId && ownershipOf(backup.meta).first === first)
+          return backup;
         await removeIfExists(disk, backup.file);
         failures.push(`${client} is not a member of it`);
       } catch (error) {
@@ -129,10 +141,7 @@ export class BackupRun {
         failures.push((error as Error).message.replace(/;.*$/, ""));
       }
     }
-    throw new KvorumError(
-      "ERR",
-      `no file was created, because shard ${shard} cannot be backed up: ${failures.join("; ") || "its members are not known yet"}`,
-    );
+    return `shard ${shard} cannot be backed up: ${failures.join("; ") || "its members are not known yet"}`;
   }
 
   /** Downloads and verifies a snapshot under the temporary name of `file`. */
