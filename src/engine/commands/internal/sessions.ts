@@ -79,6 +79,7 @@ function numbered(x: Execution): void {
     applyForLink(x, session, sequence, low);
     return;
   }
+  x.state.shard.sessionSlots.markUsed(id);
   const isLost = exceedsSessionSlots(x.state, id, x.command, x.args, x.db) && !session?.replies.has(sequence);
   if (session === undefined || isLost) {
     if (session !== undefined) sessions.close(session);

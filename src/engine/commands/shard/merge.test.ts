@@ -327,3 +327,48 @@ for (const owner of ["target", "source"] as const)
     pair.pass(1);
     assert.deepEqual(events, ["{a} expired", "{a}kept hexpired", "{a}emptied hexpired", "{a}emptied del"]);
   });
+
+test("after a canceled merge, the source's sessions can become guests, unless they have written to the target", () => {
+  const pair = new Pair();
+  const { source, target } = pair;
+  const [used, unused] = [0, 1].map(() => source.run("SESSION", "OPEN", 100)) as [string, string];
+  pair.begin();
+  pair.freeze();
+  assert.equal(target.run("SESSION", "ID", used, 1, 1, "INCR", "b"), "1");
+  target.run("SESSION", "CLOSE", used);
+  step(target, "DISCARD", 1);
+  pair.target = new EngineClient(loadedCopy(target.engine));
+  pair.pass(200);
+  assert.equal(pair.target.engine.sessions.size, 0);
+  assert.deepEqual(
+    [used, unused].map((id) => step(pair.target, "GUEST", id, 100, "")),
+    ["0", "1"],
+  );
+});
+
+test("a guest of the source cannot return to the target, at whichever step of the merge it ends", () => {
+  const id = 2;
+  for (const endsAfter of [0, 1, 2, 3]) {
+    const pair = new Pair();
+    const steps = [() => pair.begin(), () => pair.round(), () => pair.freeze(), () => pair.release()];
+    assert.equal(step(pair.source, "GUEST", id, 60_000, ""), "1");
+    for (const [at, next] of steps.entries()) {
+      next();
+      if (at === endsAfter) (at === 0 ? pair.source : pair.target).run("SESSION", "CLOSE", id);
+      if (at >= Math.max(2, endsAfter)) assert.equal(step(pair.target, "GUEST", id, 60_000, ""), "0");
+    }
+  }
+});
+
+test("a restored target frees the partial batch of its merge", () => {
+  const pair = new Pair();
+  pair.begin();
+  step(pair.target, "PART", 1, 1, 1_000_000, 0, "the first part");
+  const restored = new EngineClient(loadedCopy(pair.target.engine));
+  const { shard, longArguments } = restored.engine;
+  // A restore changes only this row.
+  shard.update({ importing: undefined, sweepAt: 0 });
+  assert.equal(longArguments.residentBytes, 1_000_000);
+  step(restored, "SWEEP");
+  assert.equal(longArguments.residentBytes, 0);
+});

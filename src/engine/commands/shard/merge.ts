@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { importBatch } from "../../snapshot/merge/import.ts";
-import { isChanging } from "../../state/shard/ownership.ts";
+import { isChanging, joinEndedSessions } from "../../state/shard/ownership.ts";
 import type { State } from "../../state/state.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { dismiss, type Step } from "./split.ts";
@@ -27,7 +27,7 @@ export const mergeSteps: Readonly<Record<string, Step>> = {
 
 const busy = "BUSY another split or merge of this shard is in progress";
 /** The ID of the long argument that collects a batch of several parts. */
-const batchId = "merge";
+export const batchId = "merge";
 
 /** EXPORT ticket into: begins a merge. It succeeds only once, so that only one member sends data. */
 function beginExport(x: Execution, ticket: number): boolean | string {
@@ -113,12 +113,14 @@ function part(x: Execution, ticket: number): boolean | string {
 }
 
 /** MERGE-ADOPT ticket: starts serving the slots that the source has released. */
-export function adoptImport({ shard }: State, ticket: number): boolean {
+export function adoptImport({ shard, sessions }: State, ticket: number): boolean {
   const { importing, shard: number } = shard.ownership;
   if (importing?.ticket !== ticket || importing.status !== "ready") return false;
   shard.deferredExpiry.resume();
   const { last, shard: source } = importing;
-  shard.addTombstone(source, number, { last, lastMerged: source, importing: undefined });
+  for (const { id } of sessions.all()) shard.sessionSlots.markUsed(id);
+  const endedSessions = joinEndedSessions(shard.ownership.endedSessions, importing.endedSessions);
+  shard.addTombstone(source, number, { last, endedSessions, lastMerged: source, importing: undefined });
   if (!shard.isSharded) shard.setLocations([]);
   return true;
 }

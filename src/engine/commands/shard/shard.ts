@@ -11,7 +11,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { introducedIn } from "../../version.ts";
 import { readCount } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
-import { mergeSteps } from "./merge.ts";
+import { batchId, mergeSteps } from "./merge.ts";
 import { type Step, splitSteps } from "./split.ts";
 
 /** The internal command with which members change the replicated state of their shard. */
@@ -76,7 +76,7 @@ function sweep(x: Execution): void {
 }
 
 /** Continues the deletion of foreign keys, which must be in progress. */
-export function sweepSome({ shard, keyspaces }: State): void {
+export function sweepSome({ shard, keyspaces, longArguments }: State): void {
   const keyspace = keyspaces[0]!;
   let hash = shard.ownership.sweepAt!;
   const foreign: Buffer[] = [];
@@ -94,7 +94,8 @@ export function sweepSome({ shard, keyspaces }: State): void {
     keyspace.defragment();
   }
   shard.update({ sweepAt: hash < 0 ? undefined : hash });
-  // A restored backup may have exempt keys from a merge that was in progress.
+  // A restored backup may have a partial batch and exempt keys from a merge that was in progress.
+  longArguments.discard(batchId);
   if (hash < 0) shard.deferredExpiry.resume();
 }
 

@@ -1,6 +1,6 @@
 import { readSession } from "../../state/sessions/session-chunk.ts";
-import { mayHostSession, type Ownership } from "../../state/shard/ownership.ts";
-import { noSlots, type SlotRange } from "../../state/shard/session-slots.ts";
+import { joinEndedSessions, mayHostSession, type Ownership } from "../../state/shard/ownership.ts";
+import { noSlots, type SlotRange, unusedCopy } from "../../state/shard/session-slots.ts";
 import type { State } from "../../state/state.ts";
 import type { FinalState } from "./batch.ts";
 
@@ -9,7 +9,7 @@ export function importSession({ sessions, shard, users }: State, body: Buffer): 
   const { session, end } = readSession(body, 0);
   const { id } = session;
   if (!sessions.has(id)) {
-    if (!shard.mayHostSession(id)) shard.sessionSlots.set(id, noSlots);
+    shard.sessionSlots.set(id, mayHostSession(shard.ownership, id) ? unusedCopy : noSlots);
     if (end < body.length) users.sessionOwners.set(id, body.subarray(end));
   }
   sessions.merge(session);
@@ -23,13 +23,12 @@ export function restrictSessions({ sessions, shard, revision }: State, final: Fi
     const lower = within(target, shard.sessionSlots.get(id));
     const upper = inSource.has(id) || mayHostSession(source, id) ? within(source, inSource.get(id)) : noSlots;
     const [first, last] = join(lower, upper);
-    shard.sessionSlots.set(id, first === target.first && last === source.last ? undefined : [first, last]);
+    if (first !== target.first || last !== source.last) shard.sessionSlots.set(id, [first, last]);
+    else if (!shard.sessionSlots.isUnusedCopy(id)) shard.sessionSlots.set(id, undefined);
   }
   // The source's open sessions are here now, so all its others have ended.
-  const endedSessions: Record<number, number> = { ...source.endedSessions, [source.shard]: revision };
-  for (const [origin, id] of Object.entries(target.endedSessions ?? {}))
-    endedSessions[Number(origin)] = Math.max(id, endedSessions[Number(origin)] ?? 0);
-  shard.update({ endedSessions });
+  const ended = { ...source.endedSessions, [source.shard]: revision };
+  shard.updateImport({ endedSessions: joinEndedSessions(target.importing?.endedSessions, ended) });
 }
 
 function within({ first, last }: Ownership, slots: SlotRange = [first, last]): SlotRange {

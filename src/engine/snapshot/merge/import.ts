@@ -131,7 +131,7 @@ function importScript({ scripts }: State, body: Buffer): void {
   scripts.add(body.toString("latin1", 1, textAt), text, body[0] === 1 && scripts.canLoad(text.length));
 }
 
-/** Takes over what the source knows of sessions and of other shards. All of it stays true if the merge is canceled. */
+/** Takes over what the source knows of sessions and of other shards. */
 function finish(state: State, body: Buffer): void {
   const { shard } = state;
   const source: FinalState = JSON.parse(body.toString());

@@ -43,6 +43,8 @@ export interface Import {
   readonly keys: number;
   /** "ready" once the data is complete; "invalid" if some was lost, as by FLUSHALL. */
   readonly status: "copying" | "ready" | "invalid";
+  /** The ended sessions of the source's slots. They are added to those of this shard unless the merge is canceled. */
+  readonly endedSessions?: Ownership["endedSessions"];
 }
 
 /**
@@ -75,6 +77,16 @@ export function isChanging({ split, parent, exporting, importing }: Ownership): 
 export function mayHostSession({ shard, sessionFloor, endedSessions }: Ownership, id: number): boolean {
   const origin = id % limits.shardsMax;
   return id > (sessionFloor ?? id) && origin !== shard && id > (endedSessions?.[origin] ?? 0);
+}
+
+/** Returns the higher ID for each shard. */
+export function joinEndedSessions(
+  a: Ownership["endedSessions"],
+  b: Ownership["endedSessions"],
+): Ownership["endedSessions"] {
+  const joined: Record<string, number> = { ...a };
+  for (const [origin, id] of Object.entries(b ?? {})) joined[origin] = Math.max(id, joined[origin] ?? 0);
+  return joined;
 }
 
 /** A split that moves the slots from `first` on to the new shard `shard`. A merge moves all slots, and has no founders. */

@@ -1,3 +1,4 @@
+import { slotCount } from "../../../protocol/key-slot.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -6,6 +7,11 @@ import { Rows, type Tables, tables } from "../tables/tables.ts";
 export type SlotRange = readonly [first: number, last: number];
 
 export const noSlots: SlotRange = [1, 0];
+/**
+ * Marks a session that a merge has copied, and that has not written to this shard's slots. If the merge is canceled,
+ * it may expire here and return as a guest. The range restricts nothing, and no other one ends after the last slot.
+ */
+export const unusedCopy: SlotRange = [0, slotCount];
 
 /**
  * The sessions that are valid for only some slots of this shard. If a session may have ended in one of two merged
@@ -34,6 +40,14 @@ export class SessionSlots {
         value.clear().number(slots[0]).number(slots[1]),
       );
     } else if (this.#slots.delete(id)) this.#tables.delete(tables.sessionSlots, key.clear().number(id));
+  }
+
+  isUnusedCopy(id: number): boolean {
+    return this.#slots.get(id)?.[1] === unusedCopy[1];
+  }
+
+  markUsed(id: number): void {
+    if (this.isUnusedCopy(id)) this.set(id, undefined);
   }
 
   reload(): void {

@@ -8,6 +8,7 @@ import { DeferredExpiry } from "./deferred-expiry.ts";
 import { ForeignSize, slotOfRecord } from "./foreign-size.ts";
 import {
   type Import,
+  joinEndedSessions,
   mayHostSession,
   type Ownership,
   phaseOf,
@@ -216,13 +217,19 @@ export class ShardState {
   }
 
   mayHostSession(id: number): boolean {
-    return mayHostSession(this.ownership, id);
+    const endedInSource = this.ownership.importing?.endedSessions?.[id % limits.shardsMax] ?? 0;
+    return mayHostSession(this.ownership, id) && id > endedInSource;
   }
 
   sessionEnded(id: number): void {
+    const isUnusedCopy = this.sessionSlots.isUnusedCopy(id);
     this.sessionSlots.set(id, undefined);
-    if (!this.mayHostSession(id)) return;
-    this.update({ endedSessions: { ...this.ownership.endedSessions, [id % limits.shardsMax]: id } });
+    if (!mayHostSession(this.ownership, id)) return;
+    const { endedSessions, importing } = this.ownership;
+    const ended = { [id % limits.shardsMax]: id };
+    if (isUnusedCopy)
+      this.updateImport({ endedSessions: joinEndedSessions(importing?.endedSessions, ended) });
+    else this.update({ endedSessions: { ...endedSessions, ...ended } });
   }
 
   /** Updates the cached values, after rows were written, loaded or restored by an undo. */
