@@ -148,6 +148,7 @@ export async function startNode(
       relay: config.memory ? undefined : storage.network,
       nodeId: config.id,
       clusterId: storage.clusterId,
+      wasFoundedAlone: storage.wasFoundedAlone,
       ignoresEtcdDatabase: () =>
         config.sources["etcd-database"] === "default" && storage.joinedAt() !== undefined,
       isJoining: () => storage.isNew && storage.joinedAt() !== undefined,
@@ -304,6 +305,7 @@ interface Storage {
   readonly network: PeerNetwork | undefined;
   /** Returns the cluster id, or "" if there is none or it is not known yet. */
   readonly clusterId: () => string;
+  readonly wasFoundedAlone?: boolean;
   /** Returns the log index at which the node joined an existing cluster, or undefined if it founded one. */
   readonly joinedAt: () => number | undefined;
   /** Whether the node had no data of a cluster when it started. */
@@ -458,6 +460,7 @@ async function durable(
     replica: durable.replica,
     network: link.network,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
+    wasFoundedAlone: !directory.identity.isUnbound && directory.identity.founders === undefined,
     isNew: directory.identity.isUnbound === true,
     joinedAt: () => directory.identity.joinedAt,
     listen: (clientPort, others) => listen(link, config, clientPort, others),

@@ -175,6 +175,8 @@ export interface ServerParts {
   readonly nodeId: string;
   /** Id of the cluster; "" if there is none, or this node does not know it yet. */
   readonly clusterId: () => string;
+  /** Whether the data directory was created without --cluster and --join. */
+  readonly wasFoundedAlone?: boolean | undefined;
   /** Whether `etcd-database` is only the default for a new cluster, and this node has joined an existing one. */
   readonly ignoresEtcdDatabase?: () => boolean;
   /** Whether this process has started without data, and has joined an existing cluster. */

@@ -14,6 +14,8 @@ export interface Topology {
    * Whether this node presents itself as a Redis Cluster. False for a node that has never had other members.
    */
   readonly isCluster: boolean;
+  /** Whether CLUSTER works. A single node keeps it after its last merge, so that cluster clients can follow the slots. */
+  readonly hasClusterCommands: boolean;
   readonly term: number;
   readonly self: MemberInfo;
   /** The leader; undefined while none is known. */
@@ -81,7 +83,7 @@ export function redisTopologyOf(server: ServerContext): Topology | undefined {
   const topology = topologyOf(server);
   if (server.settings.redisMode === "cluster") return topology;
   const { term, self } = topology ?? aloneInMemory(server, server.parts.nodeId);
-  return { isCluster: false, term, self, leader: self, members: [self] };
+  return { isCluster: false, hasClusterCommands: false, term, self, leader: self, members: [self] };
 }
 
 /** Whether this node is the leader. False until it has received the member list. */
@@ -104,11 +106,16 @@ function topologyFrom(server: ServerContext, status: NodeStatus): Topology {
     members.find((member) => member.id === id) ??
     memberInfo(server, status, { id, isVoter: false, about: "" });
   const leader = members.find((member) => member.id === leaderId);
-  const isCluster =
-    members.length === 0 ||
-    configuration.members.some(({ about }) => about !== "") ||
-    server.replica.store.shard.isSharded;
-  return { isCluster, term, self, leader, members };
+  const { isSharded, ownership } = server.replica.store.shard;
+  const hasClusterCommands =
+    members.length === 0 || configuration.members.some(({ about }) => about !== "") || isSharded;
+  // A split records the addresses of a single node, as if it had been given other members.
+  const isSingleAgain =
+    server.parts.wasFoundedAlone === true &&
+    ownership.lastTicket > 0 &&
+    !isSharded &&
+    configuration.members.length === 1;
+  return { isCluster: hasClusterCommands && !isSingleAgain, hasClusterCommands, term, self, leader, members };
 }
 
 function memberInfo(server: ServerContext, status: NodeStatus, member: Member): MemberInfo {
@@ -200,7 +207,15 @@ function aloneInMemory(server: ServerContext, id: string): Topology {
     link: "online",
     silentMs: 0,
   };
-  return { isCluster: server.replica.store.shard.isSharded, term: 1, self, leader: self, members: [self] };
+  const { isSharded } = server.replica.store.shard;
+  return {
+    isCluster: isSharded,
+    hasClusterCommands: isSharded,
+    term: 1,
+    self,
+    leader: self,
+    members: [self],
+  };
 }
 
 /** Returns the 40 hexadecimal digits by which Redis Cluster clients know a member or a shard. */

@@ -54,7 +54,7 @@ type ClusterHandler = (
 export function requiringCluster(handler: ClusterHandler): LocalHandler {
   return (connection, args, command) => {
     const topology = redisTopologyOf(connection.server);
-    if (topology?.isCluster) handler(connection, topology, args, command);
+    if (topology?.hasClusterCommands) handler(connection, topology, args, command);
     else connection.out.error(noCluster);
   };
 }

@@ -253,7 +253,7 @@ function followerFields(topology: Topology | undefined, { replica, settings }: S
   ];
 }
 
-/** `cluster_enabled` is 1 if the CLUSTER commands work on this node. */
+/** `cluster_enabled` is 1 if this node presents itself as a Redis Cluster. */
 function clusterFields(server: ServerContext): Field[] {
   return [["cluster_enabled", redisTopologyOf(server)?.isCluster ? 1 : 0]];
 }
