@@ -17,7 +17,7 @@ export type ImportPosition = Partial<Pick<Import, "next" | "status">>;
 
 const pollMs = 500;
 /** The share of maxmemory that an import leaves free, so that it fails before the writes of clients do. */
-const reservedShare = 0.02;
+export const reservedShare = 0.02;
 
 /** The target's side of a merge. It logs the source's data, and adopts or discards it as the source decides. */
 export class MergeTarget implements ShardTask {

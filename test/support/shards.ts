@@ -45,6 +45,13 @@ export class ShardedCluster {
     return cluster;
   }
 
+  /** Starts a single node, without --cluster. */
+  static async startSingle(): Promise<ShardedCluster> {
+    const cluster = new ShardedCluster(1, {});
+    await (await cluster.startNode("n1")).ready;
+    return cluster;
+  }
+
   idsOf(shard: number): string[] {
     return Array.from({ length: this.#members }, (_, i) =>
       shard === 0 ? `n${i + 1}` : `n${i + 1}.${shard}`,

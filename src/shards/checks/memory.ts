@@ -8,6 +8,7 @@ import type { Pair } from "../control/merge.ts";
 import { type Cut, hasMember } from "../control/placement.ts";
 import type { MachineMemory } from "../control/reports.ts";
 import type { SplitOperation } from "../control/state.ts";
+import { reservedShare } from "../merge-target.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Findings } from "./commands.ts";
 import type { ShardMemory } from "./probe.ts";
@@ -76,10 +77,11 @@ export async function checkMergeMemory(parts: ShardParts, machines: Machines, pa
       shares: present.includes(source) ? present.length - 1 : memory.shares,
     });
   });
-  const missingBytes = gapFactor * added - freeBytes;
-  if (maxmemoryBytes > 0 && missingBytes > 0)
+  const neededBytes =
+    (maxmemoryBytes - freeBytes + gapFactor * added + limits.mergePartBytes) / (1 - reservedShare);
+  if (maxmemoryBytes > 0 && neededBytes > maxmemoryBytes)
     problems.push(
-      `The data of both shards does not fit into the maxmemory of shard ${target.shard}. Raise it to ${mib(maxmemoryBytes + missingBytes)}, or delete keys`,
+      `The data of both shards does not fit into the maxmemory of shard ${target.shard}. Raise it to ${mib(neededBytes)}, or delete keys`,
     );
   if (problems.length > 0) throw refusalOf("merge", problems);
 }
