@@ -32,7 +32,7 @@ import { rateLimiter } from "./rate-limiter.ts";
 import { readLinearizable, readStale } from "./reads.ts";
 import { recovery } from "./recovery.ts";
 import { sameGuarantee } from "./same-guarantee.ts";
-import { shards } from "./shards.ts";
+import { shardMerge, shards } from "./shards.ts";
 import { starved } from "./starved.ts";
 import { transfer } from "./transfer.ts";
 
@@ -76,5 +76,6 @@ export const rows: readonly Row[] = [
   transfer,
   starved,
   shards,
+  shardMerge,
   client,
 ];

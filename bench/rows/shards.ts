@@ -5,7 +5,7 @@ import { type Sharded, startShards, startValkeyCluster } from "../peers/sharded.
 import type { Chart, Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { median, ratios } from "../statistics.ts";
-import { type SplitSeen, splitCallers, splitKeys, splitUnderLoad } from "./shard-split.ts";
+import { callerCount, measureChange, shardKeys } from "./shard-change.ts";
 
 type Load = Omit<ShardLoad, "seconds">;
 type Runs = Pairs<Scaled>;
@@ -17,11 +17,20 @@ const saturating: Load = { batch: 10_000, everyMs: 0 };
 
 export const shards: Row = {
   name: "shards",
-  work: `SET on 1 to 8 shards with the same load on each: 10,000 per second in memory, and 1,000 per second on three durable members. Then as many as one and two shards accept, the same through forwarding, and a split of ${splitKeys / 1_000} k keys under ${splitCallers} callers`,
+  work: `SET on 1 to 8 shards with the same load on each: 10,000 per second in memory, and 1,000 per second on three durable members. Then as many as one and two shards accept, the same through forwarding, and a split of ${shardKeys / 1_000} k keys under ${callerCount} callers`,
   peer: "Valkey Cluster in memory, without replicas",
   writesData: true,
   isCluster: true,
   run: measure,
+};
+
+export const shardMerge: Row = {
+  name: "shard-merge",
+  work: `A merge of two shards with ${shardKeys / 1_000} k keys and three durable members each, under ${callerCount} callers`,
+  peer: "none",
+  writesData: true,
+  isCluster: true,
+  run: async (bench) => ({ figures: await measureChange(bench, "merge"), charts: [], remarks: [] }),
 };
 
 /** A run, and the run of the same load on one shard directly before or after it. */
@@ -53,18 +62,13 @@ async function measure(bench: Bench): Promise<Findings> {
     await using ours = await startShards(count, bench.dataFolder());
     durable.set(count, await compare(bench, `durable, ${shardsIn(count)}`, steadyDurable, [ours, base]));
   }
-  const splits = await bench.inPairs(
-    "split",
-    () => splitUnderLoad(bench),
-    undefined,
-    bench.isQuick ? 1 : bench.pairs,
-  );
+  const split = await measureChange(bench, "split");
   return {
     figures: [
       ...costFigures("in memory", memory.steady),
       ...costFigures("durable", durable),
       ...scalingFigures(memory),
-      ...splitFigures(splits.ours),
+      ...split,
     ],
     charts: [costChart("in memory", memory.steady), costChart("durable", durable)],
     remarks: [
@@ -160,20 +164,6 @@ function scalingFigures({ saturated: two, forwarded }: InMemory): Figure[] {
     },
     { name: "forwarded: CPU relative to direct", unit: "x", better: "lower", ...forwarding(cpuOf) },
     { name: "forwarded: rate relative to direct", unit: "x", better: "higher", ...forwarding(rateOf) },
-  ];
-}
-
-function splitFigures(splits: readonly SplitSeen[]): Figure[] {
-  const figure = (name: string, unit: Figure["unit"], ours: number[]): Figure => {
-    return { name: `split: ${name}`, unit, better: "lower", ours, peer: [] };
-  };
-  const all = (field: keyof SplitSeen): number[] => splits.map((seen) => seen[field]);
-  return [
-    figure("longest pause of moved slots", "ms", all("pauseMs")),
-    figure("longest pause of other slots", "ms", all("otherPauseMs")),
-    figure("duration", "ms", all("splitMs")),
-    // The sum, because a median would hide a loss in one split.
-    figure("acknowledged writes lost", "writes", [all("lost").reduce((sum, lost) => sum + lost)]),
   ];
 }
 
