@@ -414,6 +414,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.wake();
     this.reports.send();
     this.time.leads = role === "leader";
+    if (role === "leader") this.changes.elected();
     if (leaderId !== undefined) this.#leaderlessSinceMs = Number.POSITIVE_INFINITY;
     else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#clock.monotonicMs());
     // Another voter may have been added and elected, so reads can no longer be answered without a read index.

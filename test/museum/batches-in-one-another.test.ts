@@ -77,7 +77,7 @@ class Line {
     } as unknown as Consensus;
     const engine = new Engine([1, 2]);
     this.proposer = new Proposer({
-      changes: { mayForward: () => true },
+      changes: { mayForward: () => true, forwarded() {} },
       id: "n1",
       clock: systemClock,
       engine,

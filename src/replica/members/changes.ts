@@ -43,8 +43,12 @@ export class MembershipChanges {
   readonly #parts: MembershipChangesParts;
   #proposed: Proposed[] = [];
   #transfers: Transfer[] = [];
+  /** The last entry that this node has appended for each other member. */
+  readonly #lastForwarded = new Map<NodeId, LogIndex>();
+  /** The last entry of earlier leaders. Any member may have forwarded it. */
+  #lastInherited: LogIndex = 0;
   /** The member whose removal waits for its writes. A removed member gets no entries, so their replies would be lost. */
-  #draining: (Waiting & { readonly id: NodeId; readonly lastIndex: LogIndex }) | undefined;
+  #draining: (Waiting & { readonly id: NodeId }) | undefined;
 
   constructor(parts: MembershipChangesParts) {
     this.#parts = parts;
@@ -57,11 +61,9 @@ export class MembershipChanges {
   change(change: Change): Promise<void> {
     const { type, id } = change;
     if (this.#draining !== undefined) return Promise.reject(refused("changePending", id));
-    // Any entry may be the member's, even one that an earlier leader has appended.
-    const { lastIndex } = this.#parts.consensus.status();
-    if (type !== "remove" || this.#isDrained(id, lastIndex)) return this.#propose(change);
+    if (type !== "remove" || this.#isDrained(id)) return this.#propose(change);
     return new Promise((resolve, reject) => {
-      this.#draining = { id, lastIndex, sinceMs: this.#nowMs, resolve, reject };
+      this.#draining = { id, sinceMs: this.#nowMs, resolve, reject };
     });
   }
 
@@ -72,17 +74,31 @@ export class MembershipChanges {
     );
   }
 
-  #isDrained(id: NodeId, lastIndex: LogIndex): boolean {
+  /** Records that this leader has appended a member's batch. */
+  forwarded(from: NodeId, index: LogIndex): void {
+    this.#lastForwarded.set(from, index);
+  }
+
+  /** Called when this node has become the leader and appended the first entry of its term. */
+  elected(): void {
+    this.#lastForwarded.clear();
+    const index = this.#parts.consensus.status().lastIndex - 1;
+    // Entry 1 is the initial configuration.
+    this.#lastInherited = index > 1 ? index : 0;
+  }
+
+  #isDrained(id: NodeId): boolean {
     const { consensus, reports } = this.#parts;
     const stored = consensus.status().peers.find((peer) => peer.id === id)?.match;
     if (stored === undefined || consensus.roster.isAbsent(id)) return true;
+    const lastIndex = this.#lastForwarded.get(id) ?? this.#lastInherited;
     return Math.min(reports.indexOf(id, stored), consensus.commitIndex) >= lastIndex;
   }
 
   #removeIfDrained(): void {
     if (this.#draining === undefined) return;
-    const { id, lastIndex, sinceMs, resolve, reject } = this.#draining;
-    if (!this.#isDrained(id, lastIndex) && this.#nowMs - sinceMs < drainMsMax) return;
+    const { id, sinceMs, resolve, reject } = this.#draining;
+    if (!this.#isDrained(id) && this.#nowMs - sinceMs < drainMsMax) return;
     this.#draining = undefined;
     this.#propose({ type: "remove", id }).then(resolve, reject);
   }

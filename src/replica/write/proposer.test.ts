@@ -58,7 +58,7 @@ class Node {
     const first = (): Batch | undefined => (this.#first?.isProposed === false ? this.#first : undefined);
     const queue = Object.defineProperty({ open: { isEmpty: true } }, "unproposed", { get: first });
     this.#proposer = new Proposer({
-      changes: { mayForward: () => true },
+      changes: { mayForward: () => true, forwarded() {} },
       id: "n1",
       clock: this.clock,
       engine,

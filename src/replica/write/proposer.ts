@@ -40,7 +40,7 @@ export interface ProposerParts {
   readonly condition: Pick<Condition, "isLoading">;
   readonly quorums: Pick<Quorums, "isOutOfReach">;
   readonly ownEntries: Pick<OwnEntries, "prepareAppend">;
-  readonly changes: Pick<MembershipChanges, "mayForward">;
+  readonly changes: Pick<MembershipChanges, "mayForward" | "forwarded">;
   readonly host: ProposerHost;
 }
 
@@ -126,6 +126,7 @@ export class Proposer {
     // it.
     const answer = mayAppend ? this.#append(kind, Buffer.from(payload), voters) : "notLeader";
     if (typeof answer === "number") {
+      changes.forwarded(from, answer);
       // A write quorum above the majority is confirmed by members that know of the commit.
       if (voters > 0) this.#consensus.notices.reset();
       else this.#consensus.notices.awaits(from, answer);
