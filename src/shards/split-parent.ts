@@ -1,9 +1,11 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { Freeze } from "../engine/state/shard/ownership.ts";
+import { rulesAt } from "../engine/version.ts";
 import { encodeAbout } from "../peers/about.ts";
 import { pause } from "../platform/clock.ts";
 import { catchUp } from "../replica/caller.ts";
+import { isForcible } from "./checks/split.ts";
 import type { OwnShard } from "./own-shard.ts";
 import type { ShardParts } from "./parts.ts";
 
@@ -19,6 +21,8 @@ export type SplitPlan = {
    * (`ClusterLinkConfig.split`).
    */
   readonly members: readonly string[];
+  /** Whether the split may discard the history of database 0. */
+  readonly isForced?: boolean;
 };
 
 /** The result of the actions "split" and "cancel-split". "released" and "canceled" are final. */
@@ -146,11 +150,14 @@ export class SplitParent {
     return silent.length > 0 ? { phase: "joining", missing: silent } : { phase: "copying", percent };
   }
 
-  async #advance({ ticket, shard, first }: SplitPlan, learners: readonly Learner[]): Promise<void> {
+  async #advance({ ticket, shard, first, isForced }: SplitPlan, learners: readonly Learner[]): Promise<void> {
     const { own, server } = this.#parts;
     if (!(await this.#areCaughtUp(ticket, learners))) return;
-    if (!(await own.change("PREPARE", ticket, shard, first))) return;
-    await own.call("KVORUM", "SPLITTABLE");
+    const force = isForced && rulesAt(server.replica.store.version).splitDiscardsHistory ? ["FORCE"] : [];
+    if (!(await own.change("PREPARE", ticket, shard, first, ...force))) return;
+    await own.call("KVORUM", "SPLITTABLE").catch((error: Error) => {
+      if (!isForced || !isForcible(this.#parts, error.message)) throw error;
+    });
     await untilReady(this.#parts, [...own.info.members, ...learners]);
     await pause(server.clock, linkingMs);
     if (!(await this.#areCaughtUp(ticket, learners))) return;

@@ -1,6 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { hasHistory } from "../../engine/commands/shard/split.ts";
+import { rulesAt } from "../../engine/version.ts";
 import { evenFirstSlot, type ShardInfo } from "../../protocol/shard-map.ts";
 import { refusalOf, type SplitReport } from "../../protocol/split-report.ts";
 import type { Machines } from "../control/machines.ts";
@@ -55,11 +56,11 @@ export async function reportOn(
     ...{ shard: parent.shard, first, last: parent.last, machines: split.machines.toSorted() },
     problems: [...(obstacle === "" ? [] : [obstacle]), ...commands.problems, ...memory.problems],
     notes: [...commands.notes, ...memory.notes],
-    forcible: Number(isForcible(obstacle)),
+    forcible: Number(isForcible(parts, obstacle)),
   };
 }
 
-/** Throws KvorumError if a split would break something. A forced split discards the history of database 0. */
+/** Throws KvorumError if a split would break something. */
 export async function admitSplit(
   parts: ShardParts,
   machines: Machines,
@@ -68,9 +69,7 @@ export async function admitSplit(
 ): Promise<void> {
   if (isForced) {
     const obstacle = await obstacleOf(parts, split);
-    if (!isForcible(obstacle)) throw refusalOf("split", [obstacle], false);
-    // Only an unsplit cluster has that history, so the controller's shard is the parent.
-    if (obstacle !== "") await parts.own.call("ETCD", "STOPHISTORY");
+    if (!isForcible(parts, obstacle)) throw refusalOf("split", [obstacle], false);
     return;
   }
   const { problems, forcible } = await reportOn(parts, machines, split);
@@ -88,6 +87,8 @@ async function obstacleOf({ directory }: ShardParts, { parent }: Cut): Promise<s
   }
 }
 
-function isForcible(obstacle: string): boolean {
-  return obstacle === "" || hasHistory.endsWith(obstacle);
+/** Whether FORCE overrides an error of KVORUM SPLITTABLE. */
+export function isForcible({ server }: ShardParts, obstacle: string): boolean {
+  const { splitDiscardsHistory } = rulesAt(server.replica.store.version);
+  return obstacle === "" || (splitDiscardsHistory && hasHistory.endsWith(obstacle));
 }

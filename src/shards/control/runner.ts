@@ -125,7 +125,8 @@ export class OperationRunner {
   async #split(state: ControlState, operation: SplitOperation): Promise<void> {
     const { directory } = this.#parts;
     const { parent, shard, first, ticket, machines, ending } = operation;
-    const plan: SplitPlan = { ticket, shard, first, members: machines.map((id) => memberIdOf(id, shard)) };
+    const members = machines.map((id) => memberIdOf(id, shard));
+    const plan: SplitPlan = { ticket, shard, first, members, isForced: operation.isChecked === false };
     const progress = (await directory.ask(parent, ending ? "cancel-split" : "split", plan)) as SplitProgress;
     if (progress.phase === "canceled") return this.#endAttempt(state, operation, progress);
     if (progress.phase === "released") {

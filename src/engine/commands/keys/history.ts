@@ -1,5 +1,6 @@
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { State } from "../../state/state.ts";
 import { introducedIn } from "../../version.ts";
 
 /** Commands that compact the selected database's change history, or stop recording it. */
@@ -22,11 +23,15 @@ function forget({ args, state: { history, revision }, db, out }: Execution): voi
 }
 
 /** ETCD STOPHISTORY: discards the history and stops recording it. Replies with 1, or 0 if there was none. */
-function stop({ state: { history }, db, out }: Execution): void {
-  const isKept = history.isKept(db);
-  if (isKept) history.stop(db);
+function stop({ state, db, out }: Execution): void {
+  out.integer(Number(state.history.isKept(db)));
+  stopHistory(state, db);
+}
+
+/** Discards the history of a database, if it has one. */
+export function stopHistory({ history }: State, db: number): void {
+  if (history.isKept(db)) history.stop(db);
   history.removeCompacted(removalsFreedAtOnce);
-  out.integer(isKept ? 1 : 0);
 }
 
 /**

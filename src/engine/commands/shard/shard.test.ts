@@ -347,3 +347,19 @@ test("a split is refused while database 0 has a history or leased keys", () => {
   }
   assert.equal(newestClient().run("KVORUM", "SPLITTABLE"), "OK");
 });
+
+test("a forced split discards the history in both shards, and a canceled one keeps it", () => {
+  const parent = newestClient();
+  parent.run("ETCD", "KEEP", "");
+  parent.run("SET", moved, 1);
+  assert.equal(step(parent, "PREPARE", 1, 1, 8192, "FORCE"), "1");
+  freeze(parent);
+  const canceled = new EngineClient(loadedCopy(parent.engine));
+  assert.equal(step(canceled, "CANCEL", 1), "1");
+  const child = split(parent);
+  assert.deepEqual(
+    [canceled, parent, child].map(({ engine }) => engine.history.isKept(0)),
+    [true, false, false],
+  );
+  for (const { engine } of [parent, child]) assert.equal(stateHash(loadedCopy(engine)), stateHash(engine));
+});

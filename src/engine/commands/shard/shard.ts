@@ -12,7 +12,7 @@ import { introducedIn } from "../../version.ts";
 import { readCount } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { batchId, mergeSteps } from "./merge.ts";
-import { type Step, splitSteps } from "./split.ts";
+import { discardHistory, type Step, splitSteps } from "./split.ts";
 
 /** The internal command with which members change the replicated state of their shard. */
 export const shardCommands: EngineCommands = {
@@ -118,6 +118,7 @@ function locate(x: Execution): void {
   if (isValid && isReleased) {
     const known = { lastTicket: Math.max(lastTicket, location.ticket), sessionFloor };
     shard.update({ ...known, last: location.first - 1, split: undefined, sweepAt: 0 });
+    discardHistory(x.state);
   }
   finish(x, isValid);
 }

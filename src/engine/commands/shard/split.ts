@@ -6,6 +6,7 @@ import { isChanging, isFreeze, parseJson, type Split } from "../../state/shard/o
 import { clusterClientPortsRecord } from "../../state/shard/shard-state.ts";
 import type { State } from "../../state/state.ts";
 import type { Waiter } from "../../state/waiters/waiter.ts";
+import { stopHistory } from "../keys/history.ts";
 import { syntaxError } from "../shared/errors.ts";
 
 /** A step of a split or merge. Returns whether it has taken effect, or an error. */
@@ -32,10 +33,11 @@ export const hasHistory =
 export const hasLeases =
   "ERR database 0 has keys with leases or locks, which cannot span shards: move their clients to another database";
 
-/** PREPARE ticket shard first: announces the split, so that members stop submitting its slots' commands directly. */
+/** PREPARE ticket shard first [FORCE]: announces the split, so that members stop submitting its slots' commands directly. */
 function prepare({ state, args }: Execution, ticket: number): boolean | string {
   const { ownership } = state.shard;
-  if (args.count !== 6) return syntaxError;
+  const isForced = state.rules.splitDiscardsHistory && args.count === 7 && args.is(6, "force");
+  if (args.count !== 6 && !isForced) return syntaxError;
   const [shard, first] = [Number(args.integer(4)), Number(args.integer(5))];
   if (ticket > limits.splitsMax) return `ERR a cluster may attempt ${limits.splitsMax} splits`;
   if (ticket <= ownership.lastTicket) return ticket === ownership.split?.ticket;
@@ -44,7 +46,7 @@ function prepare({ state, args }: Execution, ticket: number): boolean | string {
   if (!isNew || shard >= limits.shardsMax) return `ERR ${shard} is not available as the number of a shard`;
   if (!(first > ownership.first && first <= ownership.last))
     return `ERR shard ${ownership.shard} has the slots ${ownership.first} to ${ownership.last}: split it at a slot after the first`;
-  if (state.history.isKept(0)) return hasHistory;
+  if (state.history.isKept(0) && !isForced) return hasHistory;
   if (state.leases.hasKeysIn(0)) return hasLeases;
   if (state.rules.clusterClientPorts && !state.shard.isSharded)
     state.shard.setRecord(clusterClientPortsRecord, "1");
@@ -69,14 +71,21 @@ function freeze({ state, args }: Execution, ticket: number): boolean | string {
 }
 
 /** RELEASE ticket: gives up the frozen slots permanently. */
-function release({ state: { shard } }: Execution, ticket: number): boolean | string {
+function release({ state }: Execution, ticket: number): boolean | string {
+  const { shard } = state;
   const { split } = shard.ownership;
   if (ticket === shard.ownership.ticket) return "ERR only the parent of a shard can release its slots";
   if (split?.ticket !== ticket) return shard.locations.some((known) => known.ticket === ticket);
   if (split.location === undefined) return false;
   shard.locate(split.location);
   shard.update({ last: split.first - 1, split: undefined, sweepAt: 0 });
+  discardHistory(state);
   return true;
+}
+
+/** Discards the history of database 0, which a forced split keeps for as long as it can be undone. */
+export function discardHistory(state: State): void {
+  if (state.rules.splitDiscardsHistory && state.history.isKept(0)) stopHistory(state, 0);
 }
 
 /** CANCEL ticket: serves the slots of a split or merge again. One that has not begun yet never will. */
@@ -117,6 +126,7 @@ function fork({ state }: Execution, ticket: number): boolean {
   });
   for (const waiter of waiters.all()) dismiss(state, waiter);
   for (const { id } of longArguments.all()) longArguments.discard(id);
+  discardHistory(state);
   for (let db = 1; db < limits.databases; db++) {
     if (history.isKept(db)) history.stop(db);
     databases.clear(db);
