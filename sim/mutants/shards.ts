@@ -178,7 +178,7 @@ export const shards: readonly Mutant[] = [
   {
     name: "retired-founder-returns",
     bug: "A retired founder that is restarted uses its --cluster list again.",
-    rule: "A retired machine gets no members until it is included.",
+    rule: "A retired machine gets no members until the next rebalance.",
     ...inOperations,
     file: "supervisor/supervisor.js",
     right: "mayBootstrap && config",

@@ -23,8 +23,6 @@ export type ShardOperation = {
   readonly moves: number;
   /** The machines that a rebalance drains, separated by commas; otherwise "". */
   readonly drained: string;
-  /** The retired machines that were running when a rebalance began, separated by commas; absent if there were none. */
-  readonly skipped?: string;
   /** Why the operation has failed, or what it is waiting for; otherwise "". */
   readonly error: string;
 };

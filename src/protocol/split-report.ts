@@ -17,7 +17,7 @@ export type SplitReport = {
 
 /** Returns the error for an operation whose checks have found problems. It is a single line, as RESP requires. */
 export function refusalOf(
-  kind: "split" | "merge",
+  kind: "split" | "merge" | "rebalance",
   problems: readonly string[],
   isForcible: boolean = true,
 ): KvorumError {

@@ -124,8 +124,8 @@ export interface ServerContext {
   readonly sharedState: SharedState | undefined;
   /** Returns the shards that lack voters. Only the leader of shard 0 reports any. */
   readonly voterShortages: () => readonly VoterShortage[];
-  /** Returns whether a drain has removed all members of a machine. Only the leader of shard 0 reports that. */
-  readonly isRetired: (machine: string) => boolean;
+  /** Tells the controller that an operator removes a member. Resolves with whether a rebalance has removed it already. */
+  readonly releaseMachine: (machine: string) => Promise<boolean>;
   /** Connected clients by id, in the order in which they connected. */
   readonly clients: ReadonlyMap<number, ClientContext>;
   /** A cached monotonic time in ms, refreshed every 100 ms. */

@@ -82,7 +82,7 @@ export class Server implements ServerContext {
   shards: Shards | undefined;
   sharedState: SharedState | undefined;
   voterShortages: () => readonly VoterShortage[] = () => [];
-  isRetired: (machine: string) => boolean = () => false;
+  releaseMachine: (machine: string) => Promise<boolean> = async () => false;
   /** Creates the routing of a client's commands to shards; undefined for a node without a peer port. */
   createRouting: ((connection: Connection) => Routing) | undefined;
 

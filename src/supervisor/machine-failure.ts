@@ -5,13 +5,15 @@ import { RemovedError } from "./removed-error.ts";
 
 /**
  * Returns why the supervisor should exit, as a single node would: none of its members can start, or its only member
- * was removed without a drain. With --memory, one shard that cannot start is enough.
+ * was removed by an operator. With --memory, one shard that cannot start is enough.
  */
 export function failureOf(
-  { processes, joins, isExpelled }: MachineMembers,
+  { processes, joins, isExpelled, isReleased }: MachineMembers,
   isInMemory: boolean,
   removedExitCode: number,
 ): Error | undefined {
+  if (isReleased && processes.size === 0)
+    return new RemovedError("this machine was drained, and then removed from the cluster", removedExitCode);
   const home = processes.get(homeShard);
   if (home === undefined || home.removal === "erase") return undefined;
   if (home.removal !== undefined && !isExpelled) return undefined;

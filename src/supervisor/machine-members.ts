@@ -5,6 +5,7 @@ import type { Platform } from "../platform/platform.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import { memberShareOf } from "../server/memory/container.ts";
 import { type Assignments, type Join, type MachineMemory, memberIdOf } from "../shards/control/reports.ts";
+import type { ClientRelay } from "./client-relay.ts";
 import type { Launcher } from "./launcher.ts";
 import type { MemberRole } from "./member-config.ts";
 import { MemberProcess, type RestartPolicy } from "./member-process.ts";
@@ -21,6 +22,8 @@ export interface MachineOptions {
   readonly homeRestart: RestartPolicy;
   /** The path of --rejoin-marker. While that file is missing, a retired machine joins shard 0 again at its start. */
   readonly rejoinMarker?: string | undefined;
+  /** Serves the client port after the member of shard 0 has moved. Without it, the port stays closed. */
+  readonly relay?: ClientRelay;
   /** Called when a member has become ready or has exited. */
   readonly onChange?: () => void;
 }
@@ -37,6 +40,8 @@ export class MachineMembers {
   isNew = false;
   /** Whether shard 0 has removed its member, and the controller has not attributed that to a drain. */
   isExpelled = false;
+  /** Whether an operator has removed the machine after a drain, while the supervisor was running. */
+  isReleased = false;
   /** The number of members that share the machine's memory, as far as it is known before they start. */
   expected = 1;
   /** The target of a merge gets its later share at once, since it must hold the data of both shards. */

@@ -53,6 +53,7 @@ export class MachineSupervisor {
   #loop: Promise<void> | undefined;
   /** Whether the retirement has been logged. */
   #hasRetired = false;
+  #relayTo: Assignments["relayTo"];
   #isStopping = false;
 
   /** Throws KvorumError if the certificate cannot be used. */
@@ -106,6 +107,7 @@ export class MachineSupervisor {
     this.#link.close();
     this.#interrupt();
     const [isClean] = await Promise.all([this.members.stopAll(kept), this.#loop]);
+    await this.#options.relay?.close();
     return isClean;
   }
 
@@ -127,6 +129,7 @@ export class MachineSupervisor {
       try {
         // Without `known`, the controller replies at once.
         if ((await this.#executeErasures()) || (isRemoved && !this.members.isExpelled)) known = undefined;
+        await this.#updateRelay();
         const report = await this.#report();
         this.members.shareMemory(report.members.some(({ split }) => split !== undefined));
         const reply = this.#link.report(this.members.seeds, this.#cluster, report, known);
@@ -155,6 +158,13 @@ export class MachineSupervisor {
         await this.#pause(isLasting ? slowRetryMs : retryMs);
       }
     }
+  }
+
+  async #updateRelay(): Promise<void> {
+    const { relay } = this.#options;
+    if (this.#relayTo === undefined || this.members.processes.has(homeShard)) await relay?.close();
+    // The operator may have given the port to another program.
+    else await relay?.open(this.#relayTo).catch(() => {});
   }
 
   get #mayBeExpelled(): boolean {
@@ -210,11 +220,17 @@ export class MachineSupervisor {
     merged = [],
     removed = [],
     isRetiring = false,
+    relayTo,
   }: Assignments): Promise<void> {
     const { members } = this;
     const { config, logger } = this.#options;
     const hasHome = members.processes.has(homeShard);
     this.isRetiring = isRetiring;
+    members.isReleased =
+      isRetiring &&
+      relayTo === undefined &&
+      (members.isReleased || (this.#relayTo !== undefined && !hasHome));
+    this.#relayTo = relayTo;
     members.seeds = this.#seedsWith(seeds, hasHome);
     // A founder needs no stored addresses while it has its member of shard 0, and its settings name the others.
     const configured = this.#seedsWith([this.#link.announcedPeer], true);
@@ -248,14 +264,16 @@ export class MachineSupervisor {
     }
     await this.#executeErasures();
     for (const join of joins) if (!members.processes.has(join.shard)) await this.#join(join);
+    await this.#updateRelay();
     const hasRetired = isRetiring && members.processes.size === 0;
     if (hasRetired && !this.#hasRetired)
-      logger.info(`${config.id} is retired: stop it, or run kvorum shard rebalance --include ${config.id}`);
+      logger.info(`${config.id} is retired: stop it, or run kvorum shard rebalance to use it again`);
     this.#hasRetired = hasRetired;
   }
 
   async #join(join: Join): Promise<void> {
     const { shard, split } = join;
+    if (shard === homeShard) await this.#options.relay?.close();
     // A directory may have appeared since the start, and must not be marked as the copy for a split.
     if (await this.#files.hasData(shard)) return this.members.start(shard);
     await this.#files.prepare(shard, split);

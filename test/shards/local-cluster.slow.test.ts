@@ -111,7 +111,7 @@ test("kvorum start --memory --shards runs fixed shards with even slots", async (
   assert.match(await errorOf("SPLIT", "1", "2"), /syntax error/);
   assert.match(await errorOf("REBALANCE", "DRAIN"), /syntax error/);
   assert.match(await errorOf("REBALANCE", "VOTERS", "many"), /must be from 1 to 15/);
-  assert.match(await errorOf("REBALANCE", "INCLUDE", "n1", "DRAIN", "n1"), /both included and drained/);
+  assert.match(await errorOf("REBALANCE", "FORCE", "VOTERS"), /syntax error/);
   const { stdout } = await runKvorum(["shard", "list", "-c", `${host}:7000`]);
   assert.match(stdout, /\n0 +0-8191 +0 .*\n1 +8192-16383 +1 /);
 

@@ -2,6 +2,9 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { formatAddress } from "../../src/base/address.ts";
+import { runKvorum } from "../support/command-line.ts";
+import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 
@@ -24,12 +27,17 @@ test("the only founder is retired and used again, and a missing voter is reporte
   assert.match(await rebalance("--drain", "n1"), /n1 will stop serving at .*:7000.*2 members were moved/s);
   await cluster.machines.get("n1")!.sees(/n1 is retired/, "stderr");
   assert.equal(existsSync(join(cluster.directoryOf("n1"), "identity.json")), false);
-  const removal = await cluster.run("member", "remove", "n1");
+  const removal = await runKvorum(["member", "remove", "n1", "-c", formatAddress(cluster.addressOf("n1"))], {
+    environment: { KVORUM_PASSWORD: "secret" },
+  });
   assert.equal(removal.code, 0, removal.stderr);
+  assert.match((await cluster.machines.get("n1")!.ended).stderr, /removed from the cluster/);
+  cluster.machines.delete("n1");
+  assert.match(await rebalance("--voters", "2"), /shard 0 has only 1 of 2 voters/);
   assert.match((await cluster.run("member", "remove", "n9")).stderr, /there is no member n9/);
 
   // The address in n2's --join is gone, and n1 must not found a new cluster.
-  for (const id of ["n1", "n2"]) await cluster.killMachine(id);
+  await cluster.killMachine("n2");
   cluster.startMachine("n2", 1, options);
   await cluster.startMachine("n1").sees(/n1 is retired/, "stderr");
   await cluster.untilServing(2);
@@ -38,11 +46,63 @@ test("the only founder is retired and used again, and a missing voter is reporte
   assert.equal(String(await client.call("GET", "a")), "kept");
   assert.equal((await fetch(`http://${host}:2379/version`)).status, 200);
 
-  assert.match(await rebalance("--voters", "2"), /--include n1\nno member needs to be moved/);
   await untilStatus(/WARNING .*shards 0, 1 have fewer than 2 voters/);
-  assert.match(await rebalance("--include", "n1"), /2 members were moved/);
+  assert.match(await rebalance(), /2 members were moved/);
   assert.equal(await client.call("KVORUM", "REMOVE", "n1"), "OK");
   await untilStatus(/WARNING .*shard 0 has only 1 of 2 voters/);
   assert.match(await rebalance(), /1 member was moved/);
   await untilStatus(/All 2 shards are healthy/);
 });
+
+test("a script drains a machine for maintenance and uses it again, all at that machine's address", async () => {
+  await using cluster = await ShardedProcesses.start({ machines: 1, shards: 2 });
+  const address = cluster.addressOf("n1");
+  const rebalance = (...args: string[]) =>
+    runKvorum(["shard", "rebalance", ...args, "-c", formatAddress(address)]);
+  await cluster
+    .startMachine("n2", 1, { environment: { KVORUM_CONTAINER_MEMORY: "200mb" } })
+    .sees(/shard rebalance/);
+  await cluster.until(() => existsSync(join(cluster.directoryOf("n2"), "machine.json")));
+  assert.match((await rebalance("--drain", "n1")).stderr, /refused.*--force.*n2 has 200 MiB of memory/s);
+  assert.equal((await rebalance("--drain", "n1", "--force")).stdout, "2 members were moved\n");
+
+  await cluster.stopMachine("n1");
+  await cluster.startMachine("n1").sees(/n1 is retired/, "stderr");
+  using client = await RawClient.connect(address.port, address.host);
+  const value = "x".repeat(500_000);
+  assert.equal(await client.call("SET", "b", value), "OK");
+  const replies = await client.pipeline(Array.from({ length: 20 }, () => ["GET", "b"]));
+  assert.ok(replies.every((reply) => String(reply) === value));
+
+  assert.equal((await rebalance()).stdout, "1 member was moved\n");
+  await cluster.until(() => !existsSync(join(cluster.directoryOf("n2"), "identity.json")));
+  assert.deepEqual(
+    (await cluster.list()).map(({ members }) => members.map(({ id }) => id)),
+    [["n1"], ["n2.1"]],
+  );
+});
+
+test(
+  "a drain that a leader of 0.2.0 cannot complete is an error",
+  requireRelease(thirdRelease, "the other tests drain with this release"),
+  async () => {
+    await using cluster = new ShardedProcesses({ machines: 1 });
+    cluster.startMachine("n1", 1, { program: oldRelease(thirdRelease) });
+    await cluster.untilServing(1);
+    const { code, stdout, stderr } = await cluster.run("shard", "rebalance", "--drain", "n1");
+    assert.deepEqual([code, stdout], [1, ""]);
+    assert.match(stderr, /n1 is still a member of shard 0/);
+
+    await cluster.startMachine("n2", 0).sees(/follows/, "stderr");
+    using client = await RawClient.connect(cluster.addressOf("n2").port, cluster.addressOf("n2").host);
+    await client.call("SET", "a", 1);
+    for (const words of [
+      ["VOTERS", "2"],
+      ["DRAIN", "n1"],
+    ])
+      assert.match(
+        String(await client.call("SHARD", "REBALANCE", ...words)),
+        /the leader runs an older release/,
+      );
+  },
+);

@@ -78,15 +78,20 @@ export class Administrator extends RedisClient {
     const { random } = this;
     const { world, reached } = this.#parts;
     if (order.kind === "merge" && (await this.#countShards()) === 1) await this.execute(firstOrders[0]!);
-    const before = await this.#until((status) => status?.state !== "running");
+    let before = await this.#until((status) => status?.state !== "running");
     if ((order.kind === "rebalance" || order.kind === "drain") && this.#spares.length > 0) {
       const spares = this.#spares.splice(0);
       for (const { machine } of spares) machine.start();
       while (spares.some(({ machine }) => !machine.disk.peek("/data/machine.json"))) await this.pause(pollMs);
     }
+    let needsRebalance = false;
     do {
+      // A drain does not use the machines that were drained before.
+      if (order.kind === "drain" && needsRebalance)
+        before = await this.execute({ kind: "rebalance", cancels: false });
       const words = this.#wordsOf(order, await this.#countShards());
       await this.#send(words);
+      needsRebalance = this.lastReply.includes("run kvorum shard rebalance");
       world.trace.note(`SHARD ${words.join(" ")}: ${this.lastReply}`);
       await this.pause(pollMs);
     } while ((await this.#until(() => true))?.id === before?.id);
@@ -138,14 +143,7 @@ export class Administrator extends RedisClient {
     if (kind === "merge" && shards > 1) return ["MERGE"];
     const used = nodes.filter(({ identity }) => identity !== undefined);
     const drained = kind === "drain" ? (machine ?? this.random.pick(used).host.id) : undefined;
-    const others = nodes.filter(
-      ({ shard, host }) => shard === 0 && host.id !== drained && !this.#spares.includes(host),
-    );
-    return [
-      "REBALANCE",
-      ...others.flatMap(({ id }) => ["INCLUDE", id]),
-      ...(drained ? ["DRAIN", drained] : []),
-    ];
+    return ["REBALANCE", ...(drained ? ["DRAIN", drained] : [])];
   }
 
   /** Polls the status, which is undefined before the first operation. */

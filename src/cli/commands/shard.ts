@@ -7,6 +7,7 @@ import { type ListedShard, ShardClient } from "../../remote/shard-client.ts";
 import { wholeNumberOf } from "../option-values.ts";
 import { colorsFor, write } from "../print/output.ts";
 import { followOperation, retrying, startOperation, stepText } from "../shards/follow-operation.ts";
+import { checkRebalanced } from "../shards/rebalance-result.ts";
 import { shardTable } from "../shards/shard-list.ts";
 import { addServerOptions, targetOf } from "../target.ts";
 
@@ -40,7 +41,7 @@ export function addShardCommand(program: Command): void {
       "--drain <MACHINES>",
       "retire these machines, such as n1,n2: move all their members to the others",
     )
-    .option("--include <MACHINES>", "use these retired machines again")
+    .option("--force", "move members even if the memory may not suffice")
     .option("--voters <COUNT>", "number of voters that each shard should have at least")
     .action(rebalance);
   subcommand(
@@ -69,7 +70,7 @@ Examples:
   kvorum shard merge 2`;
 
 const rebalanceHelp = `
-A rebalance also adds the voters that a shard lacks. ${resumes}
+A rebalance also adds the voters that a shard lacks. Without --drain, it uses drained machines again if they are running. ${resumes}
 
 Examples:
   kvorum start --id n4 --listen 127.0.0.1:7000 --shards 1 --join 127.0.0.1:6379
@@ -137,7 +138,7 @@ function merge(given: string | undefined, options: Options): Promise<void> {
 
 function rebalance(options: Options): Promise<void> {
   const machinesOf = (list: unknown): string[] => (list === undefined ? [] : String(list).split(","));
-  const [machines, included] = [machinesOf(options.drain), machinesOf(options.include)];
+  const machines = machinesOf(options.drain);
   const voters =
     options.voters === undefined
       ? undefined
@@ -145,24 +146,22 @@ function rebalance(options: Options): Promise<void> {
   const words = [
     "REBALANCE",
     ...(voters === undefined ? [] : ["VOTERS", `${voters}`]),
-    ...included.flatMap((machine) => ["INCLUDE", machine]),
+    ...(options.force === true ? ["FORCE"] : []),
     ...(machines.length === 0 ? [] : ["DRAIN", ...machines]),
   ];
-  const isSame = ({ kind, drained, skipped }: ShardOperation): boolean =>
-    kind === "rebalance" &&
-    machines.every((machine) => machinesOf(drained).includes(machine)) &&
-    !included.some((machine) => machinesOf(skipped).includes(machine));
+  const isSame = ({ kind, drained }: ShardOperation): boolean =>
+    kind === "rebalance" && machines.every((machine) => machinesOf(drained).includes(machine));
   return withClient(options, async (client, shards) => {
     const operation = await startOperation(client, words, isSame);
-    for (const id of machinesOf(operation.skipped))
-      await write(process.stderr, `${id} is retired: stop it, or use it again with --include ${id}\n`);
     for (const { id, client: address } of shards[0]!.members)
       if (machines.includes(id))
         await write(
           process.stderr,
-          `${id} will stop serving at ${address}: remove that address from your clients\n`,
+          `${id} will stop serving at ${address} when you stop or remove it: remove that address from your clients first\n`,
         );
-    await finish(client, operation, "done", options);
+    const ended = await followOperation(client, operation);
+    if (ended.state === "done") await checkRebalanced(client, machines, voters);
+    await finish(client, ended, "done", options);
   });
 }
 

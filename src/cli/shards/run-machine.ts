@@ -9,6 +9,7 @@ import { systemPlatform } from "../../platform/platform.ts";
 import { systemProcess } from "../../platform/process.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import { containerBytesOf } from "../../server/memory/container.ts";
+import { ClientRelay } from "../../supervisor/client-relay.ts";
 import { touch } from "../../supervisor/erase.ts";
 import { failureOf } from "../../supervisor/machine-failure.ts";
 import { MachineSupervisor } from "../../supervisor/supervisor.ts";
@@ -65,6 +66,7 @@ export async function runMachine(
     }),
     homeRestart: "always",
     rejoinMarker,
+    relay: new ClientRelay(config, systemPlatform),
     containerBytes: containerBytesOf(config.server, systemProcess),
     onChange: check,
   });

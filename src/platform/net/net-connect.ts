@@ -19,6 +19,8 @@ export interface DialledStream extends Stream {
    * stuck one. `unsentBytes` counts the whole write until it completes.
    */
   readonly queuedBytes: number;
+  /** Flushes buffered output and half-closes the stream, which continues to receive. */
+  endOutput?(): void;
 }
 
 /** The supported subset of the tls.connect options of Node.js. */
@@ -141,6 +143,10 @@ class OutgoingStream implements DialledStream {
   end(): void {
     // Closes without waiting for the other side to close, which it may never do.
     this.#socket.once("finish", () => this.#socket.destroy());
+    this.#socket.end();
+  }
+
+  endOutput(): void {
     this.#socket.end();
   }
 

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
-import { memoryProblems, splitOverrun } from "./memory.ts";
+import type { ShardParts } from "../parts.ts";
+import { checkMoveMemory, memoryProblems, splitOverrun } from "./memory.ts";
 
 const MiB = 2 ** 20;
 const memory = { bytes: 1024 * MiB, isContainer: true, shares: 1 };
@@ -36,4 +37,33 @@ test("a split is undone if the data outgrows the memory during the copy", () => 
   };
   assert.equal(overrunAt(340), undefined);
   assert.match(overrunAt(400)!, /n1 no longer has enough memory/);
+});
+
+test("moves must fit together, and a full cache may move to a machine of the same size", async () => {
+  const parts = { directory: { ask: async () => ({ keptBytes: 176 * MiB }) } } as unknown as ShardParts;
+  const map = ["n1", "n1.1"].map((id, shard) => ({
+    shard,
+    members: [{ id, isVoter: true }],
+  })) as unknown as ShardInfo[];
+  const problemsWith = async (size: number, shards: readonly number[]): Promise<string> => {
+    const get = (id: string) => ({
+      id,
+      peer: "",
+      shards: 1,
+      members: [],
+      memory: id === "n1" ? memory : { ...memory, bytes: size * MiB },
+    });
+    return (
+      await checkMoveMemory(
+        parts,
+        { get },
+        map,
+        shards.map((shard) => ({ shard, from: "n1", to: "n2" })),
+      )
+    ).join();
+  };
+  assert.equal(await problemsWith(800, [1]), "");
+  assert.match(await problemsWith(800, [1, 0]), /^Each member on n2 would get a maxmemory of 200 MiB/);
+  assert.match(await problemsWith(300, [1]), /^n2 has 300 MiB of memory/);
+  assert.equal(await problemsWith(1024, [1, 0]), "");
 });

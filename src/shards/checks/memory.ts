@@ -5,9 +5,9 @@ import { refusalOf } from "../../protocol/split-report.ts";
 import { defaultMaxmemoryFor, memberShareOf } from "../../server/memory/container.ts";
 import type { Machines } from "../control/machines.ts";
 import type { Pair } from "../control/merge.ts";
-import { type Cut, hasMember } from "../control/placement.ts";
+import { afterMove, type Cut, hasMember, membersOn, votersOf } from "../control/placement.ts";
 import type { MachineMemory } from "../control/reports.ts";
-import type { SplitOperation } from "../control/state.ts";
+import type { Move, SplitOperation } from "../control/state.ts";
 import { reservedShare } from "../merge-target.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Findings } from "./commands.ts";
@@ -86,6 +86,44 @@ export async function checkMergeMemory(parts: ShardParts, machines: Machines, pa
   if (problems.length > 0) throw refusalOf("merge", problems);
 }
 
+/** Returns why a machine has no memory for a member that `moves` add to `map`; nothing if all of them fit. */
+export async function checkMoveMemory(
+  parts: ShardParts,
+  machines: Pick<Machines, "get">,
+  map: readonly ShardInfo[],
+  moves: readonly Move[],
+  { checksShares }: { readonly checksShares: boolean } = { checksShares: true },
+): Promise<string[]> {
+  if (moves.every(({ to }) => to === undefined)) return [];
+  let shards = await measure(parts, undefined, map);
+  const before = shards;
+  for (const move of moves) {
+    shards = afterMove(shards, move);
+    const id = move.to ?? "";
+    const memory = machines.get(id)?.memory;
+    if (memory === undefined) continue;
+    const present = shards.filter((info) => hasMember(info, id));
+    const shares = Math.max(memory.shares, present.length);
+    const hasNoLargerShare = (other: string): boolean =>
+      (machines.get(other)?.memory?.bytes ?? Number.POSITIVE_INFINITY) / membersOn(before, other) <=
+      memory.bytes / shares;
+    // A shard that runs with such a share already loses nothing, even if it is a full cache.
+    const after = before.filter(
+      (info) =>
+        checksShares &&
+        present.some(({ shard }) => shard === info.shard) &&
+        !votersOf(info).some(hasNoLargerShare),
+    );
+    const problems = memoryProblems(id, memory, {
+      during: present.map(({ keptBytes }) => keptBytes),
+      after,
+      shares,
+    });
+    if (problems.length > 0) return problems;
+  }
+  return [];
+}
+
 /** Returns why a split must be undone because the data has grown since its check; undefined if it still fits. */
 export function splitOverrun(
   map: readonly ShardInfo[],
@@ -132,9 +170,13 @@ export function memoryProblems(
   return problems;
 }
 
-function measure({ directory }: ShardParts, cut?: Cut): Promise<(ShardInfo & ShardMemory)[]> {
+function measure(
+  { directory }: ShardParts,
+  cut?: Cut,
+  map: readonly ShardInfo[] = directory.map,
+): Promise<(ShardInfo & ShardMemory)[]> {
   return Promise.all(
-    directory.map.map(async (info) => {
+    map.map(async (info) => {
       const { shard, bytes } = info;
       const fields = shard === cut?.parent.shard ? { cut: cut.first } : {};
       const memory = await directory.ask(shard, "memory", fields).catch((error: unknown) => {

@@ -89,6 +89,6 @@ async function obstacleOf({ directory }: ShardParts, { parent }: Cut): Promise<s
 
 /** Whether FORCE overrides an error of KVORUM SPLITTABLE. */
 export function isForcible({ server }: ShardParts, obstacle: string): boolean {
-  const { splitDiscardsHistory } = rulesAt(server.replica.store.version);
-  return obstacle === "" || (splitDiscardsHistory && hasHistory.endsWith(obstacle));
+  if (obstacle === "") return true;
+  return hasHistory.endsWith(obstacle) && rulesAt(server.replica.store.version).splitDiscardsHistory;
 }

@@ -4,8 +4,9 @@ import { rulesAt } from "../../engine/version.ts";
 import type { PeerReply } from "../../peers/requests.ts";
 import { poll } from "../../platform/retry.ts";
 import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
+import { refusalOf } from "../../protocol/split-report.ts";
 import type { VoterShortage } from "../../server/shards.ts";
-import { checkMergeMemory, splitOverrun } from "../checks/memory.ts";
+import { checkMergeMemory, checkMoveMemory, splitOverrun } from "../checks/memory.ts";
 import { admitSplit, isInitialSplit, type ProposedSplit, reportOn } from "../checks/split.ts";
 import type { ShardParts } from "../parts.ts";
 import { LeaderSpread } from "./leader-spread.ts";
@@ -66,8 +67,8 @@ export class Controller {
     this.#leaders = new LeaderSpread(parts, this.#machines);
     parts.server.voterShortages = () => this.#voterShortages();
     const { requests, own } = parts;
-    parts.server.isRetired = (id) =>
-      own.leads && own.isCurrent && own.number === homeShard && this.#machines.retired.includes(id);
+    parts.server.releaseMachine = async (id) =>
+      own.leads && own.isCurrent && own.number === homeShard && this.#machines.release(id);
     requests.onLeaderAction("report", ({ report, known }) => {
       this.#activate();
       return this.#machines.receive(report as MachineReport, known);
@@ -91,11 +92,12 @@ export class Controller {
         this.#beginMerge(state, String(token), shard as number | undefined, force === true),
       ),
     );
-    requests.onLeaderAction("start-rebalance", ({ token, ...request }) =>
-      this.#start(String(token), (state) =>
-        this.#beginRebalance(state, String(token), request as RebalanceRequest),
-      ),
-    );
+    for (const action of ["start-rebalance", "start-full-rebalance"])
+      requests.onLeaderAction(action, ({ token, ...request }) =>
+        this.#start(String(token), (state) =>
+          this.#beginRebalance(state, String(token), request as RebalanceRequest),
+        ),
+      );
     requests.onLeaderAction("cancel-operation", ({ id }) => this.#cancel(Number(id)));
   }
 
@@ -326,11 +328,19 @@ export class Controller {
     const isDiscovered = (): true | undefined =>
       this.#nowMs - (this.#activeMs ?? 0) >= discoveryMs || undefined;
     await poll(server.clock, { timeoutMs: discoveryMs, backoff: { minMs: pollMs } }, isDiscovered);
-    const { plan, ...changes } = planRebalance(directory.map, this.#machines, request);
+    const { drained, isForced } = request;
+    const returning =
+      drained.length > 0 ? [] : await this.#machines.confirmRunning(this.#machines.retired, discoveryMs);
+    const { moves, targets, ...changes } = planRebalance(directory.map, this.#machines, request, returning);
+    const problems = isForced ? [] : await checkMoveMemory(this.#parts, this.#machines, directory.map, moves);
+    if (problems.length > 0) throw refusalOf("rebalance", problems);
     const operation: Operation = {
       ...this.#newOperation(state, token),
       kind: "rebalance",
-      ...plan,
+      drained,
+      targets,
+      plannedMoves: moves.length,
+      isChecked: !isForced,
       moves: 0,
     };
     await this.#record.update(state, { ...changes, operation });

@@ -1,12 +1,16 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { poll } from "../../platform/retry.ts";
 import { homeShard, type ShardInfo, type ShardMember } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
 import type { MoveProgress, MoveRequest } from "./member-actions.ts";
 import { isErasable } from "./merge.ts";
 import { hasMember, votersMin, votersOf } from "./placement.ts";
 import { type Assignments, type Join, type MachineReport, type MemberReport, memberIdOf } from "./reports.ts";
-import { type ControlRecord, runningOf } from "./state.ts";
+import { type ControlRecord, runningOf, type Substitute } from "./state.ts";
+import { without } from "./substitutes.ts";
+
+const pollMs = 50;
 
 /**
  * The machines whose supervisors report to this leader. This is not replicated: they report to a new leader at
@@ -50,6 +54,31 @@ export class Machines {
   /** The IDs of the drained machines, except those that have since joined shard 0 on their own. */
   get retired(): string[] {
     return this.#record.read().retired?.filter((id) => !hasMember(this.#parts.own.info, id)) ?? [];
+  }
+
+  get substitutes(): readonly Substitute[] {
+    return this.#record.read().substitutes ?? [];
+  }
+
+  /** Makes a machine's loss of shard 0 permanent. Resolves with whether a rebalance has removed its member already. */
+  async release(id: string): Promise<boolean> {
+    const state = this.#record.read();
+    if (!this.#hasSubstitute(id)) return this.retired.includes(id);
+    await this.#record.update(state, { substitutes: without(this.substitutes, id) });
+    return !hasMember(this.#parts.own.info, id);
+  }
+
+  /** Resolves with the machines that send a new report in time. One that has just stopped still counts as up. */
+  async confirmRunning(ids: readonly string[], timeoutMs: number): Promise<string[]> {
+    // Replacing an entry ends the wait of its held report.
+    const entries = ids.filter((id) => this.get(id)).map((id) => ({ ...this.#reports.get(id)! }));
+    for (const entry of entries) this.#reports.set(entry.report.id, entry);
+    this.#wake();
+    const isRenewed = (entry: (typeof entries)[number]): boolean =>
+      this.#reports.get(entry.report.id) !== entry;
+    const options = { timeoutMs, backoff: { minMs: pollMs } };
+    await poll(this.#parts.server.clock, options, () => entries.every(isRenewed) || undefined);
+    return entries.filter(isRenewed).map(({ report }) => report.id);
   }
 
   /** The number of voters that each shard should have at least. It is inferred until an operation has stored it. */
@@ -139,6 +168,8 @@ export class Machines {
     const rejoins = await Promise.all(lost.map((info) => this.#rejoinOf(info, report.id)));
     const removed = await this.#removedOf(report);
     const planned = this.#plannedJoinOf(report.id);
+    const hasSubstitute = this.#hasSubstitute(report.id);
+    const others = own.info.members.filter(({ id, isVoter }) => isVoter && id !== report.id);
     const { canceled } = this.#record.read();
     return {
       cluster: network.self.cluster,
@@ -148,11 +179,16 @@ export class Machines {
       ),
       canceled: canceled.filter((ticket) => report.members.some(({ split }) => split === ticket)),
       removed,
-      isRetiring: this.#isRetiring(report.id),
+      isRetiring: this.#isRetiring(report.id) || hasSubstitute,
+      relayTo: hasSubstitute ? others.map(({ client }) => client) : undefined,
       merged: this.#mergedShardsIn(report),
       merging: this.#merging,
       refusal: this.#refusal,
     };
+  }
+
+  #hasSubstitute(machine: string): boolean {
+    return this.substitutes.some(({ from }) => from === machine);
   }
 
   #isRetiring(machine: string): boolean {
@@ -162,14 +198,15 @@ export class Machines {
   }
 
   /**
-   * Returns the directories of removed members that a machine must erase because it is retiring, or is to join their
+   * Returns the directories of removed members that a machine must erase because they were moved, or it is to join their
    * shard again. Such a member cannot learn of its removal if all its peers have moved, and keeps its data in shard 0.
    */
   async #removedOf({ id, members }: MachineReport): Promise<string[]> {
     const { directory } = this.#parts;
     const [isRetiring, planned] = [this.#isRetiring(id), this.#plannedJoinOf(id)];
     const removed = members.map(async ({ shard, split, incarnation }) => {
-      if (incarnation === undefined || split !== undefined || !(isRetiring || planned?.shard === shard))
+      const isMoved = isRetiring || (shard === homeShard && this.#hasSubstitute(id));
+      if (incarnation === undefined || split !== undefined || !(isMoved || planned?.shard === shard))
         return [];
       if (!directory.map.some((info) => info.shard === shard && !hasMember(info, id))) return [];
       // With `undo`, the leader changes nothing, and replies "moved" only if the removal is committed.

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { evenFirstSlot, lastSlotOf, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { Machines } from "./machines.ts";
 import {
-  countMoves,
+  allMoves,
   growthCut,
   machinesForSplit,
   nextMove,
@@ -115,7 +115,7 @@ test("draining replaces members, and only removes them down to three voters", ()
 test("a drain moves shard 0 last, and begins with the machines that are down", () => {
   assert.equal(rebalanced("abc abc", "abcdef", "abc"), "def def");
   assert.equal(rebalanced("a a", "ab", "a", 1), "b b");
-  assert.equal(countMoves(mapOf("abc abc"), [..."abcdef"], [..."abc"], 3), 6);
+  assert.equal(allMoves(mapOf("abc abc"), [..."abcdef"], [..."abc"], 3).length, 6);
   assert.deepEqual(nextMove(mapOf("abc abc"), [..."acde"], [..."ab"], 3), { shard: 1, to: "d", from: "b" });
   assert.throws(() => rebalanced("abc", "abc", "a"), /shard 0 from a: add a machine first/);
 });
@@ -157,4 +157,24 @@ test("shards that have grown from one voter to three shrink only on request", ()
   assert.throws(() => planRebalance(map, machines, { drained: ["c"] }), /add a machine first/);
   assert.equal(planRebalance(map, machines, { drained: ["b", "c"], voters: 1 }).voters, 1);
   assert.equal(planRebalance(mapOf("a a"), machines, { drained: ["a"] }).voters, 1);
+});
+
+test("a drained machine gets shard 0 back in a plain rebalance, and nothing in a drain", () => {
+  const substitutes = [
+    { from: "a", to: "d", returns: true },
+    { from: "d", to: "e", returns: true },
+  ];
+  const machines = {
+    intendedVoters: 3,
+    available: [..."bce"],
+    retired: [..."ad"],
+    substitutes,
+    get: () => ({ members: [] }),
+  } as unknown as Machines;
+  const plan = planRebalance(mapOf("bce"), machines, { drained: [] }, ["a"]);
+  assert.deepEqual([plan.moves, plan.retired], [[{ shard: 0, to: "a", from: "e" }], ["d"]]);
+  assert.throws(
+    () => planRebalance(mapOf("bce"), machines, { drained: ["b"] }),
+    /rebalance to use a, d again/,
+  );
 });

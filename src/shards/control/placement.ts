@@ -8,7 +8,8 @@ import {
   type Tombstones,
 } from "../../protocol/shard-map.ts";
 import { machineOf, memberIdOf } from "./reports.ts";
-import type { Move } from "./state.ts";
+import type { Move, Substitute } from "./state.ts";
+import { returnMove, withCompletedMove } from "./substitutes.ts";
 
 type ShardMap = readonly ShardInfo[];
 
@@ -93,19 +94,20 @@ export function nextShardNumber(map: ShardMap, lastShard: number, merged: Tombst
     throw new KvorumError("ERR", `a cluster may have ${limits.shardsMax} shards`);
   throw new KvorumError(
     "ERR",
-    `all ${limits.shardsMax} shard numbers have been used, and those of merged shards are not reused: to split again, copy the data to a new cluster with kvorum migrate`,
+    `all ${limits.shardsMax} shard numbers have been used, and those of merged shards are not reused: to split again, copy the data to a new cluster with kvorum import`,
   );
 }
 
 /**
  * Returns the next step of a rebalance; undefined if none is left. A member of shard 0 moves only off a drained
- * machine, and last, because clients are configured with its ports. Throws KvorumError if a machine cannot be drained.
+ * machine (last) and back, because clients are configured with its ports. Throws KvorumError if a machine cannot be drained.
  */
 export function nextMove(
   map: ShardMap,
   available: readonly string[],
   drained: readonly string[],
   intendedVoters: number,
+  substitutes: readonly Substitute[] = [],
 ): Move | undefined {
   const machines = available
     .filter((machine) => !drained.includes(machine))
@@ -135,6 +137,11 @@ export function nextMove(
     const wanted = Math.max(intendedVoters, length + free.length >= votersMin ? votersMin : 0);
     if (length < wanted && free.length > 0) return { shard: info.shard, to: free[0]! };
   }
+  const home = map.find(({ shard }) => shard === homeShard)!;
+  for (const machine of drained.length === 0 ? machines : []) {
+    const move = hasMember(home, machine) ? undefined : returnMove(substitutes, home, machine);
+    if (move !== undefined) return move;
+  }
   for (const to of machines)
     for (const from of machines.toReversed()) {
       if (membersOn(map, from) - membersOn(map, to) < 2) break;
@@ -144,17 +151,21 @@ export function nextMove(
   return undefined;
 }
 
-/** Returns the number of moves of a whole rebalance. Throws KvorumError if a machine cannot be drained. */
-export function countMoves(
+/** Returns the moves of a whole rebalance. Throws KvorumError if a machine cannot be drained. */
+export function allMoves(
   start: ShardMap,
   available: readonly string[],
   drained: readonly string[],
   intendedVoters: number,
-): number {
-  for (let map = start, count = 0; ; count++) {
-    const move = nextMove(map, available, drained, intendedVoters);
-    if (move === undefined) return count;
-    map = map.map((info) => (info.shard === move.shard ? afterMove(info, move) : info));
+  substitutes: readonly Substitute[] = [],
+): Move[] {
+  const moves: Move[] = [];
+  for (let map = start, remaining = substitutes; ; ) {
+    const move = nextMove(map, available, drained, intendedVoters, remaining);
+    if (move === undefined) return moves;
+    moves.push(move);
+    map = afterMove(map, move);
+    remaining = withCompletedMove(remaining, move);
   }
 }
 
@@ -170,10 +181,13 @@ export function votersAfterRebalance(map: ShardMap, intended: number, hasDrained
   return Math.max(votersMin, hasDrained ? Math.min(fewest, intended) : intended);
 }
 
-function afterMove(info: ShardInfo, { shard, to, from }: Move): ShardInfo {
-  const members = info.members.filter(({ id }) => machineOf(id, shard) !== from);
-  if (to !== undefined) members.push({ id: memberIdOf(to, shard), isVoter: true, client: "", peer: "" });
-  return { ...info, members };
+export function afterMove<T extends ShardInfo>(map: readonly T[], { shard, to, from }: Move): T[] {
+  return map.map((info) => {
+    if (info.shard !== shard) return info;
+    const members = info.members.filter(({ id }) => machineOf(id, shard) !== from);
+    if (to !== undefined) members.push({ id: memberIdOf(to, shard), isVoter: true, client: "", peer: "" });
+    return { ...info, members };
+  });
 }
 
 /**
@@ -231,6 +245,6 @@ function leadersOn(map: ShardMap, machine: string): number {
   return map.filter(({ shard, leader }) => machineOf(leader, shard) === machine).length;
 }
 
-function membersOn(map: ShardMap, machine: string): number {
+export function membersOn(map: ShardMap, machine: string): number {
   return map.filter((info) => hasMember(info, machine)).length;
 }

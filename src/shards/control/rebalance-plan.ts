@@ -1,40 +1,40 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import type { Machines } from "./machines.ts";
-import { countMoves, defaultVoters, hasMember } from "./placement.ts";
-import type { ControlState, RebalanceOperation } from "./state.ts";
+import { allMoves, defaultVoters, hasMember } from "./placement.ts";
+import type { ControlState, Move } from "./state.ts";
 
 /** The fields of the action "start-rebalance". */
 export type RebalanceRequest = {
   readonly drained: readonly string[];
-  /** Retired machines that are to get members again. */
-  readonly included?: readonly string[];
+  readonly isForced?: boolean;
   readonly voters?: number;
 };
 
 interface RebalancePlan extends Pick<ControlState, "retired" | "voters"> {
-  readonly plan: Pick<RebalanceOperation, "drained" | "targets" | "skipped" | "plannedMoves">;
+  readonly targets: readonly string[];
+  readonly moves: readonly Move[];
 }
 
-/** Checks a request before any member is moved, and returns what to store. Throws KvorumError if it cannot succeed. */
+/**
+ * Checks a request before any member is moved. `returning` lists the retired machines that are to be used again.
+ * Throws KvorumError if it cannot succeed.
+ */
 export function planRebalance(
   map: readonly ShardInfo[],
   machines: Machines,
-  { drained, included = [], voters = defaultVoters(map, machines.intendedVoters) }: RebalanceRequest,
+  { drained, voters = defaultVoters(map, machines.intendedVoters) }: RebalanceRequest,
+  returning: readonly string[] = [],
 ): RebalancePlan {
   const isKnown = (id: string): boolean =>
     machines.get(id) !== undefined ||
     machines.retired.includes(id) ||
     map.some((info) => hasMember(info, id));
-  const unknown = [...drained, ...included].find((id) => !isKnown(id));
+  const unknown = drained.find((id) => !isKnown(id));
   if (unknown !== undefined) throw new KvorumError("ERR", `there is no machine with the id ${unknown}`);
-  const returning = machines.retired.filter((id) => included.includes(id));
-  for (const id of returning) {
-    const report = machines.get(id);
-    if (report === undefined) throw new KvorumError("ERR", `${id} is not running: start it, then try again`);
-    if (report.members.length > 0)
-      throw new KvorumError("BUSY", `${id} is still erasing its old members; try again`);
-  }
+  const erasing = returning.find((id) => machines.get(id)?.members.length);
+  if (erasing !== undefined)
+    throw new KvorumError("BUSY", `${erasing} is still erasing its old members; try again`);
   const available = [...machines.available, ...returning].sort();
   if (available.length === 0)
     throw new KvorumError(
@@ -43,15 +43,18 @@ export function planRebalance(
     );
   const retired = machines.retired.filter((id) => !returning.includes(id));
   const skipped = retired.filter((id) => machines.get(id) && !drained.includes(id));
-  const targets = available.filter((id) => !drained.includes(id));
   try {
-    const plannedMoves = countMoves(map, available, drained, voters);
-    return { retired, voters, plan: { drained, targets, skipped, plannedMoves } };
+    return {
+      retired,
+      voters,
+      targets: available,
+      moves: allMoves(map, available, drained, voters, machines.substitutes),
+    };
   } catch (error) {
     if (skipped.length === 0) throw error;
     throw new KvorumError(
       "ERR",
-      `${(error as Error).message}, or use a retired one with --include ${skipped[0]}`,
+      `${(error as Error).message}, or run kvorum shard rebalance to use ${skipped.join(", ")} again`,
     );
   }
 }

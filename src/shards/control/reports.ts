@@ -49,8 +49,10 @@ export type Assignments = {
   readonly canceled: readonly number[];
   /** The incarnations in the report that are to be erased, because their shards have committed their removal. */
   readonly removed?: readonly string[];
-  /** Whether the machine is being drained, or has been. */
+  /** Whether the machine is being drained or has been, or a rebalance moves its member of shard 0. */
   readonly isRetiring?: boolean;
+  /** The client addresses to which the machine passes its clients while it has no member of shard 0. */
+  readonly relayTo?: readonly string[] | undefined;
   /** The shards in the report that were merged into others. Their directories are no longer needed. */
   readonly merged?: readonly number[];
   /** The source and the target of the running merge. */

@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import { checkMoveMemory } from "../checks/memory.ts";
 import type { ShardParts } from "../parts.ts";
 import type { SplitPlan, SplitProgress } from "../split-parent.ts";
 import type { Machines } from "./machines.ts";
@@ -17,6 +18,7 @@ import type {
   RebalanceOperation,
   SplitOperation,
 } from "./state.ts";
+import { withCompletedMove, withPlannedMove } from "./substitutes.ts";
 
 type Progress = Pick<ShardOperation, "phase" | "percent" | "error">;
 
@@ -26,6 +28,8 @@ const canceledKept = 100;
 const undoneKept = 16;
 /** The number of retired machines in the record. One that still runs after more of them can get members again. */
 const retiredKept = 256;
+/** How long the end of a drain waits for a machine to stop its members and reopen its client port. */
+const emptyingMsMax = 5_000;
 
 /** Executes the running operation in idempotent steps, so that any leader can continue it. */
 export class OperationRunner {
@@ -54,14 +58,13 @@ export class OperationRunner {
     const none = { shard: -1, newShard: -1, first: -1, last: -1, from: "", to: "", moves: 0, drained: "" };
     const common = { id, kind, state, ...progress, ...none };
     if (operation.kind === "rebalance") {
-      const { move, moves, plannedMoves = 0, skipped = [] } = operation;
+      const { move, moves, plannedMoves = 0 } = operation;
       const overall = Math.floor((100 * moves + progress.percent) / Math.max(plannedMoves, moves + 1));
       return {
         ...common,
         ...move,
         ...{ from: move?.from ?? "", to: move?.to ?? "", moves, drained: operation.drained.join(",") },
         ...(state === "running" && { percent: overall }),
-        ...(skipped.length > 0 && { skipped: skipped.join(",") }),
       };
     }
     if (operation.kind === "merge") {
@@ -187,8 +190,17 @@ export class OperationRunner {
       const added = phase === "undone" && to !== undefined ? [{ shard, to }] : [];
       const undone = [...(state.undone ?? []), ...added].slice(-undoneKept);
       // Shard 0 moves last, so the machine is retired even if the rest of the rebalance is canceled.
-      const emptied = phase === "moved" && shard === homeShard && from !== undefined ? [from] : [];
-      return this.#record.update(state, { operation: next, undone, retired: withRetired(state, emptied) });
+      const emptied = operation.drained.filter(
+        (id) => phase === "moved" && shard === homeShard && id === from,
+      );
+      const substitutes =
+        phase === "moved" ? withCompletedMove(state.substitutes ?? [], move) : state.substitutes;
+      return this.#record.update(state, {
+        operation: next,
+        undone,
+        substitutes,
+        retired: withRetired(state, emptied),
+      });
     }
     this.#progress = { phase, percent, error: "" };
     await this.#failIfStalled(state, operation, shard, targets);
@@ -204,14 +216,16 @@ export class OperationRunner {
       directory.map.map(async (info) => ({ ...info, ...(await directory.ask(info.shard, "members")) })),
     );
     const { drained } = operation;
-    const { available, intendedVoters } = this.#machines;
+    const { available, intendedVoters, substitutes } = this.#machines;
     let move: Move | undefined;
     try {
-      move = nextMove(map, available, drained, intendedVoters);
+      move = nextMove(map, available, drained, intendedVoters, substitutes);
     } catch (error) {
       return this.#finish(state, { ...operation, state: "failed", error: (error as Error).message });
     }
     if (move === undefined) {
+      const isEmptying = drained.some((id) => this.#machines.memberOn(id, homeShard));
+      if (isEmptying && this.#nowMs - this.#healthyMs < emptyingMsMax) return;
       const voters = votersAfterRebalance(map, intendedVoters, drained.length > 0);
       return this.#finish(
         state,
@@ -219,8 +233,18 @@ export class OperationRunner {
         { voters, retired: withRetired(state, drained) },
       );
     }
+    // The data or the machines may have changed. Shares are checked only at the start, since each move changes them.
+    const [error] = operation.isChecked
+      ? await checkMoveMemory(this.#parts, this.#machines, map, [move], { checksShares: false })
+      : [];
+    if (error !== undefined) return this.#finish(state, { ...operation, state: "failed", error });
+    const home = map.find(({ shard }) => shard === homeShard)!;
     const undone = state.undone?.filter(({ shard, to }) => shard !== move.shard || to !== move.to);
-    await this.#record.update(state, { operation: { ...operation, move }, undone });
+    await this.#record.update(state, {
+      operation: { ...operation, move },
+      undone,
+      substitutes: withPlannedMove(substitutes, home, move, drained),
+    });
   }
 
   /** Begins to undo an operation whose new members cannot start, or have not worked for too long. */

@@ -14,14 +14,23 @@ export interface ControlState {
   readonly undone?: readonly { readonly shard: number; readonly to: string }[] | undefined;
   /** The value of the `shards` setting whose automatic splits an operator has canceled. */
   readonly declinedShards?: number | undefined;
-  /** The machines that were drained. They get no members until a rebalance includes them. */
+  /** The machines that were drained. They get no members until a rebalance without a drain finds them running. */
   readonly retired?: readonly string[] | undefined;
+  readonly substitutes?: readonly Substitute[] | undefined;
   /** The number of voters that each shard should have at least; absent before the first operation. */
   readonly voters?: number | undefined;
   /** The highest number of shards, existing or configured, that a merge has reduced. `shards` must exceed it to add any. */
   readonly mergedShards?: number | undefined;
   /** The running operation, or else the last one. */
   readonly operation?: Operation | undefined;
+}
+
+/** A planned or completed move of shard 0 off the machine `from`, whose address clients may be configured with. */
+export interface Substitute {
+  readonly from: string;
+  readonly to?: string | undefined;
+  /** Whether `from` gets the voter back when a rebalance uses it again. */
+  readonly returns: boolean;
 }
 
 export type Operation = SplitOperation | MergeOperation | RebalanceOperation;
@@ -79,8 +88,8 @@ export interface RebalanceOperation extends OperationBase {
   readonly drained: readonly string[];
   /** The machines that were available at the start. A new leader waits for their reports. */
   readonly targets?: readonly string[];
-  /** The retired machines that were running at the start. */
-  readonly skipped?: readonly string[];
+  /** Set unless the rebalance was forced. It then fails before a move for which the memory does not suffice. */
+  readonly isChecked?: boolean;
   /** The number of moves that was expected at the start. */
   readonly plannedMoves?: number;
   readonly move?: Move | undefined;
@@ -145,7 +154,7 @@ export class ControlRecord {
 function afterRestore(stored: ControlState, last: Operation): ControlState {
   const error = "the cluster was restored from a backup during the operation";
   const operation: Operation = last.state === "running" ? { ...last, state: "failed", error } : last;
-  return { ...stored, operation, retired: undefined };
+  return { ...stored, operation, retired: undefined, substitutes: undefined };
 }
 
 /** Returns the operation in progress, if there is one. */

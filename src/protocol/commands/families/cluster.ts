@@ -151,7 +151,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         ...shardControl,
         name: "rebalance",
         arity: -2,
-        syntax: "[VOTERS count] [INCLUDE machine [INCLUDE machine ...]] [DRAIN machine [machine ...]]",
+        syntax: "[VOTERS count] [FORCE] [DRAIN machine [machine ...]]",
         summary: "Starts to move members until all machines have about as many, and returns the status",
       },
       {

@@ -66,8 +66,7 @@ function remove(connection: ClientContext, args: Arguments): void {
   const { replica, parts } = connection.server;
   const isLeaderItself = id === parts.nodeId && replica.status?.role === "leader";
   administer(connection, async (admin) => {
-    // Scripts for release 0.2.0 send this after a drain, which did not move shard 0.
-    if (connection.server.isRetired(id)) return;
+    if (await connection.server.releaseMachine(id)) return;
     if (isLeaderItself && votersIn(replica.status!) > 1) {
       await admin.transferLeadership();
       throw new KvorumError("NOT_LEADER", `leader=${replica.status?.leaderId ?? ""}`);

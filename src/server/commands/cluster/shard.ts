@@ -72,25 +72,28 @@ function merge(connection: ClientContext, args: Arguments): void {
   else reply(connection, (shards) => control(shards, "start-merge", fields));
 }
 
-/** SHARD REBALANCE [VOTERS count] [INCLUDE machine [INCLUDE machine ...]] [DRAIN machine [machine ...]] */
+/** SHARD REBALANCE [VOTERS count] [FORCE] [DRAIN machine [machine ...]] */
 function rebalance(connection: ClientContext, args: Arguments): void {
-  const included: string[] = [];
+  let isForced = false;
   let voters: number | undefined;
   let at = 2;
-  for (; at + 1 < args.count; at += 2)
-    if (args.is(at, "include")) included.push(args.text(at + 1));
-    else if (args.is(at, "voters")) voters = Number(args.integer(at + 1));
+  for (; at < args.count; at++)
+    if (args.is(at, "force")) isForced = true;
+    else if (args.is(at, "voters") && at + 1 < args.count) voters = Number(args.integer(++at));
     else break;
   const drained = Array.from({ length: Math.max(0, args.count - at - 1) }, (_, i) => args.text(at + 1 + i));
-  const fields = { token: tokenOf(connection), drained, included, voters };
+  const fields = { token: tokenOf(connection), drained, isForced, voters };
+  // Release 0.2.0 knows only "start-rebalance". It would ignore `voters`, and leave shard 0 on a drained machine.
+  const actionIn = ({ map }: Shards): string =>
+    voters !== undefined || map[0]!.members.some(({ id }) => drained.includes(id))
+      ? "start-full-rebalance"
+      : "start-rebalance";
   if (args.count > at && (drained.length === 0 || !args.is(at, "drain"))) connection.out.error(syntaxError);
   else if (voters !== undefined && !(voters >= 1 && voters <= limits.intendedVotersMax))
     connection.out.error(`ERR the number of voters must be from 1 to ${limits.intendedVotersMax}`);
-  else if (included.some((id) => drained.includes(id)))
-    connection.out.error("ERR a machine cannot be both included and drained");
-  else if (![...drained, ...included].every((id) => nodeIdPattern.test(id)))
+  else if (!drained.every((id) => nodeIdPattern.test(id)))
     connection.out.error(`ERR the id of a machine is ${nodeIdExpected}`);
-  else reply(connection, (shards) => control(shards, "start-rebalance", fields));
+  else reply(connection, (shards) => control(shards, actionIn(shards), fields));
 }
 
 async function cancel(shards: Shards): Promise<Value> {

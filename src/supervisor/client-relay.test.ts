@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { text } from "node:stream/consumers";
+import { test } from "node:test";
+import { reserveSubnet } from "../../test/support/subnet.ts";
+import type { Net } from "../platform/net/net.ts";
+import { systemPlatform } from "../platform/platform.ts";
+import { ClientRelay } from "./client-relay.ts";
+
+/** Sends a request and half-closes, as nc does. The relay sees the client at `remoteAddress`, and its first target is down. */
+async function replyFor(remoteAddress: string): Promise<string> {
+  const host = `${reserveSubnet()}.1`;
+  const member = createServer({ allowHalfOpen: true }, (socket) => socket.on("error", () => {}).pipe(socket));
+  await once(member.listen(7002, host), "listening");
+  const net: Net = {
+    listen: (options) =>
+      systemPlatform.net.listen({
+        ...options,
+        accept: (stream) =>
+          options.accept(Object.defineProperty(stream, "remoteAddress", { value: remoteAddress })),
+      }),
+  };
+  const relay = new ClientRelay({ host, port: 7000 }, { ...systemPlatform, net });
+  try {
+    await relay.open([`${host}:7001`, `${host}:7002`]);
+    return await text(connect(7000, host).end("PING")).catch(() => "");
+  } finally {
+    await relay.close();
+    member.close();
+  }
+}
+
+test("a client reaches the first member that is up, and gets its reply after a half-close", async () => {
+  assert.equal(await replyFor("127.0.0.1:5000"), "PING");
+});
+
+test("a remote client is not passed to a member that would consider it local", async () => {
+  assert.equal(await replyFor("192.0.2.1:5000"), "");
+});
