@@ -39,6 +39,8 @@ interface ListeningProcess {
 export class SimSockets {
   /** If set, connections break only when their process dies. */
   isCalm = false;
+  /** The clients for whose connections that is always so, because they measure the time of replies. */
+  readonly calmClients: Set<SimProcess> = new Set();
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
   readonly #options: SocketOptions;
@@ -155,7 +157,7 @@ export class SimSockets {
 
   #breakLater(near: End, far: End): void {
     const kind = this.#random.pick(["none", "told", "silent"]);
-    if (kind === "none" || this.isCalm) return;
+    if (kind === "none" || this.isCalm || this.calmClients.has(near.process)) return;
     this.#scheduler.after(drawMs(this.#random, breaks), () => {
       if (this.isCalm || near.isOver || far.isOver) return;
       for (const end of [near, far]) {

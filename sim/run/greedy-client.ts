@@ -13,13 +13,24 @@ const leakIntervalMs = 100;
 /** Longer than any write timeout. */
 const replyMsMax = 20_000;
 
+/** Sends a command on a new connection, and returns a function that closes it; undefined if the node is down. */
+export type Send<Node> = (
+  node: Node,
+  words: readonly string[],
+  answered: (reply: Reply) => void,
+  random: Prng,
+) => (() => void) | undefined;
+
+/** A write that changes nothing, so the checkers of the history need not know of it. */
+export const emptyWrite = "SESSION CLOSE 0";
+
 /**
  * In every eighth run, opens sessions and never closes them. After all faults have healed, it checks that every
  * member still completes a write. The session limit is lowered until this object is disposed.
  */
-export class GreedyClient implements Disposable {
+export class GreedyClient<Node extends { readonly id: string } = SimNode> implements Disposable {
   readonly #scheduler: Scheduler;
-  readonly #settlement: Settlement;
+  readonly #transport: Send<Node>;
   readonly #random: Prng;
   readonly #originalMax = limits.sessionsMax;
   /** The members that have not completed their write yet, each with its last error. */
@@ -32,25 +43,24 @@ export class GreedyClient implements Disposable {
     return seed % 8 === 7;
   }
 
-  constructor(seed: number, scheduler: Scheduler, settlement: Settlement) {
+  constructor(seed: number, scheduler: Scheduler, transport: Send<Node>) {
     this.#scheduler = scheduler;
-    this.#settlement = settlement;
+    this.#transport = transport;
     this.#random = new Prng(seed ^ 0x6c65616b);
     Object.assign(limits, { sessionsMax });
   }
 
-  leak(nodes: readonly SimNode[]): void {
+  leak(nodes: () => readonly Node[]): void {
     if (!this.isLeaking) return;
-    this.#send(this.#random.pick(nodes), `SESSION OPEN ${limits.sessionTtlMsMax}`, () => {});
+    this.#send(this.#random.pick(nodes()), `SESSION OPEN ${limits.sessionTtlMsMax}`, () => {});
     this.#scheduler.after(leakIntervalMs, () => this.leak(nodes));
   }
 
   /** Retries a write at each member until it succeeds or the node is no longer a member. */
-  probe(members: () => readonly SimNode[]): void {
-    const write = (node: SimNode, lastError: string): void => {
+  probe(members: () => readonly Node[], command: string = emptyWrite): void {
+    const write = (node: Node, lastError: string): void => {
       this.starved.set(node.id, lastError);
-      // This write changes nothing, so the checkers of the history need not know of it.
-      this.#send(node, "SESSION CLOSE 0", (reply) => {
+      this.#send(node, command, (reply) => {
         if (!(reply instanceof ReplyError) || !members().includes(node)) this.starved.delete(node.id);
         else this.#scheduler.after(leakIntervalMs, () => write(node, reply.message));
       });
@@ -63,25 +73,32 @@ export class GreedyClient implements Disposable {
   }
 
   /** Sends a command on a new connection. Calls `onReply` once. */
-  #send({ alive }: SimNode, command: string, onReply: (reply: Reply) => void): void {
-    if (alive?.member === undefined || alive.isClosing) {
-      onReply(new ReplyError("ERR the node is down"));
-      return;
-    }
-    const events = { settlement: this.#settlement, executed: () => {} };
-    const link = new ClientLink(alive, this.#scheduler, this.#random, events);
-    this.pending++;
+  #send(node: Node, command: string, onReply: (reply: Reply) => void): void {
+    let isAnswered = false;
     const answered = (reply: Reply): void => {
-      if (!link.isOpen) return;
+      if (isAnswered) return;
+      isAnswered = true;
       this.pending--;
-      link.close();
+      close?.();
       onReply(reply);
     };
-    this.#scheduler.after(replyMsMax, () => answered(new ReplyError("ERR no reply")));
+    this.pending++;
+    const close = this.#transport(node, command.split(" "), answered, this.#random);
+    if (close === undefined) answered(new ReplyError("ERR the node is down"));
+    else this.#scheduler.after(replyMsMax, () => answered(new ReplyError("ERR no reply")));
+  }
+}
+
+/** The transport for runs whose nodes have no client port. */
+export function sendOverLink(scheduler: Scheduler, settlement: Settlement): Send<SimNode> {
+  return ({ alive }, words, answered, random) => {
+    if (alive?.member === undefined || alive.isClosing) return undefined;
+    const link = new ClientLink(alive, scheduler, random, { settlement, executed: () => {} });
     link.send({
-      args: encodeArguments(command.split(" ").map((word) => Buffer.from(word))),
+      args: encodeArguments(words.map((word) => Buffer.from(word))),
       ...{ watches: [], readMode: "linearizable", readQuorum: 0, writeQuorum: 0 },
       ...{ arrives: () => {}, leaves: () => {}, answered },
     });
-  }
+    return () => link.close();
+  };
 }

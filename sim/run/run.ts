@@ -18,7 +18,7 @@ import { SimClient } from "./client.ts";
 import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
 import { sliceEtcdRequests } from "./etcd/slicing.ts";
-import { GreedyClient } from "./greedy-client.ts";
+import { GreedyClient, sendOverLink } from "./greedy-client.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
 import { ClusterOperator } from "./operator.ts";
 import { limited, type RunOptions } from "./options.ts";
@@ -157,9 +157,13 @@ export class SimRun {
     using _ = sliceEtcdRequests();
     observeReached((point) => this.#reached.count(point));
     using greedy = GreedyClient.isIn(this.#seed)
-      ? new GreedyClient(this.#seed, this.world.scheduler, this.#watch.settlement)
+      ? new GreedyClient(
+          this.#seed,
+          this.world.scheduler,
+          sendOverLink(this.world.scheduler, this.#watch.settlement),
+        )
       : undefined;
-    greedy?.leak(this.#nodes);
+    greedy?.leak(() => this.#nodes);
     try {
       await this.#safety();
       await this.#liveness(greedy);

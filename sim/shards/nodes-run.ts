@@ -31,7 +31,7 @@ export abstract class NodesRun {
   protected abstract readonly clients: readonly Client[];
   protected abstract readonly observer: Pick<ShardObserver, "look" | "finish">;
   protected readonly violations: Violations = new Violations("run");
-  readonly #seed: number;
+  protected readonly seed: number;
   readonly #progress: Progress;
   readonly #history: Operation[] = [];
   readonly #sessionIds = new SessionIds();
@@ -42,7 +42,7 @@ export abstract class NodesRun {
     const random = new Prng(seed);
     this.world = new SimWorld(random, drawMachines(random, options));
     this.plan = drawPlan(this.world.fork(), options);
-    this.#seed = seed;
+    this.seed = seed;
     this.#progress = progress;
     this.sockets = new SimSockets(this.world.scheduler, this.world.fork(), { deadPeerMs });
     this.sockets.isCalm = this.plan.isCalm;
@@ -125,7 +125,7 @@ export abstract class NodesRun {
     // A run that ended with an exception lacks the operations that were in flight.
     const judgements = this.clients.every(({ isDone }) => isDone) ? [...checkHistory(history)] : [];
     return {
-      seed: this.#seed,
+      seed: this.seed,
       violations: [
         ...this.#crashes.all,
         ...own.violations,

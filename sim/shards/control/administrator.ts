@@ -115,8 +115,8 @@ export class Administrator extends RedisClient {
     return status;
   }
 
-  /** Resolves once each member has reported that it is ready and has no alarm. */
-  async untilHealthy(): Promise<void> {
+  /** Resolves once each member has reported that it is ready and has no alarm other than `expected`. */
+  async untilHealthy(expected: string | undefined): Promise<void> {
     const { nodes, sockets } = this.#parts;
     for (const { id, client } of nodes.filter(({ isInCluster }) => isInCluster))
       for (; ; await this.pause(pollMs)) {
@@ -124,7 +124,8 @@ export class Administrator extends RedisClient {
         const { not_ready = "", alarms } = fieldsOf(await connection.send(["KVORUM", "STATUS"]));
         connection.close();
         this.lastReply = `${id}: ${not_ready} ${alarms}`;
-        if (not_ready === "" && (alarms as Reply[]).length === 0) break;
+        if (not_ready === "" && (alarms as Reply[]).every((alarm) => fieldsOf(alarm).summary === expected))
+          break;
       }
   }
 

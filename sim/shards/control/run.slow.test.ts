@@ -33,3 +33,10 @@ test("the controller and the supervisors complete and cancel every kind of opera
   }
   assert.ok(totals.median >= 100, `a median of ${totals.median} acknowledged operations`);
 });
+
+test("operations and writes complete while a client fills the session tables", async () => {
+  const options = { operations: 8, voters: 1, clients: 2, faults: [] };
+  const result = await pool.run(7, options);
+  assert.match(result.description, /leaks sessions/);
+  assert.equal(result.violations.length, 0, describeFailure(result, options));
+});

@@ -1,5 +1,9 @@
 import { limits } from "../../../src/base/limits.ts";
 import type { DiskCall } from "../../../src/platform/disk/disk.ts";
+import type { Dialer } from "../../../src/platform/net/net-connect.ts";
+import { ReplyError } from "../../../src/protocol/reply.ts";
+import { SimProcess } from "../../machine/process.ts";
+import { emptyWrite, GreedyClient } from "../../run/greedy-client.ts";
 import type { RunOptions } from "../../run/options.ts";
 import type { Progress } from "../../run/progress.ts";
 import type { RunResult } from "../../run/run.ts";
@@ -7,6 +11,7 @@ import { FaultCounts } from "../../world/fault-counts.ts";
 import type { StormFault } from "../../world/knobs.ts";
 import { Auditor } from "../clients/auditor.ts";
 import type { Client } from "../clients/client.ts";
+import { Connection } from "../clients/connection.ts";
 import { createClients } from "../clients/kinds.ts";
 import { LeavingClient } from "../clients/queue-client.ts";
 import { ScriptClient } from "../clients/script-client.ts";
@@ -17,6 +22,7 @@ import { isSettled, ShardObserver } from "../observer.ts";
 import { Administrator } from "./administrator.ts";
 import { Directories } from "./directories.ts";
 import { HostFaults, hostFaults, stepFaultNames } from "./faults.ts";
+import { HealthProbes } from "./health-probes.ts";
 import { Host } from "./host.ts";
 import { HostedNode } from "./hosted-node.ts";
 import { StaleMaps } from "./stale-maps.ts";
@@ -47,6 +53,8 @@ export class ControlRun extends NodesRun {
   readonly #faults: HostFaults;
   readonly #administrator: Administrator;
   readonly #auditor: Auditor;
+  readonly #dialer: Dialer;
+  readonly #health: HealthProbes;
   readonly #directories = new Directories();
   readonly #staleMaps = new StaleMaps();
   readonly #reached = new FaultCounts();
@@ -90,10 +98,15 @@ export class ControlRun extends NodesRun {
       new TtlClient("ttl", parts),
       ...(plan.clients > 1 ? [new LeavingClient("leaving", parts)] : []),
     ];
+    const prober = new SimProcess("probes", world.scheduler, world.fork());
+    sockets.calmClients.add(prober);
+    this.#dialer = sockets.dialerOf(prober);
+    this.#health = new HealthProbes(world.scheduler, this.#dialer, Number(plan.flags["write-timeout"]));
     this.description = [
       `${plan.operations} operations on ${ids.length} machines, ${plan.members} of them founders`,
       ...Object.entries(flags).map(([name, value]) => `${name} ${value}`),
       `faults ${this.#kinds.join(", ")}`,
+      ...(GreedyClient.isIn(seed) ? ["a client leaks sessions"] : []),
     ].join("; ");
   }
 
@@ -106,14 +119,45 @@ export class ControlRun extends NodesRun {
       for (const { machine } of this.#hosts.slice(0, this.plan.members)) machine.start();
       return this.#auditor.fill();
     });
-    if (isFounded && (await this.#operate()) && (await this.#drain())) await this.#audit();
+    if (!isFounded) return;
+    for (const node of this.nodes) void this.#health.watch(node);
+    using greedy = GreedyClient.isIn(this.seed) ? this.#leakSessions() : undefined;
+    if (!(await this.#operate()) || !(await this.#drain())) return;
+    await this.#audit();
+    if (greedy !== undefined) await this.#expectWrites(greedy);
   }
 
   protected findings(): Pick<RunResult, "violations" | "reached"> {
     return {
-      violations: this.#directories.finish(),
+      violations: [...this.#directories.finish(), ...this.#health.checker.finish()],
       reached: [...this.#reached.all, ...this.#faults.aimed.all],
     };
+  }
+
+  #leakSessions(): GreedyClient<HostedNode> {
+    const greedy = new GreedyClient<HostedNode>(
+      this.seed,
+      this.world.scheduler,
+      ({ client }, words, answered) => {
+        const connection = new Connection(this.#dialer, client);
+        void connection.send(words).then((reply) => answered(reply ?? new ReplyError("ERR no connection")));
+        return () => connection.close();
+      },
+    );
+    greedy.leak(() => (this.#shards.length > 0 ? this.#shards.flat() : this.nodes));
+    return greedy;
+  }
+
+  /** Checks that each member completes a write, in all shards if it forwards commands. */
+  async #expectWrites(greedy: GreedyClient<HostedNode>): Promise<void> {
+    const keys = permanentKeys.map((key) => `${key}:absent`).join(" ");
+    greedy.probe(
+      () => this.#shards.flat(),
+      this.plan.flags.redirect === "forward" ? `DEL ${keys}` : emptyWrite,
+    );
+    await this.expect(() =>
+      [...greedy.starved].map(([id, error]) => `${id} cannot write (${error})`).join(", "),
+    );
   }
 
   async #operate(): Promise<boolean> {
@@ -183,7 +227,10 @@ export class ControlRun extends NodesRun {
       permanentKeys,
       [...workloadKeys, ...queueKeys],
     );
-    await this.#complete("a member is not ready, or has an alarm", () => this.#administrator.untilHealthy());
+    const alarm = GreedyClient.isIn(this.seed) ? "too many sessions" : undefined;
+    await this.#complete("a member is not ready, or has an alarm", () =>
+      this.#administrator.untilHealthy(alarm),
+    );
     this.#auditor.begin();
     await this.expect(() => (this.#auditor.isDone ? "" : "a key cannot be read"));
   }
