@@ -170,6 +170,7 @@ for (const { cause, lowered, write, error } of [
     assert.ok(progress.phase === "canceled" && progress.isRefused);
     assert.match(progress.reason, error);
     isBusy = false;
+    Object.assign(limits, original);
     await until(() => cluster.nodes.get("n1")!.replica.store.keyspace(0).keys === 0);
     assert.equal(await client.call("DEL", "{a}queue"), 1);
     assert.deepEqual(await merge(cluster, 3), { phase: "released" });

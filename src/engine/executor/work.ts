@@ -9,7 +9,7 @@ import type { Execution } from "./execution.ts";
 
 /** Whether a command, by ID, computes a value from stored values of any size. A change requires a new engine version. */
 export const storesResult: readonly boolean[] = commands.map(({ fullName }) =>
-  /^(?:(?:s|z|geo)\w+store|sort|copy|bitop)$/.test(fullName),
+  /^(?:(?:s|z|geo)\w+store|georadius(?:bymember)?|sort|copy|move|bitop)$/.test(fullName),
 );
 
 /**
