@@ -234,10 +234,7 @@ export interface Origin {
    * `onConnected` if the blocked client is still connected.
    */
   readonly probe?: ((onConnected: () => void) => void) | undefined;
-  /**
-   * Set by a link while it submits a numbered command. The command is logged after this `SESSION ID …`, even a
-   * read, unless it is a read-only script.
-   */
+  /** Set by a link while it submits a numbered command. The command is logged after this `SESSION ID …`, even a read. */
   readonly sessionPrefix?: Arguments | undefined;
   /** Set by a link. Called when its XREAD has blocked, with the IDs that have replaced `$`, separated by spaces. */
   readonly blockedAfter?: ((ids: string) => void) | undefined;

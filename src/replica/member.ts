@@ -1,7 +1,7 @@
 import { assert } from "../base/assert.ts";
 import type { Histogram } from "../base/histogram.ts";
 import type { Engine } from "../engine/engine.ts";
-import { isScriptRead, routedScript } from "../engine/scripts/route.ts";
+import { routedScript } from "../engine/scripts/route.ts";
 import type { Wal } from "../log/wal/wal.ts";
 import { activity } from "../platform/activity.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -120,9 +120,9 @@ export class Member implements Replica, Administration {
       origin.out.error(stopped);
       return DONE;
     }
-    request.command = routedScript(this.#engine, request.command, args);
+    const isNumbered = origin.sessionPrefix !== undefined;
+    if (!isNumbered) request.command = routedScript(this.#engine, request.command, args);
     const { command } = request;
-    const isNumbered = origin.sessionPrefix !== undefined && !isScriptRead(command);
     if (this.#reads.isBusyWith(origin)) return FULL;
     if (this.#writes.refuses(origin)) return this.#holdOrTimeOut(origin);
     const isWrite = command.isLogged || isNumbered || mayWait(command, args);

@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { after, before, beforeEach, test } from "node:test";
+import { after, before, beforeEach, type TestContext, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { slotsMoving } from "../../src/engine/executor/slot-check.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { call } from "../../src/replica/caller.ts";
+import { noLeader } from "../../src/replica/errors.ts";
+import { Lane } from "../../src/shards/routing/lane.ts";
+import { errorReply } from "../../src/shards/routing/reply-frames.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
@@ -90,6 +93,49 @@ test("a forwarded script with no-writes is not logged", async () => {
     for (let i = 0; i < 20; i++) assert.equal(await client.call(...read), "2");
     assert.ok(replica.status!.commitIndex < before + 20, words.join(" "));
   }
+});
+
+const peek = "#!lua flags=no-writes\nreturn redis.call('GET', KEYS[1])";
+
+/** Calls `fault` in place of the first delivery of this reply to a lane. */
+function replaceReply(t: TestContext, expected: string, fault: (lane: Lane) => void): void {
+  const { reply } = Lane.prototype;
+  const { mock } = t.mock.method(Lane.prototype, "reply", function (this: Lane, bytes: Buffer): void {
+    if (String(bytes) !== expected) reply.call(this, bytes);
+    else {
+      mock.restore();
+      fault(this);
+    }
+  });
+  t.after(() => assert.ok(mock.calls.some((one) => String(one.arguments[0]) === expected)));
+}
+
+for (const name of ["EVAL", "EVAL_RO"])
+  test(`a write and a read-only ${name} after it continue if their member fails`, async (t) => {
+    using client = await cluster.client("n1");
+    let canMove: boolean | undefined;
+    replaceReply(t, ":-7\r\n", (lane) => {
+      canMove = lane.canMove;
+      lane.reply(errorReply(noLeader));
+    });
+    assert.deepEqual(
+      await client.pipeline([
+        ["DECRBY", b, 7],
+        [name, peek, 1, b],
+      ]),
+      [-7, "-7"],
+    );
+    assert.equal(canMove, name === "EVAL");
+  });
+
+test("a no-writes script that only its shard knows survives a lost link, although a write follows", async (t) => {
+  using owner = await cluster.client("n1.1");
+  using client = await cluster.client("n1");
+  const script = `${peek} -- unshared`;
+  await owner.call("EVAL", script, 1, b);
+  const read = ["EVALSHA", createHash("sha1").update(script).digest("hex"), 1, b];
+  replaceReply(t, "$1\r\n1\r\n", (lane) => lane.link!.destroy());
+  assert.deepEqual(await client.pipeline([["INCR", b], read, ["INCR", b], read]), [1, "1", 2, "2"]);
 });
 
 test("large values, RESP3 types and errors arrive unchanged", async () => {

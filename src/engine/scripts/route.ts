@@ -36,11 +36,6 @@ export function routedScript(state: State, command: Command, args: Arguments): C
   return isReading(state, runner, args.text(at + 1)) ? route.read : route.write;
 }
 
-/** Whether a result of `routedScript` is a script that is executed as a read. */
-export function isScriptRead(command: Command): boolean {
-  return command === routes[command.id]?.read;
-}
-
 /**
  * Whether a command runs a script that cannot modify keys, even if the cluster has not stored the script yet.
  */

@@ -211,8 +211,8 @@ export class Forwarder implements Forwarding, LaneOwner {
         lane = new Lane(shard, this, this.#links, this.#parts);
         this.#lanes.set(shard, lane);
       }
-      if (job.isWrite && shard !== this.#parts.own.number) this.writtenShards.add(shard);
       lane.send(job, part);
+      if (job.isWrite && shard !== this.#parts.own.number) this.writtenShards.add(shard);
     }
   }
 

@@ -3,7 +3,7 @@ import type { ShardInfo } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Job, Part } from "./jobs/job.ts";
 import type { LinkUser, ShardLink } from "./link.ts";
-import { memberUnfit, slotsRequest } from "./link-protocol.ts";
+import { memberUnfit, scriptIsReadOnly, slotsRequest } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
 import { type Entry, type Outcomes, Recovery, settleLost } from "./recovery.ts";
 import { errorOf, isError, isRefusal, numberOf } from "./reply-frames.ts";
@@ -69,14 +69,24 @@ export class Lane implements LinkUser {
   /** A read such as EVAL_RO stays, because it may be what keeps the member from responding. */
   get canMove(): boolean {
     return (
+      this.#canRecover &&
+      this.#sent.every(({ job }) => job.isWrite || job.canBeNumbered || job.mayBlock || job.hasNoWrites)
+    );
+  }
+
+  /** Whether each outstanding write is numbered or idempotent. */
+  get #canRecover(): boolean {
+    return (
       this.link?.session !== undefined &&
-      this.#sent.every(({ job, sequence }) =>
-        job.isWrite ? sequence > 0 || !job.canBeNumbered : job.canBeNumbered || job.mayBlock,
-      )
+      this.#sent.every(({ job, sequence }) => !job.isWrite || sequence > 0 || !job.canBeNumbered)
     );
   }
 
   send(job: Job, part: Part): void {
+    if (job.digest !== undefined && this.#links.readOnlyScripts.get(job.digest)) {
+      job.hasNoWrites = true;
+      job.isWrite = job.canBeNumbered = false;
+    }
     const isFirst = this.oldest === undefined;
     this.#unsent.push({ job, part, sequence: 0, isAnswered: false });
     if (job.isWrite) this.#hasWrites = true;
@@ -182,7 +192,7 @@ export class Lane implements LinkUser {
   #writeMixed(link: ShardLink): void {
     const [reads, writes] = [new SlotCounts(), new SlotCounts()];
     for (const { job, sequence } of this.#sent)
-      if (job.callsReadOnlyFunction || (!job.isWrite && sequence === 0)) reads.add(job.slot);
+      if (job.hasNoWrites || (!job.isWrite && sequence === 0)) reads.add(job.slot);
     for (const { job } of this.#unsent) if (!isRead(job)) writes.add(job.slot);
     while (this.#unsent.size > 0) {
       const { job } = this.#unsent.peek()!;
@@ -190,7 +200,7 @@ export class Lane implements LinkUser {
       if (!isRead(job)) {
         if (reads.overlaps(slot)) return;
         writes.add(slot, -1);
-      } else if (job.callsReadOnlyFunction || !job.canBeNumbered) reads.add(slot);
+      } else if (job.hasNoWrites || !job.canBeNumbered) reads.add(slot);
       this.#writeNext(link, isWrite || writes.overlaps(slot));
     }
   }
@@ -202,9 +212,10 @@ export class Lane implements LinkUser {
     this.#sent.push(entry);
     link.actAs(job.settings);
     if (needsNumber && job.canBeNumbered && session?.id) {
-      entry.sequence = session.take(job.protocol, this.#parts.server.coarseMs);
+      entry.sequence = session.take(job.protocol);
+      if (!job.hasNoWrites) session.renewed(this.#parts.server.coarseMs);
       this.#low ||= entry.sequence;
-      link.send(session.nextRequest(entry.sequence, this.#low));
+      link.send(session.nextRequest(entry.sequence, this.#low, job.hasNoWrites));
     }
     link.send(part.request);
     if (part.asksSlots) link.send(slotsRequest);
@@ -233,7 +244,7 @@ export class Lane implements LinkUser {
     if (hasExpired) link.session!.id = 0;
     else if (memberFailure.test(error)) {
       this.#isLate ||= !this.#hasTimeLeft();
-      if (this.#isLate || !this.canMove) return false;
+      if (this.#isLate || !this.#canRecover) return false;
       link.target.avoid();
     } else return false;
     link.destroy();
@@ -258,6 +269,7 @@ export class Lane implements LinkUser {
     }
     if (error === "") this.#isLate = false;
     if (isRefused && error === memberUnfit) link.target.avoid();
+    if (isRefused && error === scriptIsReadOnly) this.#links.readOnlyScripts.set(job.digest!, true, 0);
     if (isRefused) this.#wasRefused = true;
     else if (sequence > 0 && !job.isWrite && writeFailure.test(error))
       job.fail(
@@ -293,5 +305,5 @@ export class Lane implements LinkUser {
 }
 
 function isRead(job: Job): boolean {
-  return !job.isWrite || job.callsReadOnlyFunction;
+  return !job.isWrite || job.hasNoWrites;
 }

@@ -1,6 +1,5 @@
 import { limits } from "../../base/limits.ts";
 import { copyBytes } from "../../base/words.ts";
-import { isScriptRead } from "../../engine/scripts/route.ts";
 import { rulesAt } from "../../engine/version.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
@@ -24,8 +23,6 @@ export class LinkNumbering implements ShardTask {
   readonly #prefixes = new WeakMap<Connection, { readonly args: Arguments; readonly bytes: Buffer }>();
   /** The sessions that the next tick renews, with the lowest number whose reply each still needs. */
   readonly #renewals = new Map<number, number>();
-  /** The links whose numbered scripts were executed as reads since the last renewal. */
-  readonly #unlogged = new WeakSet<Connection>();
   #renewedMs = 0;
 
   constructor(parts: ShardParts, gate: Gate) {
@@ -33,7 +30,7 @@ export class LinkNumbering implements ShardTask {
     this.#gate = gate;
   }
 
-  /** LINK NEXT */
+  /** LINK NEXT and LINK READ */
   number(link: Connection, next: Arguments): void {
     let prefix = this.#prefixes.get(link);
     if (prefix === undefined) {
@@ -44,11 +41,6 @@ export class LinkNumbering implements ShardTask {
     readWholeCommand(prefix.bytes, 0, prefix.args);
     link.sessionPrefix = prefix.args;
     link.out.linkSession = Number(next.integer(2));
-  }
-
-  /** Called after a numbered command. Its sender assumes that it renews the session, but a read does not. */
-  submitted(link: Connection): void {
-    if (isScriptRead(link.request.command)) this.#unlogged.add(link);
   }
 
   /** LINK FORGET */
@@ -74,9 +66,8 @@ export class LinkNumbering implements ShardTask {
     const { coarseMs, clients, replica } = this.#parts.server;
     if (coarseMs - this.#renewedMs >= limits.linkRenewalMs) {
       this.#renewedMs = coarseMs;
-      for (const link of clients.values())
-        if (link.out.linkSession > 0 && (this.#unlogged.delete(link) || link.isWaiting))
-          this.#renewals.set(link.out.linkSession, 1);
+      for (const { out, isWaiting } of clients.values())
+        if (out.linkSession > 0 && isWaiting) this.#renewals.set(out.linkSession, 1);
     }
     if (this.#renewals.size === 0) return;
     void call(replica, ["KVORUM", "LINK", "RENEW", ...[...this.#renewals].flat()]);

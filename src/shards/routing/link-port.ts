@@ -21,6 +21,7 @@ import {
   positionFrame,
   probeFrame,
   refusalType,
+  scriptIsReadOnly,
   unknownSlots,
 } from "./link-protocol.ts";
 import type { Acceptor } from "./pipe.ts";
@@ -80,6 +81,8 @@ class LinkPort implements Port, Routing {
   readonly #isRemote: boolean;
   /** Whether a command was refused with `memberUnfit`, and the sender has not acknowledged that yet. */
   #wasUnfit = false;
+  /** Whether the current number came with LINK READ. */
+  #expectsRead = false;
   /** The shard for which the link was opened. A learner leaves it when it founds a new one. */
   #shard = 0;
   /** The highest slot that the open transaction needs. With a command such as FLUSHALL, its keys do not show it. */
@@ -124,7 +127,6 @@ class LinkPort implements Port, Routing {
     if (sessionPrefix && connection.state.transaction === undefined && this.#isReadOnly)
       connection.sessionPrefix = undefined;
     const isAccepted = dispatch(connection, args);
-    if (sessionPrefix && isAccepted) this.#numbering.submitted(connection);
     connection.sessionPrefix =
       isAccepted && connection.state.transaction === undefined ? undefined : sessionPrefix;
     return isAccepted;
@@ -185,12 +187,24 @@ class LinkPort implements Port, Routing {
     // An unfit member also refuses queued commands and their EXEC, so that the whole transaction is sent again.
     this.#wasUnfit = this.#isUnfit();
     const isAnywhere = isQueued || place.isAnywhere;
-    const verdict = this.#wasUnfit ? memberUnfit : isAnywhere ? EXECUTE : this.#check(connection, place);
+    let verdict = this.#wasUnfit ? memberUnfit : isAnywhere ? EXECUTE : this.#check(connection, place);
     place.clear();
+    if (verdict === EXECUTE && !isQueued && command.script !== undefined)
+      verdict = this.#routeScript(command, args);
     if (typeof verdict === "string" && isRetryable(verdict) && !connection.isWaiting) this.#freezes = -1;
     if (verdict !== EXECUTE) return verdict;
     if (!isAnywhere) this.#assertOrder(place.max);
     return this.#guests.admit(connection, command, args);
+  }
+
+  /** Keeps a numbered `no-writes` script out of the log. The sender must know, because it has to delay later writes. */
+  #routeScript(command: Command, args: Arguments): RoutingVerdict {
+    const { connection } = this;
+    const { store } = this.#parts.server.replica;
+    if (connection.sessionPrefix === undefined || !store.isReadOnlyScript(command, args)) return EXECUTE;
+    if (command.script === "hash") return scriptIsReadOnly;
+    if (this.#expectsRead) connection.sessionPrefix = undefined;
+    return EXECUTE;
   }
 
   /** Asserts the two rules for a command that is about to be executed. `slot` is its highest. */
@@ -238,8 +252,10 @@ class LinkPort implements Port, Routing {
   }
 
   #control(connection: Connection, args: Arguments): boolean {
-    if (args.is(1, "next")) this.#numbering.number(connection, args);
-    else if (args.is(1, "forget")) this.#numbering.forget(connection, Number(args.text(2)));
+    if (args.is(1, "next") || args.is(1, "read")) {
+      this.#expectsRead = args.is(1, "read");
+      this.#numbering.number(connection, args);
+    } else if (args.is(1, "forget")) this.#numbering.forget(connection, Number(args.text(2)));
     else if (args.is(1, "session")) return this.#numbering.open(connection, args);
     else if (args.is(1, "seal")) {
       // LINK SLOTS follows, and the sender limits its reply to the slots that the lost link covered.

@@ -15,12 +15,13 @@ import type { ClientContext } from "../../server/context.ts";
  *     LINK SLOTS                replies with the shard's last slot or `unknownSlots`, after all earlier replies
  *     LINK SESSION ms           opens a session, and replies with its ID, or with 0 if the shard cannot
  *     LINK NEXT id number low   no reply; numbers the next command or transaction, as SESSION ID does
+ *     LINK READ id number low   like NEXT, but the FCALL that follows is not logged if its function has no-writes
  *     LINK FORGET low           no reply; drops the stored replies below this number
  *     LINK SEAL id number …     replies with the outcomes of the commands of a lost link
  *
  * Replies are RESP, with one more type for the refusal of a command's slots (`refusalType`). With PROBES, the
  * receiver may also send `probeFrame` and `positionFrame` while a command is blocked. It then replies to LINK OPEN
- * with a simple string that also has its process' run ID. Release 0.2.0 lacks all that, and the last four commands.
+ * with a simple string that also has its process' run ID. Release 0.2.0 lacks all that, and the last five commands.
  */
 export const linkCommand = "link";
 
@@ -40,6 +41,9 @@ export function isRetryable(refusal: string): boolean {
 
 /** The refusal by a member that cannot serve its shard at the moment. Like a freeze, it lasts until LINK RESUME. */
 export const memberUnfit: string = `${slotsMoving} at another member`;
+
+/** The refusal of a numbered EVALSHA whose script has `no-writes`. The sender then sends it as a read. */
+export const scriptIsReadOnly: string = `${slotsMoving} as a read`;
 
 /** Asks whether the client of the blocked command is still connected. No reply or refusal starts with `@`. */
 export const probeFrame: Buffer = Buffer.from("@\r\n");

@@ -26,15 +26,20 @@ export class LinkSession {
     this.validUntilMs = nowMs + (id > 0 ? limits.linkRenewalMs : reopenMs);
   }
 
-  /** Returns the next sequence number. Its parity tells all members the protocol of the reply. */
-  take(protocol: number, nowMs: number): number {
+  /** Called for a command that is logged, which resets the session's TTL. */
+  renewed(nowMs: number): void {
     this.validUntilMs = nowMs + limits.linkRenewalMs;
+  }
+
+  /** Returns the next sequence number. Its parity tells all members the protocol of the reply. */
+  take(protocol: number): number {
     return 2 * ++this.#count + (protocol % 2);
   }
 
-  /** Encodes LINK NEXT. It precedes every write, so it avoids the allocations of `encode`. */
-  nextRequest(sequence: number, low: number): Buffer {
-    return Buffer.from(`${nextHead}${bulk(this.id)}${bulk(sequence)}${bulk(low)}`, "latin1");
+  /** Encodes LINK NEXT or LINK READ. It precedes every write, so it avoids the allocations of `encode`. */
+  nextRequest(sequence: number, low: number, isRead: boolean): Buffer {
+    const head = isRead ? readHead : nextHead;
+    return Buffer.from(`${head}${bulk(this.id)}${bulk(sequence)}${bulk(low)}`, "latin1");
   }
 
   forgetRequest(): Buffer {
@@ -48,3 +53,4 @@ function bulk(word: string | number): string {
 }
 
 const nextHead: string = `*5\r\n${bulk(linkCommand)}${bulk("next")}`;
+const readHead: string = `*5\r\n${bulk(linkCommand)}${bulk("read")}`;

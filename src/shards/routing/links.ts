@@ -1,5 +1,7 @@
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
+import { newProgramCache } from "../../engine/scripts/programs.ts";
+import type { TextCache } from "../../engine/scripts/text-cache.ts";
 import type { ShardInfo, ShardMember } from "../../protocol/shard-map.ts";
 import { machineOf, memberIdOf } from "../control/reports.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
@@ -31,6 +33,8 @@ const spareLinksMax = 64;
 
 /** The pool of links to all shards. A client leases one per shard while it has outstanding commands there. */
 export class Links implements ShardTask {
+  /** The digests of the scripts that a shard has refused with `scriptIsReadOnly`. */
+  readonly readOnlyScripts: TextCache<true> = newProgramCache();
   readonly #parts: ShardParts;
   readonly #acceptLocal: Acceptor;
   readonly #shards = new Map<number, ShardLinks>();

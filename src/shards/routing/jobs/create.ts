@@ -1,4 +1,5 @@
 import { allocatePooled } from "../../../base/memory/allocations.ts";
+import { nameAt } from "../../../engine/scripts/programs.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
@@ -51,10 +52,10 @@ export function describe(job: Job, client: Connection, place: Placement): Job {
   const { db, tracker } = client.state;
   job.settings = settingsOf(client, db);
   const variant = asRead(command, args);
-  const hasNoWrites =
+  job.hasNoWrites =
     variant.isLogged && !isNumbered && client.server.replica.store.isReadOnlyScript(command, args);
-  job.callsReadOnlyFunction = hasNoWrites && command.script === "function";
-  const isLogged = hasNoWrites ? job.callsReadOnlyFunction : variant.isLogged;
+  const isLogged = job.hasNoWrites ? command.script === "function" : variant.isLogged;
+  if (isLogged && !isNumbered && command.script === "hash") job.digest = nameAt(args, 1);
   const readsKeys =
     variant.route === "read" &&
     command.script === undefined &&

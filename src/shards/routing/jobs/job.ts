@@ -38,8 +38,10 @@ export abstract class Job {
   canBeNumbered = false;
   /** Whether such an idempotent write may have been applied through a lost link. */
   isInDoubt = false;
-  /** Whether this write is expected to be a read. It is numbered, because the shard may have another version of the function. */
-  callsReadOnlyFunction = false;
+  /** Whether the script declares `no-writes`. A function still counts as a write, because the shard may have another version. */
+  hasNoWrites = false;
+  /** The digest of an EVALSHA that is assumed to write. */
+  digest: string | undefined;
   /** The RESP version of the reply. */
   protocol = 2;
   /** The slot of the command's keys; `anySlot` if there may be several. */
