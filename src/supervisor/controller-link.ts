@@ -10,6 +10,8 @@ import { silentLogger } from "../platform/logger.ts";
 import type { Dialer, DialledStream } from "../platform/net/net-connect.ts";
 import type { Platform } from "../platform/platform.ts";
 import { homeShard } from "../protocol/shard-map.ts";
+import { Passwords } from "../server/access/passwords.ts";
+import { accessDifference, type PortAccess } from "../server/access/port-access.ts";
 import { shifted } from "../settings/member-settings.ts";
 import type { Assignments, MachineReport } from "../shards/control/reports.ts";
 import { askShard, type ShardRequest } from "../shards/requests.ts";
@@ -23,6 +25,7 @@ export class ControllerLink {
   readonly #secrets: ClusterSecrets;
   readonly #platform: Platform;
   readonly #run: string;
+  #passwords: Passwords | undefined;
   /** The connections of the requests in progress. */
   readonly #connections = new Set<DialledStream>();
   /** The address that has answered the last report. */
@@ -80,6 +83,13 @@ export class ControllerLink {
     return assignments;
   }
 
+  /** Resolves with an access setting in which the member of shard 0 at `peer` differs from this machine, if any. */
+  async accessDifferenceAt(peer: string, cluster: string): Promise<string | undefined> {
+    const member = await this.#ask(peer, cluster, { to: homeShard, action: "access", fields: {} });
+    this.#passwords ??= new Passwords();
+    return accessDifference(member as PortAccess, this.#config.server, this.#tls?.info, this.#passwords);
+  }
+
   /** Ends the requests in progress. */
   close(): void {
     this.#isOpen = false;
@@ -114,7 +124,7 @@ export class ControllerLink {
   #ask(peer: string, cluster: string, request: ShardRequest): Promise<PeerReply> {
     const send = async (address: Address, question: PeerRequest): ReturnType<typeof ask> => {
       const reply = await this.#send(address, cluster, question);
-      if (request.to !== undefined && reply.answer.result !== undefined)
+      if (request.action === "report" && reply.answer.result !== undefined)
         this.#lastPeer = formatAddress(address);
       return reply;
     };

@@ -11,6 +11,7 @@ import { ControllerLink } from "./controller-link.ts";
 import { MachineFiles, type StoredMember } from "./machine-files.ts";
 import { MachineMembers, type MachineOptions } from "./machine-members.ts";
 import { hasMarker } from "./rejoin.ts";
+import { RelayTargets } from "./relay-targets.ts";
 
 /** The delay before a failed report is repeated: at first, and after `quietMs`. */
 const retryMs = 250;
@@ -43,6 +44,7 @@ export class MachineSupervisor {
   readonly #options: MachineOptions;
   readonly #files: MachineFiles;
   readonly #link: ControllerLink;
+  readonly #relayTargets: RelayTargets;
   /** By shard. An erasure that fails is repeated before each report. */
   readonly #erasures = new Map<number, Erasure>();
   /** The cluster ID in the data directories; "" if they have none. */
@@ -61,6 +63,7 @@ export class MachineSupervisor {
     this.#options = options;
     this.#files = new MachineFiles(options.platform.disk, options.config.data);
     this.#link = new ControllerLink(options.config, options.platform);
+    this.#relayTargets = new RelayTargets(options);
     this.members = new MachineMembers(options, () => {
       this.refresh();
       options.onChange?.();
@@ -162,9 +165,14 @@ export class MachineSupervisor {
 
   async #updateRelay(): Promise<void> {
     const { relay } = this.#options;
-    if (this.#relayTo === undefined || this.members.processes.has(homeShard)) await relay?.close();
+    if (relay === undefined) return;
+    if (this.#relayTo === undefined || this.members.processes.has(homeShard)) return relay.close();
+    const targets = await this.#relayTargets.select(this.#relayTo, (peer) =>
+      this.#link.accessDifferenceAt(peer, this.#cluster),
+    );
+    if (targets === undefined) await relay.close();
     // The operator may have given the port to another program.
-    else await relay?.open(this.#relayTo).catch(() => {});
+    else await relay.open(targets).catch(() => {});
   }
 
   get #mayBeExpelled(): boolean {

@@ -24,7 +24,10 @@ test("the only founder is retired and used again, and a missing voter is reporte
   const options = { environment: { ...environment, KVORUM_ETCD_LISTEN: `${host}:2379` } };
   cluster.startMachine("n2", 1, options);
   await cluster.until(() => existsSync(join(cluster.directoryOf("n2"), "machine.json")));
-  assert.match(await rebalance("--drain", "n1"), /n1 will stop serving at .*:7000.*2 members were moved/s);
+  assert.match(
+    await rebalance("--drain", "n1"),
+    /n1 will stop serving at .*:7000.*Open connections close.*2 members were moved/s,
+  );
   await cluster.machines.get("n1")!.sees(/n1 is retired/, "stderr");
   assert.equal(existsSync(join(cluster.directoryOf("n1"), "identity.json")), false);
   const removal = await runKvorum(["member", "remove", "n1", "-c", formatAddress(cluster.addressOf("n1"))], {
@@ -67,6 +70,10 @@ test("a script drains a machine for maintenance and uses it again, all at that m
   assert.equal((await rebalance("--drain", "n1", "--force")).stdout, "2 members were moved\n");
 
   await cluster.stopMachine("n1");
+  const secured = cluster.startMachine("n1", 2, { environment: { KVORUM_REQUIREPASS: "secret" } });
+  await secured.sees(/its requirepass differs.*n1 is retired/s, "stderr");
+  await assert.rejects(RawClient.connect(address.port, address.host), /ECONNREFUSED/);
+  assert.doesNotMatch((await cluster.stopMachine("n1")).stderr, /scrypt/);
   await cluster.startMachine("n1").sees(/n1 is retired/, "stderr");
   using client = await RawClient.connect(address.port, address.host);
   const value = "x".repeat(500_000);
@@ -74,11 +81,12 @@ test("a script drains a machine for maintenance and uses it again, all at that m
   const replies = await client.pipeline(Array.from({ length: 20 }, () => ["GET", "b"]));
   assert.ok(replies.every((reply) => String(reply) === value));
 
+  using other = await RawClient.connect(address.port, cluster.addressOf("n2").host);
   assert.equal((await rebalance()).stdout, "1 member was moved\n");
-  await cluster.until(() => !existsSync(join(cluster.directoryOf("n2"), "identity.json")));
+  assert.equal(await other.call("SET", "b", 1), "OK");
   assert.deepEqual(
-    (await cluster.list()).map(({ members }) => members.map(({ id }) => id)),
-    [["n1"], ["n2.1"]],
+    (await cluster.list()).map(({ members }) => members.map(({ id }) => id).sort()),
+    [["n1", "n2"], ["n2.1"]],
   );
 });
 

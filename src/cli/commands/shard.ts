@@ -157,7 +157,7 @@ function rebalance(options: Options): Promise<void> {
       if (machines.includes(id))
         await write(
           process.stderr,
-          `${id} will stop serving at ${address} when you stop or remove it: remove that address from your clients first\n`,
+          `${id} will stop serving at ${address}: remove that address from your clients. Open connections close during the drain. Until you stop or remove ${id}, kvorum start (but not kvorum cluster) passes new ones to a member with the same password and TLS settings\n`,
         );
     const ended = await followOperation(client, operation);
     if (ended.state === "done") await checkRebalanced(client, machines, voters);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
+import { afterMove } from "../control/placement.ts";
 import type { ShardParts } from "../parts.ts";
 import { checkMoveMemory, memoryProblems, splitOverrun } from "./memory.ts";
 
@@ -40,7 +41,8 @@ test("a split is undone if the data outgrows the memory during the copy", () => 
 });
 
 test("moves must fit together, and a full cache may move to a machine of the same size", async () => {
-  const parts = { directory: { ask: async () => ({ keptBytes: 176 * MiB }) } } as unknown as ShardParts;
+  let keptBytes = 176 * MiB;
+  const parts = { directory: { ask: async () => ({ keptBytes }) } } as unknown as ShardParts;
   const map = ["n1", "n1.1"].map((id, shard) => ({
     shard,
     members: [{ id, isVoter: true }],
@@ -66,4 +68,13 @@ test("moves must fit together, and a full cache may move to a machine of the sam
   assert.match(await problemsWith(800, [1, 0]), /^Each member on n2 would get a maxmemory of 200 MiB/);
   assert.match(await problemsWith(300, [1]), /^n2 has 300 MiB of memory/);
   assert.equal(await problemsWith(1024, [1, 0]), "");
+
+  keptBytes = 400 * MiB;
+  assert.equal(await problemsWith(1024, [1, 0]), "");
+  assert.match(await problemsWith(1000, [1, 0]), /n2/);
+  const halfway = afterMove(map, { shard: 1, from: "n1", to: "n2" });
+  const machines = { get: (id: string) => ({ id, peer: "", shards: 1, members: [], memory }) };
+  const last = [{ shard: 0, from: "n1", to: "n2" }];
+  assert.deepEqual(await checkMoveMemory(parts, machines, halfway, last, { drained: ["n1"] }), []);
+  assert.match((await checkMoveMemory(parts, machines, halfway, last)).join(), /^n2 has 1024 MiB/);
 });

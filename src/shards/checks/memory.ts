@@ -86,17 +86,21 @@ export async function checkMergeMemory(parts: ShardParts, machines: Machines, pa
   if (problems.length > 0) throw refusalOf("merge", problems);
 }
 
-/** Returns why a machine has no memory for a member that `moves` add to `map`; nothing if all of them fit. */
+/**
+ * Returns why a machine has no memory for a member that `moves` add to `map`; nothing if all of them fit. Shares are
+ * not checked once the rebalance is `running`, since each move changes them.
+ */
 export async function checkMoveMemory(
   parts: ShardParts,
   machines: Pick<Machines, "get">,
   map: readonly ShardInfo[],
   moves: readonly Move[],
-  { checksShares }: { readonly checksShares: boolean } = { checksShares: true },
+  running?: { readonly drained: readonly string[] },
 ): Promise<string[]> {
   if (moves.every(({ to }) => to === undefined)) return [];
   let shards = await measure(parts, undefined, map);
   const before = shards;
+  const bytesOf = (id: string): number => machines.get(id)?.memory?.bytes ?? Number.POSITIVE_INFINITY;
   for (const move of moves) {
     shards = afterMove(shards, move);
     const id = move.to ?? "";
@@ -105,17 +109,22 @@ export async function checkMoveMemory(
     const present = shards.filter((info) => hasMember(info, id));
     const shares = Math.max(memory.shares, present.length);
     const hasNoLargerShare = (other: string): boolean =>
-      (machines.get(other)?.memory?.bytes ?? Number.POSITIVE_INFINITY) / membersOn(before, other) <=
-      memory.bytes / shares;
+      bytesOf(other) / membersOn(before, other) <= memory.bytes / shares;
     // A shard that runs with such a share already loses nothing, even if it is a full cache.
     const after = before.filter(
       (info) =>
-        checksShares &&
+        running === undefined &&
         present.some(({ shard }) => shard === info.shard) &&
         !votersOf(info).some(hasNoLargerShare),
     );
+    // A machine that runs the same shards proves that they fit. One that is being drained has lost some of them.
+    const isProof = (other: string): boolean =>
+      bytesOf(other) <= memory.bytes &&
+      (running?.drained.includes(other) ||
+        before.every((info, at) => hasMember(info, other) || !hasMember(shards[at]!, id)));
+    const isProven = votersOf(before.find(({ shard }) => shard === move.shard)!).some(isProof);
     const problems = memoryProblems(id, memory, {
-      during: present.map(({ keptBytes }) => keptBytes),
+      during: isProven ? [] : present.map(({ keptBytes }) => keptBytes),
       after,
       shares,
     });

@@ -7,8 +7,7 @@ import type { MoveProgress, MoveRequest } from "./member-actions.ts";
 import { isErasable } from "./merge.ts";
 import { hasMember, votersMin, votersOf } from "./placement.ts";
 import { type Assignments, type Join, type MachineReport, type MemberReport, memberIdOf } from "./reports.ts";
-import { type ControlRecord, runningOf, type Substitute } from "./state.ts";
-import { without } from "./substitutes.ts";
+import { type ControlRecord, runningOf, type Vacated } from "./state.ts";
 
 const pollMs = 50;
 
@@ -56,15 +55,15 @@ export class Machines {
     return this.#record.read().retired?.filter((id) => !hasMember(this.#parts.own.info, id)) ?? [];
   }
 
-  get substitutes(): readonly Substitute[] {
-    return this.#record.read().substitutes ?? [];
+  get vacated(): readonly Vacated[] {
+    return this.#record.read().vacated ?? [];
   }
 
   /** Makes a machine's loss of shard 0 permanent. Resolves with whether a rebalance has removed its member already. */
   async release(id: string): Promise<boolean> {
     const state = this.#record.read();
-    if (!this.#hasSubstitute(id)) return this.retired.includes(id);
-    await this.#record.update(state, { substitutes: without(this.substitutes, id) });
+    if (!this.#isVacated(id)) return this.retired.includes(id);
+    await this.#record.update(state, { vacated: this.vacated.filter((one) => one.id !== id) });
     return !hasMember(this.#parts.own.info, id);
   }
 
@@ -168,7 +167,7 @@ export class Machines {
     const rejoins = await Promise.all(lost.map((info) => this.#rejoinOf(info, report.id)));
     const removed = await this.#removedOf(report);
     const planned = this.#plannedJoinOf(report.id);
-    const hasSubstitute = this.#hasSubstitute(report.id);
+    const isVacated = this.#isVacated(report.id);
     const others = own.info.members.filter(({ id, isVoter }) => isVoter && id !== report.id);
     const { canceled } = this.#record.read();
     return {
@@ -179,16 +178,16 @@ export class Machines {
       ),
       canceled: canceled.filter((ticket) => report.members.some(({ split }) => split === ticket)),
       removed,
-      isRetiring: this.#isRetiring(report.id) || hasSubstitute,
-      relayTo: hasSubstitute ? others.map(({ client }) => client) : undefined,
+      isRetiring: this.#isRetiring(report.id) || isVacated,
+      relayTo: isVacated ? others.map(({ client, peer }) => ({ client, peer })) : undefined,
       merged: this.#mergedShardsIn(report),
       merging: this.#merging,
       refusal: this.#refusal,
     };
   }
 
-  #hasSubstitute(machine: string): boolean {
-    return this.substitutes.some(({ from }) => from === machine);
+  #isVacated(machine: string): boolean {
+    return this.vacated.some(({ id }) => id === machine);
   }
 
   #isRetiring(machine: string): boolean {
@@ -205,7 +204,7 @@ export class Machines {
     const { directory } = this.#parts;
     const [isRetiring, planned] = [this.#isRetiring(id), this.#plannedJoinOf(id)];
     const removed = members.map(async ({ shard, split, incarnation }) => {
-      const isMoved = isRetiring || (shard === homeShard && this.#hasSubstitute(id));
+      const isMoved = isRetiring || (shard === homeShard && this.#isVacated(id));
       if (incarnation === undefined || split !== undefined || !(isMoved || planned?.shard === shard))
         return [];
       if (!directory.map.some((info) => info.shard === shard && !hasMember(info, id))) return [];

@@ -2,6 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { rulesAt } from "../../engine/version.ts";
 import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
 import type { Administration } from "../../replica/contract.ts";
+import { accessDescriber } from "../../server/access/port-access.ts";
 import type { ShardParts } from "../parts.ts";
 
 /** The result of the action "move-member". */
@@ -29,6 +30,7 @@ export function addMemberActions(parts: ShardParts): void {
   requests.onAction("home", () => ({
     seeds: directory.map.find(({ shard }) => shard === homeShard)?.members.map(({ peer }) => peer) ?? [],
   }));
+  requests.onAction("access", accessDescriber(parts.server));
   requests.onLeaderAction("members", () => ({ members: own.info.members }));
   requests.onLeaderAction("tombstones", () => ({
     merged: own.state.ownership.merged,

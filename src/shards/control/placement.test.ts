@@ -160,19 +160,17 @@ test("shards that have grown from one voter to three shrink only on request", ()
 });
 
 test("a drained machine gets shard 0 back in a plain rebalance, and nothing in a drain", () => {
-  const substitutes = [
-    { from: "a", to: "d", returns: true },
-    { from: "d", to: "e", returns: true },
-  ];
+  const vacated = [..."ad"].map((id) => ({ id, wasVoter: true }));
   const machines = {
     intendedVoters: 3,
     available: [..."bce"],
     retired: [..."ad"],
-    substitutes,
+    vacated,
     get: () => ({ members: [] }),
   } as unknown as Machines;
   const plan = planRebalance(mapOf("bce"), machines, { drained: [] }, ["a"]);
-  assert.deepEqual([plan.moves, plan.retired], [[{ shard: 0, to: "a", from: "e" }], ["d"]]);
+  assert.deepEqual([plan.moves, plan.retired], [[{ shard: 0, to: "a" }], ["d"]]);
+  assert.equal(rebalanced("bcea", "abcef", "e"), "bca");
   assert.throws(
     () => planRebalance(mapOf("bce"), machines, { drained: ["b"] }),
     /rebalance to use a, d again/,

@@ -8,8 +8,7 @@ import {
   type Tombstones,
 } from "../../protocol/shard-map.ts";
 import { machineOf, memberIdOf } from "./reports.ts";
-import type { Move, Substitute } from "./state.ts";
-import { returnMove, withCompletedMove } from "./substitutes.ts";
+import type { Move, Vacated } from "./state.ts";
 
 type ShardMap = readonly ShardInfo[];
 
@@ -100,14 +99,14 @@ export function nextShardNumber(map: ShardMap, lastShard: number, merged: Tombst
 
 /**
  * Returns the next step of a rebalance; undefined if none is left. A member of shard 0 moves only off a drained
- * machine (last) and back, because clients are configured with its ports. Throws KvorumError if a machine cannot be drained.
+ * machine (last), because clients are configured with its ports. Throws KvorumError if a machine cannot be drained.
  */
 export function nextMove(
   map: ShardMap,
   available: readonly string[],
   drained: readonly string[],
   intendedVoters: number,
-  substitutes: readonly Substitute[] = [],
+  vacated: readonly Vacated[] = [],
 ): Move | undefined {
   const machines = available
     .filter((machine) => !drained.includes(machine))
@@ -120,7 +119,7 @@ export function nextMove(
     if (from === undefined) continue;
     const voters = votersOf(info);
     const others = voters.filter((machine) => machine !== from).length;
-    // A learner needs no replacement, and neither does the extra voter that a canceled move has left.
+    // A learner needs no replacement, and neither does the extra voter of a canceled move or a returned machine.
     if (others === intendedVoters || others === voters.length) return { shard: info.shard, from };
     const to = machines.find((machine) => !hasMember(info, machine));
     if (to !== undefined || others >= Math.min(votersMin, intendedVoters))
@@ -138,10 +137,9 @@ export function nextMove(
     if (length < wanted && free.length > 0) return { shard: info.shard, to: free[0]! };
   }
   const home = map.find(({ shard }) => shard === homeShard)!;
-  for (const machine of drained.length === 0 ? machines : []) {
-    const move = hasMember(home, machine) ? undefined : returnMove(substitutes, home, machine);
-    if (move !== undefined) return move;
-  }
+  // The replacement keeps its voter, since it may have clients by now. The next drain removes the extra one.
+  for (const { id, wasVoter } of drained.length === 0 ? vacated : [])
+    if (wasVoter && machines.includes(id) && !hasMember(home, id)) return { shard: homeShard, to: id };
   for (const to of machines)
     for (const from of machines.toReversed()) {
       if (membersOn(map, from) - membersOn(map, to) < 2) break;
@@ -157,15 +155,14 @@ export function allMoves(
   available: readonly string[],
   drained: readonly string[],
   intendedVoters: number,
-  substitutes: readonly Substitute[] = [],
+  vacated: readonly Vacated[] = [],
 ): Move[] {
   const moves: Move[] = [];
-  for (let map = start, remaining = substitutes; ; ) {
-    const move = nextMove(map, available, drained, intendedVoters, remaining);
+  for (let map = start; ; ) {
+    const move = nextMove(map, available, drained, intendedVoters, vacated);
     if (move === undefined) return moves;
     moves.push(move);
     map = afterMove(map, move);
-    remaining = withCompletedMove(remaining, move);
   }
 }
 

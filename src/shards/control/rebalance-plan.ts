@@ -48,7 +48,7 @@ export function planRebalance(
       retired,
       voters,
       targets: available,
-      moves: allMoves(map, available, drained, voters, machines.substitutes),
+      moves: allMoves(map, available, drained, voters, machines.vacated),
     };
   } catch (error) {
     if (skipped.length === 0) throw error;

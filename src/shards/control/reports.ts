@@ -1,4 +1,4 @@
-import { homeShard } from "../../protocol/shard-map.ts";
+import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
 
 /** What a supervisor tells the controller: the fields of the action "report". */
 export type MachineReport = {
@@ -49,10 +49,10 @@ export type Assignments = {
   readonly canceled: readonly number[];
   /** The incarnations in the report that are to be erased, because their shards have committed their removal. */
   readonly removed?: readonly string[];
-  /** Whether the machine is being drained or has been, or a rebalance moves its member of shard 0. */
+  /** Whether the machine is being drained or has been. */
   readonly isRetiring?: boolean;
-  /** The client addresses to which the machine passes its clients while it has no member of shard 0. */
-  readonly relayTo?: readonly string[] | undefined;
+  /** The members to which the machine passes its clients while it has no member of shard 0. */
+  readonly relayTo?: readonly RelayTarget[] | undefined;
   /** The shards in the report that were merged into others. Their directories are no longer needed. */
   readonly merged?: readonly number[];
   /** The source and the target of the running merge. */
@@ -60,6 +60,8 @@ export type Assignments = {
   /** Why the cluster does not add the shards that the `shards` setting asks for; absent unless it has refused. */
   readonly refusal?: string | undefined;
 };
+
+export type RelayTarget = Pick<ShardMember, "client" | "peer">;
 
 /** How a new member joins its shard. */
 export interface Join {

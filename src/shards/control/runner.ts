@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { homeShard } from "../../protocol/shard-map.ts";
+import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
 import { checkMoveMemory } from "../checks/memory.ts";
 import type { ShardParts } from "../parts.ts";
@@ -7,7 +7,7 @@ import type { SplitPlan, SplitProgress } from "../split-parent.ts";
 import type { Machines } from "./machines.ts";
 import type { MoveProgress, MoveRequest } from "./member-actions.ts";
 import { stepMerge } from "./merge.ts";
-import { hasMember, nextMove, votersAfterRebalance } from "./placement.ts";
+import { hasMember, nextMove, votersAfterRebalance, votersOf } from "./placement.ts";
 import { memberIdOf } from "./reports.ts";
 import type {
   ControlRecord,
@@ -17,8 +17,8 @@ import type {
   Operation,
   RebalanceOperation,
   SplitOperation,
+  Vacated,
 } from "./state.ts";
-import { withCompletedMove, withPlannedMove } from "./substitutes.ts";
 
 type Progress = Pick<ShardOperation, "phase" | "percent" | "error">;
 
@@ -193,12 +193,12 @@ export class OperationRunner {
       const emptied = operation.drained.filter(
         (id) => phase === "moved" && shard === homeShard && id === from,
       );
-      const substitutes =
-        phase === "moved" ? withCompletedMove(state.substitutes ?? [], move) : state.substitutes;
+      const holder = phase === "moved" ? to : from;
+      const vacated = state.vacated?.filter(({ id }) => shard !== homeShard || id !== holder);
       return this.#record.update(state, {
         operation: next,
         undone,
-        substitutes,
+        vacated,
         retired: withRetired(state, emptied),
       });
     }
@@ -216,10 +216,10 @@ export class OperationRunner {
       directory.map.map(async (info) => ({ ...info, ...(await directory.ask(info.shard, "members")) })),
     );
     const { drained } = operation;
-    const { available, intendedVoters, substitutes } = this.#machines;
+    const { available, intendedVoters, vacated } = this.#machines;
     let move: Move | undefined;
     try {
-      move = nextMove(map, available, drained, intendedVoters, substitutes);
+      move = nextMove(map, available, drained, intendedVoters, vacated);
     } catch (error) {
       return this.#finish(state, { ...operation, state: "failed", error: (error as Error).message });
     }
@@ -233,9 +233,9 @@ export class OperationRunner {
         { voters, retired: withRetired(state, drained) },
       );
     }
-    // The data or the machines may have changed. Shares are checked only at the start, since each move changes them.
+    // The data or the machines may have changed.
     const [error] = operation.isChecked
-      ? await checkMoveMemory(this.#parts, this.#machines, map, [move], { checksShares: false })
+      ? await checkMoveMemory(this.#parts, this.#machines, map, [move], operation)
       : [];
     if (error !== undefined) return this.#finish(state, { ...operation, state: "failed", error });
     const home = map.find(({ shard }) => shard === homeShard)!;
@@ -243,7 +243,7 @@ export class OperationRunner {
     await this.#record.update(state, {
       operation: { ...operation, move },
       undone,
-      substitutes: withPlannedMove(substitutes, home, move, drained),
+      vacated: move.shard === homeShard && move.from ? withVacated(state, move.from, home) : vacated,
     });
   }
 
@@ -291,6 +291,11 @@ export class OperationRunner {
 
 function withRetired({ retired = [] }: ControlState, machines: readonly string[]): string[] {
   return [...new Set([...retired, ...machines])].slice(-retiredKept);
+}
+
+function withVacated({ vacated = [] }: ControlState, id: string, home: ShardInfo): Vacated[] {
+  const others = vacated.filter((one) => one.id !== id);
+  return [...others, { id, wasVoter: votersOf(home).includes(id) }].slice(-retiredKept);
 }
 
 function keyOf(operation: Operation): string {

@@ -16,7 +16,7 @@ export interface ControlState {
   readonly declinedShards?: number | undefined;
   /** The machines that were drained. They get no members until a rebalance without a drain finds them running. */
   readonly retired?: readonly string[] | undefined;
-  readonly substitutes?: readonly Substitute[] | undefined;
+  readonly vacated?: readonly Vacated[] | undefined;
   /** The number of voters that each shard should have at least; absent before the first operation. */
   readonly voters?: number | undefined;
   /** The highest number of shards, existing or configured, that a merge has reduced. `shards` must exceed it to add any. */
@@ -25,12 +25,11 @@ export interface ControlState {
   readonly operation?: Operation | undefined;
 }
 
-/** A planned or completed move of shard 0 off the machine `from`, whose address clients may be configured with. */
-export interface Substitute {
-  readonly from: string;
-  readonly to?: string | undefined;
-  /** Whether `from` gets the voter back when a rebalance uses it again. */
-  readonly returns: boolean;
+/** A machine whose member of shard 0 a drain is moving or has moved. Clients may be configured with its address. */
+export interface Vacated {
+  readonly id: string;
+  /** If set, the machine gets a voter of shard 0 when a rebalance uses it again. */
+  readonly wasVoter: boolean;
 }
 
 export type Operation = SplitOperation | MergeOperation | RebalanceOperation;
@@ -154,7 +153,7 @@ export class ControlRecord {
 function afterRestore(stored: ControlState, last: Operation): ControlState {
   const error = "the cluster was restored from a backup during the operation";
   const operation: Operation = last.state === "running" ? { ...last, state: "failed", error } : last;
-  return { ...stored, operation, retired: undefined, substitutes: undefined };
+  return { ...stored, operation, retired: undefined, vacated: undefined };
 }
 
 /** Returns the operation in progress, if there is one. */
