@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import type { MergeInfo, ShardDetails, Sharding, SplitInfo } from "../../src/http/api.ts";
+import type { MergeInfo, RebalanceInfo, ShardDetails, Sharding, SplitInfo } from "../../src/http/api.ts";
 import { baseOf, cluster } from "../cluster/cluster.ts";
 import { bytes, count, number } from "../parts/format.ts";
 import { useSignal } from "../parts/signal.ts";
@@ -10,9 +10,9 @@ type ShardMember = ShardDetails["members"][number];
 
 const slotCount = 16_384;
 
-/** Shows which shard owns which slots, the size, load and members of each, and a split or merge in progress. */
+/** Shows which shard owns which slots, the size, load and members of each, and the operation in progress. */
 export function Shards({ sharding }: { readonly sharding: Sharding }) {
-  const { own, shards, split, merge } = sharding;
+  const { own, shards, split, merge, rebalance } = sharding;
   const total = (read: (shard: ShardDetails) => number): number =>
     shards.reduce((sum, shard) => sum + read(shard), 0);
   return (
@@ -38,6 +38,14 @@ export function Shards({ sharding }: { readonly sharding: Sharding }) {
       {merge && (
         <Progress kind="merge" info={merge}>
           <strong>Merging shard {merge.shard}.</strong> Its slots move to shard {merge.into}.
+        </Progress>
+      )}
+      {rebalance && (
+        <Progress kind="rebalance" info={rebalance}>
+          <strong>
+            {rebalance.drained.length > 0 ? `Draining ${rebalance.drained.join(", ")}.` : "Rebalancing."}
+          </strong>{" "}
+          {count(rebalance.moves, "member")} moved so far.
         </Progress>
       )}
       <Table
@@ -113,9 +121,16 @@ const phases = {
   canceling: "Canceling",
 } as const;
 
+const movePhases = {
+  ...phases,
+  joining: "Starting the new member",
+  switching: "Switching the members",
+  removing: "Removing the old member",
+} as const;
+
 interface ProgressProps {
-  readonly kind: "split" | "merge";
-  readonly info: SplitInfo | MergeInfo;
+  readonly kind: "split" | "merge" | "rebalance";
+  readonly info: SplitInfo | MergeInfo | RebalanceInfo;
   readonly children: ComponentChildren;
 }
 
@@ -125,7 +140,7 @@ function Progress({ kind, info: { phase, percent, obstacle }, children }: Progre
       <p>{children}</p>
       <progress max={100} value={percent} aria-label={`Progress of the ${kind}`} />
       <p class="remark">
-        {phases[phase]}: {percent} %
+        {(kind === "rebalance" ? movePhases : phases)[phase]}: {percent} %
       </p>
       {obstacle !== "" && <p class="notice">{obstacle}</p>}
     </div>

@@ -31,7 +31,7 @@ export function exitCodeOf(error: unknown): number {
 }
 
 /**
- * Formats an error for the user: one line, or one per configuration problem. `verbose` adds the stack trace.
+ * Formats an error for the user: one line, or one per listed problem. `verbose` adds the stack trace.
  */
 export function describe(error: unknown, verbose: boolean): string {
   const lines = linesOf(error);
@@ -46,7 +46,7 @@ function linesOf(error: unknown): string[] {
     return [title, ...error.problems.map((problem) => `  ${problem}`)];
   }
   if (error instanceof KvorumError || error instanceof ConnectionError || error instanceof UsageError) {
-    return [`kvorum: ${oneLine(error.message)}`];
+    return `kvorum: ${error.message}`.split(/\n(?= {2}- )/).map(oneLine);
   }
   if (error instanceof KvClientError) {
     const caveat = error.applied === "maybe" ? "; it may have been executed" : "";

@@ -56,6 +56,7 @@ export interface Sharding {
   readonly shards: readonly ShardDetails[];
   readonly split?: SplitInfo;
   readonly merge?: MergeInfo;
+  readonly rebalance?: RebalanceInfo;
 }
 
 export interface ShardDetails {
@@ -87,6 +88,15 @@ export interface SplitInfo {
   readonly percent: number;
   /** What the split is waiting for. Empty if it is making progress. */
   readonly obstacle: string;
+}
+
+/** A rebalance or drain in progress. `percent` covers all of its moves, and `phase` describes the current one. */
+export interface RebalanceInfo extends Pick<SplitInfo, "percent" | "obstacle"> {
+  /** The machines that are being drained. */
+  readonly drained: readonly string[];
+  /** The number of completed moves. */
+  readonly moves: number;
+  readonly phase: SplitInfo["phase"] | "removing";
 }
 
 /** A merge in progress, which moves all slots of `shard` to its lower neighbor `into`. */

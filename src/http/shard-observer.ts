@@ -1,10 +1,10 @@
 import { decodeAbout } from "../peers/about.ts";
-import { homeShard } from "../protocol/shard-map.ts";
+import { dataSizeOf, homeShard } from "../protocol/shard-map.ts";
 import type { ShardOperation } from "../protocol/shard-operation.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Sharding } from "./api.ts";
 
-type Running = Pick<Sharding, "split" | "merge">;
+type Running = Pick<Sharding, "split" | "merge" | "rebalance">;
 
 /** The other shards are asked for their state at most this often, and only while a dashboard is polling. */
 const refreshMs = 900;
@@ -33,22 +33,26 @@ export class ShardObserver {
   }
 
   /**
-   * Returns the last known state, or undefined if there is one shard. Requests a newer one in the
+   * Returns the last known state, or undefined if there is one shard and no operation. Requests a newer one in the
    * background, so that an unreachable shard cannot delay the response.
    */
   current(): Sharding | undefined {
     const { shards, replica, settings } = this.#server;
     const { isSharded, ownership } = replica.store.shard;
-    if (shards === undefined || !(isSharded || isSplitting(this.#server))) {
+    const hasShards = isSharded || isSplitting(this.#server);
+    // A single shard can be rebalanced too. The controller's record exists from the first operation on.
+    if (shards === undefined || !(hasShards || replica.store.shard.record("control") !== "")) {
       this.#running = {};
       return undefined;
     }
     void this.#refresh();
+    if (!hasShards && this.#running.rebalance === undefined) return undefined;
     return {
       own: ownership.shard,
       isForwarding: settings.redirect !== "moved",
       shards: shards.map.map((info) => ({
         ...info,
+        bytes: dataSizeOf(info),
         commandsPerSecond: this.#loads.get(info.shard) ?? info.commandsPerSecond,
       })),
       ...this.#running,
@@ -72,10 +76,14 @@ export class ShardObserver {
   }
 }
 
-/** Returns the running split or merge in the reply to the action "operation". */
+/** Returns the running operation in the reply to the action "operation". */
 function runningOf({ operation }: { readonly operation?: ShardOperation }): Running {
   if (operation?.state !== "running" || operation.phase === "") return {};
   const { kind, shard, newShard, first, phase, percent, error: obstacle } = operation;
+  if (kind === "rebalance") {
+    const drained = operation.drained ? operation.drained.split(",") : [];
+    return { rebalance: { drained, moves: operation.moves, phase, percent, obstacle } };
+  }
   if (kind === "split" && phase !== "removing")
     return { split: { parent: shard, shard: newShard, first, phase, percent, obstacle } };
   if (kind === "merge" && phase !== "joining")

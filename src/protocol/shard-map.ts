@@ -34,12 +34,19 @@ export interface ShardInfo extends ShardLocation {
   readonly leader: string;
   /** The number of keys in all databases. */
   readonly keys: number;
-  /** The memory of the data. */
+  /** The memory that is allocated for the data, including free space. It differs between members. */
   readonly bytes: number;
+  /** The size of the keys and values; absent in release 0.2.0. */
+  readonly usedBytes?: number;
   /** The commands per second at the member that reported. */
   readonly commandsPerSecond: number;
   /** False if no member answered the last request. The other fields are then the last known values. */
   readonly isReachable: boolean;
+}
+
+/** Returns the size by which shards are listed and compared. */
+export function dataSizeOf({ usedBytes, bytes }: ShardInfo): number {
+  return usedBytes ?? bytes;
 }
 
 /** For each shard that was merged, the shard that took its slots. The number of a merged shard is never reused. */

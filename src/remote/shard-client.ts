@@ -22,15 +22,17 @@ export interface ListedShard {
   }[];
 }
 
-/** The timeout for one command. It exceeds that of a request between members. */
-const callMs = 15_000;
+/** The default timeout for one command. It exceeds that of a request between members. */
+const defaultCallMs = 15_000;
 
 /** Sends SHARD commands. It never repeats one, and connects again after a connection is lost. */
 export class ShardClient {
+  readonly #callMs: number;
   #target: Target;
   #connection: Promise<ServerConnection> | undefined;
 
-  constructor(target: Target) {
+  constructor(target: Target, callMs: number = defaultCallMs) {
+    this.#callMs = callMs;
     this.#target = target;
   }
 
@@ -40,6 +42,11 @@ export class ShardClient {
       return { ...fields, isReachable: reachable === 1, members: (members as Reply[]).map(fieldsOf) };
     });
     return shards as unknown as ListedShard[];
+  }
+
+  /** Returns the machines that are up and not retired; none if the server or the leader cannot tell. */
+  async machines(): Promise<string[]> {
+    return ((await this.#call(["LIST", "MACHINES"]).catch(() => [])) as Reply[]).map(String);
   }
 
   /** Returns the running operation, or else the last one; undefined if there has been none. */
@@ -86,7 +93,7 @@ export class ShardClient {
 
   /** Rejects with KvorumError for an error reply, and with the client's error if there is no reply. */
   async #call(words: readonly string[]): Promise<Reply> {
-    this.#connection ??= dial(this.#target, { callMs });
+    this.#connection ??= dial(this.#target, { callMs: this.#callMs });
     const reply = await this.#connection
       .then((connection) => connection.call(["SHARD", ...words]))
       .catch((error: unknown) => {

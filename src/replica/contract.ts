@@ -402,6 +402,8 @@ export interface Store {
   readonly residentBytes: number;
   /** The part of `residentBytes` that is free for new records. */
   readonly gapBytes: number;
+  /** The part of `residentBytes` that holds keys and values. */
+  readonly keyValueBytes: number;
   /** The database that the etcd API serves. */
   readonly etcdDatabase: number;
   /** The memory of that database's keys, the part of it that is free for new keys, and the memory of its history. */

@@ -81,6 +81,10 @@ export class EngineStore implements Store {
     return this.#engine.gapBytes;
   }
 
+  get keyValueBytes(): number {
+    return this.#engine.keyspaces.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
+  }
+
   get etcdDatabase(): number {
     return this.#engine.etcdDatabase;
   }

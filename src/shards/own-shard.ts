@@ -70,12 +70,14 @@ export class OwnShard {
     const { store, status } = replica;
     const { shard, first, last, ticket } = this.state.ownership;
     const leader = status === undefined ? this.id : (status.leaderId ?? "");
+    const foreignBytes = foreignSizeOf(replica).bytes;
     return {
       ...{ shard, first, last, ticket, leader },
       keys: ownKeyCount(replica),
       members: this.#members().sort((a, b) => Number(b.id === leader) - Number(a.id === leader)),
       term: status?.term ?? 0,
-      bytes: store.residentBytes - foreignSizeOf(replica).bytes,
+      bytes: store.residentBytes - foreignBytes,
+      usedBytes: store.keyValueBytes - foreignBytes,
       commandsPerSecond: Math.round(stats.commandRate.perSecond),
       isReachable: true,
     };

@@ -118,7 +118,7 @@ test("a split or rebalance that cannot start its member fails cleanly, and can b
   await cluster.untilServing(1);
   assert.equal((await cluster.control("STATUS"))?.state, "canceled");
   await cluster.until(() => !hasData(cluster, "n1", 1));
-  assert.match((await cluster.run("shard", "cancel")).stderr, /no split or rebalance is in progress/);
+  assert.match((await cluster.run("shard", "cancel")).stderr, /no split, merge or rebalance is in progress/);
 
   assert.equal(await cluster.split(), 1);
   // Without the marker, no later cancellation of the ticket can erase the shard.

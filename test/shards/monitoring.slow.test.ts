@@ -52,9 +52,18 @@ test("status and the metrics cover all shards, and ignore the learners of a spli
   assert.equal(health.severity, "critical");
   assert.deepEqual(
     health.problems.map(({ headline }: { headline: string }) => headline),
-    ["Shard 0: n1: shard 1 is unreachable", "Shard 1: No member answers"],
+    ["Shard 1: No member answers"],
   );
   assert.match(shards[1].problem, /nothing listens/);
+});
+
+test("the size of a shard leaves out the memory of deleted keys", async () => {
+  await using cluster = await startShards();
+  const keys = keysInSlots(8_192, 16_383, 100);
+  for (const key of keys) await callOwner(cluster, "SET", key, "x".repeat(1_000));
+  for (const key of keys.slice(10)) await callOwner(cluster, "DEL", key);
+  const { shards } = JSON.parse(outputOf(await runAt(cluster, "n1", "shard", "list", "--json")));
+  assert.ok(shards[1].bytes >= 10_000 && shards[1].bytes < 13_000, `${shards[1].bytes} bytes`);
 });
 
 test("the load of a shard includes the commands at its followers", async () => {
@@ -71,7 +80,7 @@ test("the load of a shard includes the commands at its followers", async () => {
   }, 20);
 });
 
-test("the dashboard shows all shards, a split, a merge and the keys", { skip: program.skip }, async () => {
+test("the dashboard shows all shards, their operations and the keys", { skip: program.skip }, async () => {
   await using cluster = await startShards();
   const keys = [...keysInSlots(0, 8_191, 2), ...keysInSlots(8_192, 16_383, 3)];
   for (const key of keys) await callOwner(cluster, "SET", key, `value of ${key}`);
@@ -102,6 +111,15 @@ test("the dashboard shows all shards, a split, a merge and the keys", { skip: pr
   const { replica } = cluster.nodes.get("n1")!;
   await call(replica, ["KVORUM", "SHARD", "RECORD", "control", replica.store.shard.record("control"), merge]);
   await page.getByText("Merging shard 2. Its slots move to shard 1.").waitFor();
+  const move = { shard: 1, from: "n1", to: "n2" };
+  const drain = JSON.stringify({
+    canceled: [],
+    operation: { ...operation, id: 3, kind: "rebalance", drained: ["n1"], moves: 0, move },
+  });
+  await call(replica, ["KVORUM", "SHARD", "RECORD", "control", replica.store.shard.record("control"), drain]);
+  await page.getByText("Draining n1. 0 members moved so far.").waitFor();
+  const note = /A drain of n1 is in progress \(0 %\)\. Moving a member of shard 1 from n1 to n2/;
+  await until(async () => note.test(outputOf(await runAt(cluster, "n1", "status"))), 20);
 
   await page.getByRole("link", { name: "Keys", exact: true }).click();
   for (const key of keys) await page.getByText(key, { exact: true }).waitFor();

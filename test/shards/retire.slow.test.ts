@@ -24,6 +24,8 @@ test("the only founder is retired and used again, and a missing voter is reporte
   const options = { environment: { ...environment, KVORUM_ETCD_LISTEN: `${host}:2379` } };
   cluster.startMachine("n2", 1, options);
   await cluster.until(() => existsSync(join(cluster.directoryOf("n2"), "machine.json")));
+  await untilStatus(/Machines without members: n2\./);
+  assert.match((await cluster.run("shard", "list")).stdout, /Machines without members: n2\./);
   assert.match(
     await rebalance("--drain", "n1"),
     /n1 will stop serving at .*:7000.*Open connections close.*2 members were moved/s,
@@ -55,6 +57,7 @@ test("the only founder is retired and used again, and a missing voter is reporte
   await untilStatus(/WARNING .*shard 0 has only 1 of 2 voters/);
   assert.match(await rebalance(), /1 member was moved/);
   await untilStatus(/All 2 shards are healthy/);
+  assert.match(await rebalance(), /no member needs to be moved \(available machines: n1, n2\)/);
 });
 
 test("a script drains a machine for maintenance and uses it again, all at that machine's address", async () => {
@@ -91,7 +94,7 @@ test("a script drains a machine for maintenance and uses it again, all at that m
 });
 
 test(
-  "a drain that a leader of 0.2.0 cannot complete is an error",
+  "a drain that a leader of 0.2.0 cannot complete, or a split that it cannot check, is an error",
   requireRelease(thirdRelease, "the other tests drain with this release"),
   async () => {
     await using cluster = new ShardedProcesses({ machines: 1 });
@@ -112,5 +115,7 @@ test(
         String(await client.call("SHARD", "REBALANCE", ...words)),
         /the leader runs an older release/,
       );
+    assert.match(String(await client.call("SHARD", "SPLIT")), /older release.*upgrade.*--force/);
+    assert.doesNotMatch(String(await client.call("SHARD", "SPLIT", "FORCE")), /older release/);
   },
 );

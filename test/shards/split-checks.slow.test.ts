@@ -28,7 +28,10 @@ test("a split is refused for what clients of any member have used, unless it is 
   const lease = String(await client.call("LEASE", "GRANT", 600_000));
   await client.call("LOCK", "TRY", "job", lease);
   await client.call("CHANGES", "PREFIX", "a", "TIMEOUT", 1);
-  await assert.rejects(cluster.control("SPLIT", "FORCE"), /refused:\s+- database 0 has keys with leases/);
+  await assert.rejects(
+    cluster.control("SPLIT", "FORCE"),
+    /refused:\s+- database 0 has keys with leases.*such as "job/,
+  );
   await client.call("LEASE", "REVOKE", lease);
   for (const flags of [["--dry-run"], []]) {
     const { code, stdout, stderr } = await cluster.run("shard", "split", ...flags);
@@ -40,6 +43,7 @@ test("a split is refused for what clients of any member have used, unless it is 
       /LOCK TRY/,
       /history for watches/,
       /--force/,
+      /^ {2}- Recent commands/m,
     ])
       assert.match(stdout + stderr, part);
     assert.doesNotMatch(stdout + stderr, /MGET/);

@@ -74,5 +74,7 @@ test(
       await cluster.until(() => machine.stderr.split(upgraded).length > 2);
     await whileBlocked(addresses, producer, () => load.check());
     assert.doesNotMatch(String(await producer.call("CLUSTER", "NODES")), /:1255\d@/, "the ports are kept");
+    for (const machine of cluster.machines.values())
+      await cluster.until(() => machine.stderr.includes("set cluster-client-listen"));
   },
 );

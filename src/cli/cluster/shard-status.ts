@@ -38,14 +38,14 @@ export function shardsJson(shards: readonly ShardStatus[]): object {
     shards: shards.map((one) => {
       const { shard, first, last } = one;
       const details = "status" in one ? { ...one.status, sharding: undefined } : { problem: one.problem };
-      return { shard, first, last, ...details, health: healthFrom(problemsOf(one)) };
+      return { shard, first, last, ...details, health: healthFrom(problemsOf(one, shards)) };
     }),
     health: healthOfShards(shards),
   };
 }
 
-/** Formats the status of a sharded cluster: a table for each shard, then the problems of all. */
-export function shardsText(shards: readonly ShardStatus[], colors: Colors): string {
+/** Formats the status of a sharded cluster: a table for each shard, the notes, then the problems of all. */
+export function shardsText(shards: readonly ShardStatus[], notes: readonly string[], colors: Colors): string {
   const tables = shards.map((one) => {
     const title = colors.bold(`Shard ${one.shard}, slots ${one.first}-${one.last}`);
     return `${title}\n${"status" in one ? tableText(one.status, colors) : colors.red(one.problem)}\n`;
@@ -53,19 +53,27 @@ export function shardsText(shards: readonly ShardStatus[], colors: Colors): stri
   const health = healthOfShards(shards);
   const summary =
     health.severity === "ok" ? [`All ${shards.length} shards are healthy.`] : problemLines(health, colors);
-  return `${[...tables, ...summary].join("\n")}\n`;
+  return `${[...tables, ...notes, ...summary].join("\n")}\n`;
 }
 
 function healthOfShards(shards: readonly ShardStatus[]): Health {
   return healthFrom(
     shards.flatMap((one) =>
-      problemsOf(one).map((problem) => ({ ...problem, headline: `Shard ${one.shard}: ${problem.headline}` })),
+      problemsOf(one, shards).map((problem) => ({
+        ...problem,
+        headline: `Shard ${one.shard}: ${problem.headline}`,
+      })),
     ),
   );
 }
 
-function problemsOf(one: ShardStatus): readonly Problem[] {
-  if ("status" in one) return healthOf(one.status).problems;
+function problemsOf(one: ShardStatus, all: readonly ShardStatus[]): readonly Problem[] {
+  // Every leader has an alarm for an unreachable shard, which is redundant if that shard is listed as down.
+  const isDown = (shard: string): boolean =>
+    all.some((other) => other.shard === Number(shard) && "problem" in other);
+  const isRedundant = ({ headline }: Problem): boolean =>
+    /: shards? ([\d, ]+) (?:is|are) unreachable$/.exec(headline)?.[1]?.split(", ").every(isDown) === true;
+  if ("status" in one) return healthOf(one.status).problems.filter((problem) => !isRedundant(problem));
   const detail = `The slots ${one.first}-${one.last} may not be served. Start the shard's members, or check the network.`;
   return [{ severity: "critical", headline: "No member answers", detail }];
 }

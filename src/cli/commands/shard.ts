@@ -6,7 +6,8 @@ import type { ShardOperation } from "../../protocol/shard-operation.ts";
 import { type ListedShard, ShardClient } from "../../remote/shard-client.ts";
 import { wholeNumberOf } from "../option-values.ts";
 import { colorsFor, write } from "../print/output.ts";
-import { followOperation, retrying, startOperation, stepText } from "../shards/follow-operation.ts";
+import { activityLines, activityOf } from "../shards/activity.ts";
+import { followOperation, retrying, startOperation } from "../shards/follow-operation.ts";
 import { checkRebalanced } from "../shards/rebalance-result.ts";
 import { shardTable } from "../shards/shard-list.ts";
 import { addServerOptions, targetOf } from "../target.ts";
@@ -79,12 +80,10 @@ Examples:
 
 function list(options: Options): Promise<void> {
   return withClient(options, async (client, shards) => {
-    // The list is useful even while shard 0 has no leader to report the operation.
-    const operation = await client.status().catch(() => undefined);
-    const running = operation?.state === "running" ? operation : undefined;
-    if (options.json === true) return say(JSON.stringify({ shards, operation: running ?? null }));
-    const note = running && `\nA ${running.kind} is in progress. ${stepText(running)}`.trimEnd();
-    await say([...shardTable(shards, colorsFor(process.stdout)), ...(note ? [note] : [])].join("\n"));
+    const activity = await activityOf(client, shards);
+    if (options.json === true) return say(JSON.stringify({ shards, operation: null, ...activity }));
+    const notes = activityLines(activity).map((line) => `\n${line}`);
+    await say([...shardTable(shards, colorsFor(process.stdout)), ...notes].join("\n"));
   });
 }
 
@@ -183,7 +182,11 @@ async function finish(
   const text = outcomeText(operation);
   if (operation.state !== expected)
     throw new KvorumError("ERR", operation.state === "done" ? `it was too late to cancel: ${text}` : text);
-  if (options.json !== true) await say(text);
+  if (options.json === true) return;
+  // A machine that has just been started may not have joined yet.
+  const isUnchanged = operation.kind === "rebalance" && expected === "done" && operation.moves === 0;
+  const machines = isUnchanged ? await client.machines() : [];
+  await say(machines.length === 0 ? text : `${text} (available machines: ${machines.join(", ")})`);
 }
 
 function outcomeText({ kind, state, shard, newShard, first, last, moves, error }: ShardOperation): string {

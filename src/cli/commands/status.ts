@@ -1,9 +1,12 @@
 import type { Command } from "commander";
-import { clusterStatus } from "../../remote/cluster-status.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
+import { type ClusterStatus, clusterStatus } from "../../remote/cluster-status.ts";
+import { ShardClient } from "../../remote/shard-client.ts";
 import type { Target } from "../../remote/target.ts";
 import { shardsJson, shardsText, statusOfShards } from "../cluster/shard-status.ts";
 import { healthOf, statusText } from "../cluster/status-text.ts";
 import { colorsFor, write } from "../print/output.ts";
+import { type Activity, activityLines, activityOf } from "../shards/activity.ts";
 import { addServerOptions, targetOf } from "../target.ts";
 
 export function addStatusCommand(program: Command): void {
@@ -16,6 +19,8 @@ export function addStatusCommand(program: Command): void {
 }
 
 const watchEveryMs = 1_000;
+/** How long the status waits for the leader of shard 0, which may be down. */
+const activityMs = 1_500;
 
 async function status(options: Readonly<Record<string, unknown>>): Promise<void> {
   const target = targetOf(options);
@@ -26,12 +31,24 @@ async function status(options: Readonly<Record<string, unknown>>): Promise<void>
 
 async function report(target: Target, isJson: boolean): Promise<string> {
   const cluster = await clusterStatus(target);
-  if (cluster.sharding !== undefined) {
-    const shards = await statusOfShards(target, cluster);
-    return isJson ? `${JSON.stringify(shardsJson(shards))}\n` : shardsText(shards, colorsFor(process.stdout));
+  const colors = colorsFor(process.stdout);
+  const [shards, activity] = await Promise.all([
+    cluster.sharding && statusOfShards(target, cluster),
+    askActivity(target, cluster),
+  ]);
+  if (isJson) {
+    const fields = shards ? shardsJson(shards) : { ...cluster, health: healthOf(cluster) };
+    return `${JSON.stringify({ ...fields, ...activity })}\n`;
   }
-  if (isJson) return `${JSON.stringify({ ...cluster, health: healthOf(cluster) })}\n`;
-  return statusText(cluster, colorsFor(process.stdout));
+  const notes = activityLines(activity);
+  if (shards) return shardsText(shards, notes, colors);
+  return statusText(cluster, colors) + notes.map((line) => `${line}\n`).join("");
+}
+
+async function askActivity(target: Target, { leader, members, sharding }: ClusterStatus): Promise<Activity> {
+  if (leader === "" && sharding === undefined) return {};
+  const client = new ShardClient(target, activityMs);
+  return activityOf(client, sharding?.map ?? [{ shard: homeShard, members }]).finally(() => client.close());
 }
 
 /**

@@ -70,6 +70,13 @@ export class Leases {
     return this.#keys[db] !== 0;
   }
 
+  /** Returns the first key of a database that has a lease, if any. */
+  firstKeyIn(db: number): Buffer | undefined {
+    if (!this.hasKeysIn(db)) return undefined;
+    this.#rows.seek(tables.owners, row.clear().byte(db));
+    return this.#rows.readKey(found).copy().subarray(1);
+  }
+
   /** The number of keys in a database that have a lease. */
   countKeysIn(db: number): number {
     return this.#keys[db]!;

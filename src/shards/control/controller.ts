@@ -76,11 +76,12 @@ export class Controller {
     requests.onLeaderAction("operation", () => this.#record.sync().then(() => this.#status()));
     const cutOf = ({ shard, slot }: PeerReply): Cut =>
       requestedCut(parts.directory.map, shard as number | undefined, slot as number | undefined);
-    requests.onLeaderAction("start-split", ({ token, isForced, ...fields }) =>
-      this.#start(String(token), (state) =>
-        this.#beginSplit(state, String(token), () => cutOf(fields), { isForced: isForced === true }),
-      ),
-    );
+    for (const action of ["start-split", "start-checked-split"])
+      requests.onLeaderAction(action, ({ token, isForced, ...fields }) =>
+        this.#start(String(token), (state) =>
+          this.#beginSplit(state, String(token), () => cutOf(fields), { isForced: isForced === true }),
+        ),
+      );
     // This is an action of its own, because release 0.2.0 would ignore a field of "start-split", and split.
     requests.onLeaderAction("preview-split", async (fields) => {
       this.#activate();

@@ -9,7 +9,9 @@ test("a merge joins a shard to its lower neighbor, by default in the pair with t
     [2, 9],
     [1, 3],
     [3, 4],
-  ].map(([shard, size]) => ({ shard, bytes: size! * 2 ** 20 }) as ShardInfo);
+  ].map(
+    ([shard, size]) => ({ shard, bytes: (20 - size!) * 2 ** 20, usedBytes: size! * 2 ** 20 }) as ShardInfo,
+  );
   const numbersOf = (shard?: number): number[] =>
     Object.values(requestedPair(map, shard)).map((one) => one.shard);
   assert.deepEqual(numbersOf(), [3, 1]);

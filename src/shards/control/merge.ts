@@ -1,6 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { homeShard, type ShardInfo, type Tombstones } from "../../protocol/shard-map.ts";
+import { dataSizeOf, homeShard, type ShardInfo, type Tombstones } from "../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
 import type { MergePlan, MergeProgress } from "../merge-source.ts";
 import type { ShardParts } from "../parts.ts";
@@ -24,9 +24,9 @@ export function requestedPair(map: readonly ShardInfo[], shard: number | undefin
   if (pairs.length === 0) throw new KvorumError("ERR", "the cluster has only one shard");
   if (shard === homeShard)
     throw new KvorumError("ERR", `shard 0 has no lower neighbor: merge shard ${map[1]!.shard} into it`);
-  // Sizes are compared in MiB, since memory is allocated in pages.
+  // Sizes are compared in MiB, since they may be estimates.
   const mebibytesOf = ({ source, target }: Pair): number =>
-    Math.floor((source.bytes + target.bytes) / 2 ** 20);
+    Math.floor((dataSizeOf(source) + dataSizeOf(target)) / 2 ** 20);
   const keysOf = ({ source, target }: Pair): number => source.keys + target.keys;
   const widthOf = ({ source, target }: Pair): number => source.last - target.first;
   const [pair] = pairs

@@ -1,6 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import {
+  dataSizeOf,
   evenFirstSlot,
   homeShard,
   ownerOf,
@@ -218,9 +219,9 @@ export function nextTransfer(
   return undefined;
 }
 
-/** Returns the shard with the most data. Sizes are compared in MiB, since memory is allocated in pages. */
+/** Returns the shard with the most data. Sizes are compared in MiB, since they may be estimates. */
 function largestOf(map: ShardMap): ShardInfo {
-  const mebibytesOf = ({ bytes }: ShardInfo): number => Math.floor(bytes / 2 ** 20);
+  const mebibytesOf = (info: ShardInfo): number => Math.floor(dataSizeOf(info) / 2 ** 20);
   return map
     .filter((info) => widthOf(info) > 1)
     .sort((a, b) => mebibytesOf(b) - mebibytesOf(a) || b.keys - a.keys || widthOf(b) - widthOf(a))[0]!;

@@ -67,7 +67,8 @@ function getKeysInSlot(x: Execution): void {
 function checkSplittable(x: Execution): void {
   const { state } = x;
   const unmarked = lastUnmarkedRevision(state);
-  let obstacle = state.leases.hasKeysIn(0) ? hasLeases : "";
+  const leased = state.leases.firstKeyIn(0);
+  let obstacle = leased === undefined ? "" : hasLeases(leased);
   const visit = ({ arena }: Keyspace, handle: number): boolean => {
     if (state.etcdDatabase !== 0 || state.shard.isSharded) return false;
     if (isEtcdKey(arena, handle) || mayBeEtcdKey(arena, handle, unmarked)) obstacle ||= hasEtcdKeys;

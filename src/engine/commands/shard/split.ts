@@ -30,8 +30,12 @@ export const splitSteps: Readonly<Record<string, Step>> = {
 
 export const hasHistory =
   "ERR database 0 has a history for watches or etcd clients, which needs all of its keys in one shard: move those clients to another database, then run ETCD STOPHISTORY";
-export const hasLeases =
-  "ERR database 0 has keys with leases or locks, which cannot span shards: move their clients to another database";
+
+export function hasLeases(key?: Buffer): string {
+  const example =
+    key === undefined ? "" : `, such as "${key.toString("latin1", 0, 100).replace(/[^ -~]/g, "?")}"`;
+  return `ERR database 0 has keys with leases or locks${example}, which cannot span shards: move their clients to another database`;
+}
 
 /** PREPARE ticket shard first [FORCE]: announces the split, so that members stop submitting its slots' commands directly. */
 function prepare({ state, args }: Execution, ticket: number): boolean | string {
@@ -47,7 +51,7 @@ function prepare({ state, args }: Execution, ticket: number): boolean | string {
   if (!(first > ownership.first && first <= ownership.last))
     return `ERR shard ${ownership.shard} has the slots ${ownership.first} to ${ownership.last}: split it at a slot after the first`;
   if (state.history.isKept(0) && !isForced) return hasHistory;
-  if (state.leases.hasKeysIn(0)) return hasLeases;
+  if (state.leases.hasKeysIn(0)) return hasLeases();
   if (state.rules.clusterClientPorts && !state.shard.isSharded)
     state.shard.setRecord(clusterClientPortsRecord, "1");
   state.shard.update({ lastTicket: ticket, split: { ticket, shard, first } });

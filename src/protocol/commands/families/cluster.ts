@@ -136,8 +136,10 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
       {
         ...shardControl,
         name: "list",
-        arity: 2,
-        summary: "Returns the slots, size, leader and members of each shard",
+        arity: -2,
+        syntax: "[MACHINES]",
+        summary:
+          "Returns the slots, size, leader and members of each shard, or the IDs of the available machines",
       },
       {
         ...shardControl,

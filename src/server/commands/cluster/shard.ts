@@ -5,7 +5,7 @@ import type { PeerReply } from "../../../peers/requests.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { homeShard } from "../../../protocol/shard-map.ts";
+import { dataSizeOf, homeShard } from "../../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../../protocol/shard-operation.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import type { Shards } from "../../shards.ts";
@@ -13,7 +13,12 @@ import { errorOf, syntaxError } from "../parsing.ts";
 
 /** SHARD: lists the shards, and controls splits, merges and rebalances. Any member passes them to the leader of shard 0. */
 export const shardHandlers: Readonly<Record<string, LocalHandler>> = {
-  "shard|list": (connection) => reply(connection, list),
+  "shard|list": (connection, args) => {
+    if (args.count === 2) reply(connection, list);
+    else if (args.count === 3 && args.is(2, "machines"))
+      reply(connection, async (shards) => (await ask(shards, "operation")).machines as string[]);
+    else connection.out.error(syntaxError);
+  },
   "shard|status": (connection) => reply(connection, (shards) => control(shards, "operation")),
   "shard|split": split,
   "shard|merge": merge,
@@ -32,7 +37,7 @@ async function list(shards: Shards): Promise<Value> {
     reachable: Number(info.isReachable),
     leader: info.leader,
     keys: info.keys,
-    bytes: info.bytes,
+    bytes: dataSizeOf(info),
     members: info.members.map(({ id, isVoter, client }) => ({
       id,
       kind: isVoter ? "voter" : "learner",
@@ -57,7 +62,9 @@ function split(connection: ClientContext, args: Arguments): void {
     reply(connection, (shards) => ask(shards, "preview-split", { shard, slot }) as Promise<Value>);
   else {
     const fields = { token: tokenOf(connection), shard, slot, isForced: mode === "force" };
-    reply(connection, (shards) => control(shards, "start-split", fields));
+    // Release 0.2.0 knows only "start-split", and would split without the checks.
+    const action = fields.isForced ? "start-split" : "start-checked-split";
+    reply(connection, (shards) => control(shards, action, fields));
   }
 }
 
@@ -99,7 +106,7 @@ function rebalance(connection: ClientContext, args: Arguments): void {
 async function cancel(shards: Shards): Promise<Value> {
   const operation = await control(shards, "operation");
   if (operation?.state !== "running")
-    throw new KvorumError("ERR", "no split or rebalance is in progress, and no merge");
+    throw new KvorumError("ERR", "no split, merge or rebalance is in progress");
   return control(shards, "cancel-operation", { id: operation.id });
 }
 
@@ -114,9 +121,12 @@ async function control(
 function ask(shards: Shards, action: string, fields?: PeerReply): Promise<PeerReply> {
   return shards.ask(homeShard, action, fields).catch((error: Error) => {
     if (!/unknown (question|action)/.test(error.message)) throw error;
+    // Releases without shards reply "unknown question".
+    const isForcible = action === "start-checked-split" && error.message.includes("unknown action");
+    const override = isForcible ? ", or split without the checks with kvorum shard split --force" : "";
     throw new KvorumError(
       "ERR",
-      "the leader runs an older release of kvorum: upgrade all members, then try again",
+      `the leader runs an older release of kvorum: upgrade all members, then try again${override}`,
     );
   });
 }
