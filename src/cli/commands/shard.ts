@@ -208,7 +208,11 @@ async function withClient(
 ): Promise<void> {
   const client = new ShardClient(targetOf(options));
   try {
-    await work(client, await client.discover());
+    const shards = await client.discover().catch((error: unknown) => {
+      if (!(error instanceof KvorumError) || error.code !== "LOADING") throw error;
+      return retrying(() => client.discover());
+    });
+    await work(client, shards);
   } finally {
     client.close();
   }
