@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { clusterClientPortFor } from "../../src/peers/about.ts";
 import { slotCount } from "../../src/protocol/key-slot.ts";
 import { evenFirstSlot } from "../../src/protocol/shard-map.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
@@ -31,7 +32,14 @@ const members = 3;
 /** Starts `count` shards from this checkout: with three members each in `folder`, or else one in memory. */
 export async function startShards(count: number, folder?: string): Promise<Sharded> {
   // One more shard leaves room for a split.
-  const port = await lastingPorts((count + 1) * members);
+  const length = (count + 1) * members;
+  const port = await lastingPorts(length);
+  // The slot map has the ports for cluster clients, which do not forward.
+  const plainPorts = new Map(Array.from({ length }, (_, i) => [clusterClientPortFor(port + i), port + i]));
+  const withPlainPort = (range: ShardRange): ShardRange => ({
+    ...range,
+    port: plainPorts.get(range.port) ?? range.port,
+  });
   const shards = count === 1 ? [] : ["--shards", String(count)];
   const command = [
     ...[process.execPath, kvorumProgram],
@@ -42,7 +50,7 @@ export async function startShards(count: number, folder?: string): Promise<Shard
   ];
   const isAlone = count === 1 && folder === undefined;
   const ranges = async (): Promise<ShardRange[]> =>
-    isAlone ? [{ first: 0, last: slotCount - 1, port }] : rangesAt(port);
+    isAlone ? [{ first: 0, last: slotCount - 1, port }] : (await rangesAt(port)).map(withPlainPort);
   const program = start(command, port, folder);
   await program.untilReady("kvorum", async () => {
     const found = await ranges();
