@@ -51,8 +51,10 @@ export class Numbering {
   #usedMs = 0;
   /** When the newest in-flight batch was first sent. */
   #begunMs = 0;
-  /** When the in-flight batches are sent again if the first one is interrupted. */
+  /** When the in-flight batches are sent again if the first one is interrupted or was skipped. */
   #repeatAtMs = 0;
+  /** The highest sequence number of which an interruption has skipped a copy. That copy may be the acknowledged one. */
+  #lastSkipped = 0;
 
   constructor(label: string, ttlMs: number, clock: Clock) {
     this.label = label;
@@ -101,6 +103,7 @@ export class Numbering {
     if (term === this.#term) return;
     if (!this.isIdle) reached("forwarded-to-next-leader");
     this.#term = term;
+    this.#repeatAtMs = 0;
     this.#delivered = 0;
     this.#sentMs = 0;
   }
@@ -164,7 +167,10 @@ export class Numbering {
 
   /** Records that a copy of this batch was out of order. The leader may lack any earlier one, so all are sent again. */
   rejected(batch: Batch): void {
-    if (this.#inFlight[0]?.isInterrupted) return;
+    if (this.#inFlight[0]?.isInterrupted) {
+      this.#lastSkipped = Math.max(this.#lastSkipped, batch.sequence);
+      return;
+    }
     const position = this.#inFlight.indexOf(batch);
     if (position < 0 || position >= this.#delivered) return;
     this.#delivered = 0;
@@ -179,9 +185,10 @@ export class Numbering {
     this.#repeatAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Marks an interrupted batch and all later ones to be sent again, if that is due. */
+  /** Marks an interrupted or skipped batch and all later ones to be sent again, if that is due. */
   repeatInterrupted(leads: boolean): void {
-    if (!this.#inFlight[0]?.isInterrupted) return;
+    const first = this.#inFlight[0];
+    if (first === undefined || !(first.isInterrupted || first.sequence <= this.#lastSkipped)) return;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#repeatAtMs) return;
     this.#repeatAtMs = leads ? Number.POSITIVE_INFINITY : nowMs + repeatMs;
@@ -195,6 +202,7 @@ export class Numbering {
     if (label !== this.label || !this.isIdle) return;
     this.#session = session;
     this.#next = 1;
+    this.#lastSkipped = 0;
     this.#sentMs = 0;
     this.#usedMs = this.#clock.monotonicMs();
   }
