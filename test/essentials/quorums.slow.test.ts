@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 import { say } from "./text.ts";
 
 /** N, W and R of a cluster of real processes (docs/concepts/consistency.md). */
@@ -17,6 +18,11 @@ async function startWith(
   const options = ["--write-quorum", `${config.writeQuorum}`, "--read-quorum", `${config.readQuorum}`];
   const cluster = await Cluster.startWith([...options, "--read-mode", "quorum"], ...ids);
   const master = await cluster.leader("n1");
+  // A node accepts clients before it has connected to the leader, and only then counts toward a write quorum.
+  await until(async () => {
+    const info = String(await cluster.call(master, "INFO", "replication"));
+    return info.match(/state=online,offset=[1-9]/g)?.length === ids.length - 1;
+  });
   return { cluster, master, others: ids.filter((id) => id !== master) };
 }
 

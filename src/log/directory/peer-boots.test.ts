@@ -20,6 +20,19 @@ test("a peer's start is stored durably before it is accepted", async () => {
   assert.match((await later.checkAndRecord(first))!, /started since/);
 });
 
+test("connections that open at the same time wait for one save", async (t) => {
+  const disk = await diskWithDirectory();
+  const boots = await PeerBoots.open(disk, "/data");
+  const saves = t.mock.method(disk, "rename");
+  const starts = [first, { ...first, id: "n3" }].flatMap((start) => Array<BootRecord>(8).fill(start));
+  for (const refusal of await Promise.all(starts.map((start) => boots.checkAndRecord(start))))
+    assert.equal(refusal, undefined);
+  assert.equal(saves.mock.callCount(), 1);
+  const later = await PeerBoots.open(disk.crash("all-lost"), "/data");
+  for (const start of starts)
+    assert.match((await later.checkAndRecord({ ...start, boot: 2 }))!, /started since/);
+});
+
 test("two processes with the boot number of one directory are copies", async () => {
   const disk = await diskWithDirectory();
   const boots = await PeerBoots.open(disk, "/data");

@@ -39,13 +39,14 @@ export class PeerBoots {
   readonly #directory: string;
   readonly #boots: Map<string, StoredBootRecord>;
   #saving: Promise<void> = Promise.resolve();
-  /** Whether all boot records in memory have been saved. */
-  #isSaved = true;
+  /** The boot records that are on disk. */
+  readonly #saved: WeakSet<StoredBootRecord>;
 
   private constructor(disk: Disk, directory: string, boots: Map<string, StoredBootRecord>) {
     this.#disk = disk;
     this.#directory = directory;
     this.#boots = boots;
+    this.#saved = new WeakSet(boots.values());
   }
 
   /** Loads peers.json. Rejects with KvorumError if it is corrupt or was written by a newer release. */
@@ -62,30 +63,26 @@ export class PeerBoots {
     const known = this.#boots.get(id);
     if (known?.incarnation === incarnation && boot <= known.boot) {
       if (boot < known.boot || run !== (known.run ?? run)) return outdatedStartText(id);
-      // Two connections may report the same boot concurrently. Neither is accepted until it is saved.
-      if (run === known.run && this.#isSaved) return undefined;
+      // A peer opens several connections at once. None is accepted until its boot is saved.
+      if (run === known.run) return this.#saved.has(known) ? undefined : this.#save(known);
     }
-    this.#remember(start);
-    return this.#save();
-  }
-
-  #remember({ id, incarnation, boot, run }: BootRecord): void {
-    this.#isSaved = false;
+    const record = { id, incarnation, boot, run };
     this.#boots.delete(id);
-    this.#boots.set(id, { id, incarnation, boot, run });
+    this.#boots.set(id, record);
     if (this.#boots.size > membersMax) this.#boots.delete(this.#boots.keys().next().value!);
+    return this.#save(record);
   }
 
   /**
-   * Saves all boot records, one save at a time. Resolves with undefined on success, or with an error text.
+   * Waits for earlier saves, and then saves all boot records unless one of those included `record`. Resolves
+   * with undefined on success, or with an error text.
    */
-  async #save(): Promise<string | undefined> {
+  async #save(record: StoredBootRecord): Promise<string | undefined> {
     const saved = this.#saving.then(async () => {
+      if (this.#saved.has(record)) return;
       const members = [...this.#boots.values()];
       await replaceSmallFile(this.#disk, this.#directory, fileName, { format, members });
-      // More boots may have been recorded during the save.
-      this.#isSaved =
-        members.length === this.#boots.size && members.every((one) => this.#boots.get(one.id) === one);
+      for (const member of members) this.#saved.add(member);
     });
     this.#saving = saved.catch(() => {});
     try {
