@@ -17,6 +17,7 @@ export const outOfMemory = "OOM command not allowed when used memory > 'maxmemor
 /** Keeps a node's data below a limit, as src/server does. */
 export class NodeCache implements ScriptMemory {
   readonly isLimited = true;
+  readonly limitsDeliveries = true;
   readonly #evictor: Evictor;
 
   constructor(replica: Replica, engine: Engine, clock: Clock, { bytes, policy }: CacheOptions) {

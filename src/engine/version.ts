@@ -102,6 +102,8 @@ export const introducedIn = {
   scriptGrowthLimits: 9,
   /** The growth limit of a log entry also covers commands that copy stored data. */
   copyGrowthLimits: 9,
+  /** The hard growth limit of a log entry also covers XREADGROUP without COUNT. */
+  deliveryGrowthLimits: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
   backlogReports: 9,
   /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */

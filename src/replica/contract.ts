@@ -212,6 +212,8 @@ export type ReadMode = "linearizable" | "quorum" | "stale";
 /** The part of maxmemory that scripts and copies may still use. See engine/state/scripts/growth-limit.ts. */
 export interface ScriptMemory {
   readonly isLimited: boolean;
+  /** Whether XREADGROUP needs the hard limit too. As in Redis, it may exceed a configured maxmemory. */
+  readonly limitsDeliveries?: boolean;
   /** Returns the growth from now on after which scripts run as if memory were full (soft), or are rolled back (hard). */
   allowance(): readonly [softBytes: number, hardBytes: number];
 }

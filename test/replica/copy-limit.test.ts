@@ -21,7 +21,7 @@ async function pipeline(t: TestContext, lines: string[], allowance = [50_000, no
   t.after(() => run.close());
   // Otherwise, copies wait until the member has measured the duration of one.
   t.mock.method(PendingWork.prototype, "admits", () => true);
-  const scriptMemory = { isLimited: true, allowance: () => allowance };
+  const scriptMemory = { isLimited: true, limitsDeliveries: true, allowance: () => allowance };
   const calls = lines.map((line) => Object.assign(run.client(), { scriptMemory }).call(...line.split(" ")));
   return (await Promise.all(calls)).map((reply) => reply.split(/\s/)[0]!);
 }
@@ -61,6 +61,31 @@ test("failed, replaced and deleted copies do not count, and a script's copy coun
   const round = ["COPY a b", "COPY a b DB 0", "COPY a b REPLACE", "DEL b"];
   const lines = [`SET a ${large}`, ...round, ...round, "EVAL redis.call('COPY','a','c') 0", "COPY a d"];
   assert.doesNotMatch(` ${(await pipeline(t, lines, [150_000, none])).join(" ")}`, / -/);
+});
+
+const backlog = [...times(1_000, () => "XADD a * f 1"), ...times(3, (i) => `XGROUP CREATE a g${i} 0`)];
+const reads = (options = ""): string[] => times(3, (i) => `XREADGROUP GROUP g${i} c ${options}STREAMS a >`);
+
+for (const options of ["", "COUNT 0 ", "COUNT 1 COUNT -1 "])
+  test(`XREADGROUP ${options}stops at the hard limit if the stream is written after its admission`, async (t) => {
+    const replies = await pipeline(
+      t,
+      [...backlog, ...reads(options), "XGROUP DELCONSUMER a g1 c"],
+      [0, 50_000],
+    );
+    assert.deepEqual(replies.slice(-4), ["*1", "-OOM", "-OOM", ":0"]);
+  });
+
+test("XREADGROUP works above the soft limit, and above the hard limit if it adds little", async (t) => {
+  assert.deepEqual((await pipeline(t, [...backlog, ...reads()], [0, none])).slice(-3), ["*1", "*1", "*1"]);
+  const small = [
+    "g0 c STREAMS a >",
+    "g1 c COUNT 100 STREAMS a >",
+    "g1 c STREAMS a 0",
+    "g2 c NOACK STREAMS a >",
+  ];
+  const lines = [...backlog, reads()[0]!, "XADD a * f 1", ...small.map((rest) => `XREADGROUP GROUP ${rest}`)];
+  assert.deepEqual((await pipeline(t, lines, [0, 50_000])).slice(-4), ["*1", "*1", "*1", "*1"]);
 });
 
 test("a transaction with copies is executed or rejected as a whole", () => {

@@ -23,15 +23,18 @@ export function limitCopies(command: Command, run: Handler): Handler {
     const { state } = x;
     if (!isLimited(x)) run(x);
     else if (!state.growthLimit.isExceeded || !mayOutgrowRequest(x)) runMeasured(x, run);
-    else {
-      if (state.isInTransaction) state.budget.error ||= overCopyLimit;
-      x.out.error(overCopyLimit);
-    }
+    else rejectGrowth(x);
   };
 }
 
+/** Rejects a command that the `GrowthLimit` does not allow, and aborts its transaction. */
+export function rejectGrowth({ state, out }: Execution): void {
+  if (state.isInTransaction) state.budget.error ||= overCopyLimit;
+  out.error(overCopyLimit);
+}
+
 /** False for the commands of a script, which is limited as a whole. */
-function isLimited({ state, out }: Execution): boolean {
+export function isLimited({ state, out }: Execution): boolean {
   return state.growthLimit.isOn && state.rules.copyGrowthLimits && out !== client.out;
 }
 

@@ -35,6 +35,12 @@ const loads: Readonly<Record<string, readonly [applied: string[], pipeline: stri
     [],
     [...entries(200), ...groups(30), ...deliveries(30), ...copies("a")],
   ],
+  "deliveries of small entries": [[...entries(5_000), ...groups(50)], deliveries(50)],
+  "deliveries to new groups": [entries(5_000), [...groups(50), ...deliveries(50)]],
+  "deliveries after XGROUP SETID": [
+    [...entries(5_000), ...times(50, (i) => `XGROUP CREATE a g${i} $`)],
+    [...times(50, (i) => `XGROUP SETID a g${i} 0`), ...deliveries(50)],
+  ],
   "a long consumer name in many streams": [
     times(200, (i) => (i < 100 ? `XADD s${i} * f 1` : `XGROUP CREATE s${i - 100} g 0`)),
     times(
@@ -98,4 +104,13 @@ test("commands that build on each other's small results reserve little", () => {
       const words = line.split(" ");
       assert.ok(growth.add(commandOf(words), argumentsOf(words), 0) < 200_000, line);
     }
+});
+
+test("a consumer that keeps up with a long stream reserves little", () => {
+  const client = newestClient();
+  const growth = new Growth(client.engine, client.engine.executor.table);
+  for (const line of [...entries(5_000), ...groups(1), ...deliveries(1), ...entries(10)])
+    client.run(...line.split(" "));
+  const words = deliveries(1)[0]!.split(" ");
+  assert.ok(growth.add(commandOf(words), argumentsOf(words), 0) < 2_000);
 });

@@ -9,8 +9,10 @@ import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { recordLength, valueLength } from "../storage/memory/record.ts";
 import { kindOf, kinds } from "../storage/trees/head.ts";
 import { storedBytesAt } from "../structures/collections/size.ts";
+import { pendingEntryBytes, undeliveredAt } from "../structures/streams/size.ts";
 import type { CommandTable } from "./execution.ts";
 import { forEachQueued } from "./transaction.ts";
+import { deliveryOptionsOf } from "./write-memory.ts";
 
 /**
  * Estimates the memory that pending writes (submitted, but not applied yet) will allocate beyond the size of
@@ -26,6 +28,8 @@ export class Growth {
   /** Whether a pending write moves values away from their keys. */
   #hasMoves = false;
   #hasScripts = false;
+  /** Whether a pending write sets the position of a consumer group. */
+  #hasGroupChanges = false;
   /** The memory that pending XREADGROUP commands add to streams. */
   #deliveredBytes = 0;
   /**
@@ -65,6 +69,7 @@ export class Growth {
     for (const hash of this.#incomingHashes) this.#incomingBytes[hash] = 0;
     this.#incomingHashes.length = 0;
     this.#hasScripts = false;
+    this.#hasGroupChanges = false;
   }
 
   #addTransaction(item: Arguments): number {
@@ -98,10 +103,14 @@ export class Growth {
       case "bitop":
         return this.#ofResult(command, args, keyspace, 1);
       case "xreadgroup": {
-        const bytes = this.#ofDeliveries(command, args, keyspace);
+        const bytes = this.#ofDeliveries(args, keyspace);
         this.#deliveredBytes += bytes;
         return bytes;
       }
+      case "xgroup|create":
+      case "xgroup|setid":
+        this.#hasGroupChanges = true;
+        break;
       case "pfadd":
         return this.#ofSketch(keyspace, args);
       // The element can have any size.
@@ -187,23 +196,22 @@ export class Growth {
     return (hasIncoming ? resultFactor : factor) * (bytes + this.#requestBytes);
   }
 
-  /** Estimates the consumers and pending entries that XREADGROUP creates. */
-  #ofDeliveries(command: Command, args: Arguments, keyspace: Keyspace): number {
-    let count = 0;
-    let nameBytes = 0;
-    let at = 1;
-    for (; at + 2 < args.count && !args.is(at, "streams"); at += args.is(at, "group") ? 3 : 1) {
-      if (args.is(at, "count")) count = Number(args.integer(at + 1) ?? 0);
-      else if (args.is(at, "group")) nameBytes = args.lengthOf(at + 2);
-    }
-    const streams = Math.max(args.count - at - 1, 0) / 2;
-    const consumerBytes = streams * nameBytes * consumerNameFactor;
+  /**
+   * Estimates the consumers and pending entries that XREADGROUP creates. Without COUNT, a lagging member can miss
+   * entries, so the command is also subject to the `GrowthLimit`.
+   */
+  #ofDeliveries(args: Arguments, keyspace: Keyspace): number {
+    const { count, groupAt, firstKey } = deliveryOptionsOf(args);
+    const streams = Math.max(args.count - firstKey, 0) >> 1;
+    const consumerBytes = streams * args.lengthOf(groupAt + 1) * consumerNameFactor;
     if (count > 0) return consumerBytes + streams * count * pendingEntryBytes;
-    const largestBytes = this.#largestBytes;
-    const bytes = this.#ofResult(command, args, keyspace, resultFactor);
-    // The stream is not copied, so later estimates need not assume a value of its size.
-    this.#largestBytes = largestBytes;
-    return consumerBytes + bytes;
+    const mayRewind = this.#hasGroupChanges || this.#hasScripts;
+    let bytes = resultFactor * (this.#largestBytes + this.#requestBytes);
+    for (let at = firstKey; at < firstKey + streams; at++) {
+      if (this.#incomingAt(args, at) > 0) bytes = unknown;
+      else bytes += undeliveredAt(keyspace, args, at, mayRewind ? undefined : groupAt) * pendingEntryBytes;
+    }
+    return consumerBytes + Math.min(bytes, (this.#state.limits.deliveredMax + streams) * pendingEntryBytes);
   }
 
   #ofScript(command: Command, args: Arguments, keyspace: Keyspace): number {
@@ -272,8 +280,6 @@ const unknown: number = Number.POSITIVE_INFINITY;
 const restoreFactor = 128;
 /** The size of a sorted set relative to a set with the same short members. */
 const resultFactor = 4;
-/** The rows of a pending entry in the indexes of its group and its consumer. */
-const pendingEntryBytes = 128;
 /** A stream stores a consumer's name in two rows, and may repeat it in an inner node. */
 const consumerNameFactor = 3;
 /** The slot of a HyperLogLog in the dense encoding. */

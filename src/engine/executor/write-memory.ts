@@ -87,6 +87,18 @@ export function copiesData({ fullName }: Command): boolean {
   return copyingCommands.has(fullName);
 }
 
+/** Returns the COUNT of an XREADGROUP (0 for no limit) and the indexes of its group and first key. It does not validate them. */
+export function deliveryOptionsOf(args: Arguments): Record<"count" | "groupAt" | "firstKey", number> {
+  let count = 0;
+  let groupAt = 0;
+  let at = 1;
+  for (; at + 2 < args.count && !args.is(at, "streams"); at += args.is(at, "group") ? 3 : 1) {
+    if (args.is(at, "count")) count = Math.max(0, Number(args.integer(at + 1) ?? 0));
+    else if (args.is(at, "group")) groupAt = at + 1;
+  }
+  return { count, groupAt, firstKey: at + 1 };
+}
+
 const copyingCommands: ReadonlySet<string> = new Set([
   ...["copy", "bitop", "sort", "sinterstore", "sunionstore", "sdiffstore"],
   ...["zinterstore", "zunionstore", "zdiffstore", "zrangestore"],

@@ -1,6 +1,6 @@
 import type { Engine } from "../../engine/engine.ts";
 import { forEachWithin } from "../../engine/executor/within.ts";
-import { copiesData } from "../../engine/executor/write-memory.ts";
+import { copiesData, deliveryOptionsOf } from "../../engine/executor/write-memory.ts";
 import { rulesAt } from "../../engine/version.ts";
 import { noOrigin } from "../apply/applier.ts";
 import { encodeCall } from "../caller.ts";
@@ -10,7 +10,7 @@ import type { WriteQueue } from "./write-queue.ts";
 /**
  * Must be called directly before a write is queued. If it runs a script, puts the script's memory limits into the
  * same log entry: the pages that `Executor.hasRoomFor` has assumed while page numbers are scarce, and the growth
- * that maxmemory allows. A write that copies stored data gets only the growth limit.
+ * that maxmemory allows. A write that copies stored data, or XREADGROUP without COUNT, gets only the growth limit.
  * A queue that has no capacity for a limit has none for the write either.
  */
 export function limitScripts(
@@ -28,13 +28,16 @@ export function limitScripts(
     rulesAt(version).scriptGrowthLimits;
   if (!limitsPages && !limitsGrowth) return;
   let hasScript = executor.table.commandsById[command.id]?.allocates === "script";
-  let hasCopy = false;
+  let dependsOnData = false;
   if (!hasScript)
-    forEachWithin(command, args, (each) => {
-      hasCopy ||= copiesData(each);
+    forEachWithin(command, args, (each, eachArgs) => {
+      dependsOnData ||=
+        each.name === "xreadgroup"
+          ? scriptMemory?.limitsDeliveries === true && deliveryOptionsOf(eachArgs).count === 0
+          : copiesData(each);
       hasScript ||= executor.table.commandsById[each.id]?.allocates === "script";
     });
-  if (!hasScript && !hasCopy) return;
+  if (!hasScript && !dependsOnData) return;
   if (limitsPages && hasScript)
     open.limitsScripts =
       queue.addWrite(encodeCall(["KVORUM", "SCRIPTPAGES", pages]), 0, noOrigin, quorum, pages) === LATER;

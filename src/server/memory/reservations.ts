@@ -48,6 +48,10 @@ export class Reservations implements ScriptMemory {
     return this.#parts.settings.maxmemoryBytes > 0;
   }
 
+  get limitsDeliveries(): boolean {
+    return this.#parts.settings.hasDefaultLimit;
+  }
+
   /** The free memory below maxmemory, computed once for each revision and event loop iteration. */
   get freeBytes(): number {
     const { settings, budget, replica } = this.#parts;

@@ -11,6 +11,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { isOutOfWork } from "../../executor/work.ts";
+import { requestGrowth } from "../../executor/write-memory.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
 import { groupAt, groupClaimers, groupReaders, type Shares } from "../../state/waiters/waiter.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -21,8 +22,10 @@ import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
+import { pendingEntryBytes } from "../../structures/streams/size.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { needsOffer, takesAtOnce, waitFor } from "../internal/waits.ts";
+import { isLimited, rejectGrowth } from "../limit-copies.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { reject } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
@@ -64,6 +67,10 @@ function xreadgroup(x: Execution): void {
   const options = readReadOptions(x);
   const after = options && hasShortNames(x, options) ? readAfter(x, options) : undefined;
   if (after === undefined || options === undefined) return;
+  if (exceedsGrowthLimit(x, options, after)) {
+    rejectGrowth(x);
+    return;
+  }
   const { out } = x;
   const start = out.length;
   const isMap = out.protocol > 2;
@@ -110,6 +117,30 @@ function xreadgroup(x: Execution): void {
       needsOffer: isDeferred,
     });
   }
+}
+
+/** Whether the `GrowthLimit` applies. With COUNT, the member that admitted the command has reserved enough memory. */
+function hasGrowthLimit(x: Execution, { most, isAcknowledged }: Readonly<ReadOptions>): boolean {
+  return most === 0 && !isAcknowledged && isLimited(x) && x.state.rules.deliveryGrowthLimits;
+}
+
+/** Whether the hard limit is exceeded, and the command would add more than was reserved for its request. */
+function exceedsGrowthLimit(
+  x: Execution,
+  options: Readonly<ReadOptions>,
+  after: readonly (StreamId | undefined)[],
+): boolean {
+  if (!hasGrowthLimit(x, options) || !x.state.growthLimit.isExhausted) return false;
+  const reserved = reservedEntries(x, options);
+  return after.some(
+    (from, i) =>
+      from === undefined && countDeliverable(x, options.firstKey + i, options, reserved + 1) > reserved,
+  );
+}
+
+/** Returns the pending entries per stream that the reservation for the request's size covers. */
+function reservedEntries({ args }: Execution, { keys }: Readonly<ReadOptions>): number {
+  return Math.floor(requestGrowth(args) / pendingEntryBytes / keys);
 }
 
 /** Whether a stream has entries that the command may take only through an offer. A read of pending entries never blocks. */
@@ -284,13 +315,14 @@ function deliver(x: Execution, most: number, options: Readonly<ReadOptions>, new
 }
 
 /** Delivers up to `most` new entries, starting at the current one, and returns their number. */
-function deliverNew(x: Execution, most: number, { isAcknowledged, minIdle }: Readonly<ReadOptions>): number {
-  const { out } = x;
+function deliverNew(x: Execution, most: number, options: Readonly<ReadOptions>): number {
+  const { out, state } = x;
+  const { isAcknowledged, minIdle } = options;
   // With CLAIM, each entry is followed by its idle time and its previous delivery count.
   const extra = minIdle < 0 ? 0 : 2;
   let count = 0;
   let bytes = 0;
-  const { deliveredBytesMax } = x.state.limits;
+  const { deliveredBytesMax } = state.limits;
   do {
     group.advance(stream, walk.id, firstId);
     collectId(count++, walk.id);
@@ -312,6 +344,10 @@ function deliverNew(x: Execution, most: number, { isAcknowledged, minIdle }: Rea
     pending.deliveredAt = x.now;
     pending.deliveries = 1;
     pending.write(stream, before);
+  }
+  if (hasGrowthLimit(x, options) && count > reservedEntries(x, options)) {
+    state.growthLimit.add(count * pendingEntryBytes);
+    if (!state.isInTransaction) state.growthLimit.commit();
   }
   return count;
 }

@@ -2,7 +2,7 @@ import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
 
 /**
- * Enforces maxmemory for scripts and copies (COPY, SUNIONSTORE …) that are already in the log.
+ * Enforces maxmemory for scripts, copies (COPY, SUNIONSTORE …) and XREADGROUP commands that are already in the log.
  * Memory use differs between members, so all of them keep a running total of the bytes that these have added
  * (scripts/added-bytes.ts). A proposer adds its free memory to the total that it has applied, and logs the sum
  * as a limit. That covers the entries in flight of all members.
@@ -36,15 +36,20 @@ export class GrowthLimit {
     return this.totalBytes > this.#softBytes;
   }
 
-  /** Counts the net growth of a script. Returns false if it must be rolled back because of the hard limit. */
+  /** Counts the net growth of a script or XREADGROUP. Returns false if a script must be rolled back because of the hard limit. */
   add(bytes: number): boolean {
     this.#uncommittedBytes += bytes;
     return bytes <= 0 || this.totalBytes <= this.#hardBytes;
   }
 
+  /** Whether the hard limit is exceeded, so that even the consumers of a stream are rejected. */
+  get isExhausted(): boolean {
+    return this.totalBytes > this.#hardBytes;
+  }
+
   /** Whether either limit is exceeded, so that copies are rejected. */
   get isExceeded(): boolean {
-    return this.isFull || this.totalBytes > this.#hardBytes;
+    return this.isFull || this.isExhausted;
   }
 
   /** Counts the net growth of a copy or a deletion. Freed memory only offsets the copies of the same log entry. */

@@ -1,6 +1,10 @@
+import { StreamId } from "../../../base/stream-id.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { slotBytes } from "../../storage/memory/size-classes.ts";
+import { Span } from "../../storage/trees/item.ts";
 import { Block } from "./block.ts";
+import { Group, readFirstId } from "./group.ts";
 import { blocksPart } from "./rows.ts";
 import { Stream } from "./stream.ts";
 
@@ -23,12 +27,30 @@ export function rowBytesOf(keyspace: Keyspace, handle: number, samples: number =
   return full + blockBytes() + others * bytesPerRow;
 }
 
+/**
+ * Estimates how many entries of the stream in argument `keyAt` are new to the group in argument `groupAt`.
+ * Returns the stream's length if the group or its lag is unknown.
+ */
+export function undeliveredAt(keyspace: Keyspace, args: Arguments, keyAt: number, groupAt?: number): number {
+  const { bytes, start, end } = args;
+  if (!stream.openRecord(keyspace, keyspace.peek(bytes, start[keyAt]!, end[keyAt]!))) return 0;
+  const { length } = stream.metadata;
+  if (length === 0 || groupAt === undefined) return length;
+  if (!group.find(stream, groupName.set(bytes, start[groupAt]!, end[groupAt]!))) return length;
+  if (stream.metadata.lastId.compare(group.lastId) <= 0) return 0;
+  // ENTRIESREAD can make the lag wrong.
+  const lag = Number(group.lag(stream, readFirstId(stream, firstId)) ?? 0);
+  return lag > 0 ? lag : length;
+}
+
 function blockBytes(): number {
   block.open(stream.tree.leaf);
   // A growing block is allocated an eighth more than it needs and fills part of that, so add a sixteenth.
   return slotBytes(block.size + (block.size >> 4) + blockOverheadBytes);
 }
 
+/** An upper bound for the rows of a pending entry in the indexes of its group and its consumer. */
+export const pendingEntryBytes = 128;
 /** The overhead of a block: its node, its row, and the inner item that points to it. */
 const blockOverheadBytes = 60;
 /** Estimated bytes per row other than a block: the average of a pending entry's two rows. */
@@ -38,3 +60,6 @@ const defaultSamples = 5;
 
 const stream: Stream = new Stream();
 const block: Block = new Block();
+const group: Group = new Group();
+const groupName: Span = new Span();
+const firstId: StreamId = new StreamId();
