@@ -22,6 +22,7 @@ import { loading, unknownInTime } from "../replica/errors.ts";
 import { MemoryReplica } from "../replica/memory.ts";
 import { tickMs } from "../replica/tick.ts";
 import { SentinelServer } from "../sentinel/server.ts";
+import { type RuntimeAccess, watchAccess } from "../server/access/port-access.ts";
 import { containerBytesOf, type MemoryShare } from "../server/memory/container.ts";
 import { Server } from "../server/server.ts";
 import type { Shards } from "../server/shards.ts";
@@ -69,6 +70,8 @@ export interface RunningNode extends Node {
   awaitsEngineVersion(): boolean;
   /** Changes the memory limit of a node that was started with one. */
   resize(share: MemoryShare): void;
+  /** Calls `listener` with the node's access settings, now and after each change. */
+  watchAccess(listener: (access: RuntimeAccess) => void): void;
   /** Stops without a leadership transfer or a snapshot, and without waiting for the accepted commands. */
   abort(): Promise<void>;
 }
@@ -289,6 +292,7 @@ export async function startNode(
     stopped: stopped.promise,
     stop: () => stop(true),
     resize: (share) => server.resize(share),
+    watchAccess: (listener) => watchAccess(server, listener),
     ports,
     shards: shards?.directory,
     awaitsEngineVersion: storage.awaitsEngineVersion,

@@ -5,6 +5,11 @@ import { rulesAt } from "../engine/version.ts";
 import { encodeAbout } from "../peers/about.ts";
 import { pause } from "../platform/clock.ts";
 import { catchUp } from "../replica/caller.ts";
+import {
+  type ClientVerification,
+  clientVerificationOf,
+  lostVerification,
+} from "../server/access/port-access.ts";
 import { isForcible } from "./checks/split.ts";
 import type { OwnShard } from "./own-shard.ts";
 import type { ShardParts } from "./parts.ts";
@@ -85,7 +90,7 @@ export class SplitParent {
         server.replica.status?.leaderId === undefined;
       const late = pause(server.clock, caughtUpMs).then(() => "late");
       const isCaughtUp = !isLoading && (await Promise.race([catchUp(server.replica), late])) === "";
-      return { isCaughtUp, keys: own.info.keys, tlsAuthClients: server.settings.tlsAuthClients };
+      return { isCaughtUp, keys: own.info.keys, ...clientVerificationOf(server) };
     });
   }
 
@@ -199,19 +204,34 @@ export class SplitParent {
     const replies = await Promise.all(
       learners.map(({ peer }) => requests.ask([peer], undefined, "catch-up", {}).catch(() => undefined)),
     );
-    const { settings } = this.#parts.server;
-    const isRequiredAtRuntime =
-      settings.tlsAuthClients === "yes" && settings.initial.tlsAuthClients !== "yes";
-    if (isRequiredAtRuntime && replies.some((reply) => (reply?.tlsAuthClients ?? "yes") !== "yes"))
-      throw new KvorumError(
-        "ERR",
-        "the new shard would not require client certificates, because tls-auth-clients was set only with CONFIG SET: add it to the configuration of all machines, and restart them",
-      );
+    await this.#checkVerification(replies.filter((reply) => reply !== undefined));
     const silent = learners.filter((_, at) => replies[at] === undefined).map(({ id }) => id);
     const keys = Math.min(...replies.map((reply) => Number(reply?.keys ?? 0)));
     const percent = Math.min(99, Math.floor((100 * keys) / Math.max(1, own.info.keys)));
     this.#copied = { ticket, percent, silent };
     return replies.every((reply) => reply?.isCaughtUp === true);
+  }
+
+  /** Refuses the split if a learner would accept clients that CONFIG SET has excluded on a running member. */
+  async #checkVerification(learners: readonly ClientVerification[]): Promise<void> {
+    const { own, requests, server, network } = this.#parts;
+    if (server.parts.tls === undefined && learners.every(({ clientCa }) => clientCa === undefined)) return;
+    const others = own.info.members.filter(({ id }) => id !== own.id && network.isUp(id));
+    const replies = await Promise.all(
+      others.map(({ peer }) => requests.ask([peer], undefined, "catch-up", {})),
+    ).catch(({ message }: Error) => {
+      // Unlike ERR, this code makes the split try again.
+      throw new KvorumError("CLUSTERDOWN", message);
+    });
+    for (const member of [clientVerificationOf(server), ...replies])
+      for (const learner of learners) {
+        const loss = lostVerification(member, learner);
+        if (loss !== undefined)
+          throw new KvorumError(
+            "ERR",
+            `the new shard ${loss}: add it to the configuration of all machines, and restart them`,
+          );
+      }
   }
 
   async #cancel(ticket: number, reason: string, isRefused: boolean): Promise<void> {

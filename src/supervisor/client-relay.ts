@@ -3,6 +3,8 @@ import type { NodeConfig } from "../node/node-config.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { DialledStream } from "../platform/net/net-connect.ts";
 import type { Platform } from "../platform/platform.ts";
+import type { Binding } from "../server/client-port.ts";
+import { bindAddressesOf } from "../settings/bind-addresses.ts";
 
 /** The time for the last replies once the port has closed, such as that to the removal of this machine. */
 const lingerMs = 1_000;
@@ -18,6 +20,7 @@ export class ClientRelay {
   readonly #config: Pick<NodeConfig, "host" | "port">;
   readonly #platform: Platform;
   readonly #clients = new Set<Stream>();
+  #binding: Binding | undefined;
   #targets: readonly string[] = [];
   #listener: Listener | undefined;
 
@@ -26,9 +29,16 @@ export class ClientRelay {
     this.#platform = platform;
   }
 
+  /** Records where the member listens, so that an address that CONFIG SET has closed is not opened again. */
+  follow(binding: Binding): void {
+    this.#binding = binding;
+  }
+
   /** Opens the port if necessary, and sets the client addresses to try. Rejects with KvorumError if it is in use. */
   async open(targets: readonly string[]): Promise<void> {
-    const { host, port } = this.#config;
+    const { port } = this.#binding ?? this.#config;
+    const bound = bindAddressesOf(this.#binding?.bind ?? "");
+    const { host } = bound.find((address) => address.host === this.#config.host) ?? bound[0] ?? this.#config;
     this.#targets = targets;
     this.#listener ??= await this.#platform.net.listen({
       host,

@@ -11,8 +11,9 @@ import type { Dialer, DialledStream } from "../platform/net/net-connect.ts";
 import type { Platform } from "../platform/platform.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import { Passwords } from "../server/access/passwords.ts";
-import { accessDifference, type PortAccess } from "../server/access/port-access.ts";
+import { accessDifference, type PortAccess, type RuntimeAccess } from "../server/access/port-access.ts";
 import { shifted } from "../settings/member-settings.ts";
+import { type ServerSettings, Settings } from "../settings/settings.ts";
 import type { Assignments, MachineReport } from "../shards/control/reports.ts";
 import { askShard, type ShardRequest } from "../shards/requests.ts";
 
@@ -25,6 +26,8 @@ export class ControllerLink {
   readonly #secrets: ClusterSecrets;
   readonly #platform: Platform;
   readonly #run: string;
+  /** The settings of the machine, with the changes that CONFIG SET has made to its access settings. */
+  readonly #settings: Settings;
   #passwords: Passwords | undefined;
   /** The connections of the requests in progress. */
   readonly #connections = new Set<DialledStream>();
@@ -43,6 +46,8 @@ export class ControllerLink {
     this.#platform = platform;
     this.#run = platform.random.bytes(8).toString("hex");
     this.#tls = tls && new NodeTls(tls, server, platform, silentLogger);
+    this.#settings = new Settings(server, platform.process.systemBytes);
+    this.#tls?.follow(this.#settings, undefined);
     this.#secrets = new ClusterSecrets(place.secret, place.previousSecret);
   }
 
@@ -83,11 +88,17 @@ export class ControllerLink {
     return assignments;
   }
 
+  /** Adopts the access settings of this machine's member of shard 0. They remain in effect after it has moved. */
+  follow(access: RuntimeAccess): void {
+    this.#settings.update(access);
+  }
+
   /** Resolves with an access setting in which the member of shard 0 at `peer` differs from this machine, if any. */
   async accessDifferenceAt(peer: string, cluster: string): Promise<string | undefined> {
     const member = await this.#ask(peer, cluster, { to: homeShard, action: "access", fields: {} });
     this.#passwords ??= new Passwords();
-    return accessDifference(member as PortAccess, this.#config.server, this.#tls?.info, this.#passwords);
+    const own: ServerSettings = { ...this.#config.server, ...this.#settings };
+    return accessDifference(member as PortAccess, own, this.#tls?.info, this.#passwords);
   }
 
   /** Ends the requests in progress. */

@@ -1,3 +1,4 @@
+import type { RuntimeAccess } from "../server/access/port-access.ts";
 import type { MemoryShare } from "../server/memory/container.ts";
 import type { MemberRole } from "./member-config.ts";
 
@@ -10,6 +11,8 @@ export interface Launch {
   /** False if the process replaces one that has exited. */
   readonly isFirstStart: boolean;
   readonly onReady: () => void;
+  /** Called with the current access settings of a member of shard 0. */
+  readonly onAccess: (access: RuntimeAccess) => void;
 }
 
 /** The process of a member. Its methods do nothing once it has exited. */

@@ -3,6 +3,7 @@ import type { NodeConfig } from "../node/node-config.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Platform } from "../platform/platform.ts";
 import { homeShard } from "../protocol/shard-map.ts";
+import type { RuntimeAccess } from "../server/access/port-access.ts";
 import { memberShareOf } from "../server/memory/container.ts";
 import { type Assignments, type Join, type MachineMemory, memberIdOf } from "../shards/control/reports.ts";
 import type { ClientRelay } from "./client-relay.ts";
@@ -48,11 +49,13 @@ export class MachineMembers {
   merging: Assignments["merging"];
   readonly #options: MachineOptions;
   readonly #onChange: () => void;
+  readonly #onAccess: (access: RuntimeAccess) => void;
   #isStopping = false;
 
-  constructor(options: MachineOptions, onChange: () => void) {
+  constructor(options: MachineOptions, onChange: () => void, onAccess: (access: RuntimeAccess) => void) {
     this.#options = options;
     this.#onChange = onChange;
+    this.#onAccess = onAccess;
   }
 
   start(shard: number, join?: Join): void {
@@ -64,7 +67,8 @@ export class MachineMembers {
     const member = new MemberProcess({
       clock: platform.clock,
       restart: shard === homeShard ? homeRestart : "always",
-      launch: (isFirstStart, onReady) => launcher({ id, role: this.#roleOf(shard), isFirstStart, onReady }),
+      launch: (isFirstStart, onReady) =>
+        launcher({ id, role: this.#roleOf(shard), isFirstStart, onReady, onAccess: this.#onAccess }),
       onChange: this.#onChange,
       onRestart: (how, delayMs, wasServing) => {
         logger.error(`${id} exited (${how}): restarting it in ${delayMs} ms`);

@@ -8,6 +8,7 @@ import type { Logger } from "../platform/logger.ts";
 import type { Platform } from "../platform/platform.ts";
 import { type Backoff, retry } from "../platform/retry.ts";
 import { homeShard } from "../protocol/shard-map.ts";
+import type { RuntimeAccess } from "../server/access/port-access.ts";
 import { MachineFiles } from "./machine-files.ts";
 import { unmarkWhenAdopted, unmarkWhenPromoted } from "./markers.ts";
 import { removedExitCodes } from "./member-config.ts";
@@ -24,6 +25,8 @@ export interface NodeRunnerOptions {
   readonly removedExitCode?: number;
   readonly resetsDefaultUser?: boolean;
   readonly rejoinMarker?: string | undefined;
+  /** Gets the access settings of a member of shard 0, once it is ready and after each change. */
+  readonly onAccess?: (access: RuntimeAccess) => void;
 }
 
 const failedExitCode = 1;
@@ -95,7 +98,7 @@ export class NodeRunner {
   }
 
   async #startNode(resetsDefaultUser: boolean): Promise<void> {
-    const { config, platform, logger, member } = this.#options;
+    const { config, platform, logger, member, onAccess } = this.#options;
     const node = await startNode({ ...config, resetsDefaultUser }, logger, platform).catch(
       async (error: Error) => {
         if (!(await this.#isOutdatedCopy())) throw error;
@@ -105,6 +108,12 @@ export class NodeRunner {
     this.node = node;
     this.#rejoin?.mark(node).catch((error: unknown) => logger.error(`--rejoin-marker: ${String(error)}`));
     if (member === undefined || config.memory) return;
+    // A supervisor of release 0.2.0 treats every message as "ready", so none may be sent earlier.
+    if (this.#isHome && onAccess)
+      node.ready.then(
+        (isReady) => isReady && node.watchAccess(onAccess),
+        () => {},
+      );
     const unmark = (): Promise<void> =>
       this.#isHome
         ? unmarkWhenPromoted(platform, node, config.data, config.id)

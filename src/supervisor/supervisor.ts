@@ -56,6 +56,8 @@ export class MachineSupervisor {
   /** Whether the retirement has been logged. */
   #hasRetired = false;
   #relayTo: Assignments["relayTo"];
+  /** Why the last attempt to open the client port has failed. */
+  #relayProblem: string | undefined;
   #isStopping = false;
 
   /** Throws KvorumError if the certificate cannot be used. */
@@ -64,10 +66,17 @@ export class MachineSupervisor {
     this.#files = new MachineFiles(options.platform.disk, options.config.data);
     this.#link = new ControllerLink(options.config, options.platform);
     this.#relayTargets = new RelayTargets(options);
-    this.members = new MachineMembers(options, () => {
-      this.refresh();
-      options.onChange?.();
-    });
+    this.members = new MachineMembers(
+      options,
+      () => {
+        this.refresh();
+        options.onChange?.();
+      },
+      (access) => {
+        this.#link.follow(access);
+        options.relay?.follow(access);
+      },
+    );
   }
 
   /** Starts the members that the machine already has, or the first member of a new cluster. */
@@ -133,6 +142,7 @@ export class MachineSupervisor {
         // Without `known`, the controller replies at once.
         if ((await this.#executeErasures()) || (isRemoved && !this.members.isExpelled)) known = undefined;
         await this.#updateRelay();
+        if (known !== undefined) this.#logRetirement();
         const report = await this.#report();
         this.members.shareMemory(report.members.some(({ split }) => split !== undefined));
         const reply = this.#link.report(this.members.seeds, this.#cluster, report, known);
@@ -164,15 +174,21 @@ export class MachineSupervisor {
   }
 
   async #updateRelay(): Promise<void> {
-    const { relay } = this.#options;
+    const { relay, logger } = this.#options;
     if (relay === undefined) return;
     if (this.#relayTo === undefined || this.members.processes.has(homeShard)) return relay.close();
     const targets = await this.#relayTargets.select(this.#relayTo, (peer) =>
       this.#link.accessDifferenceAt(peer, this.#cluster),
     );
-    if (targets === undefined) await relay.close();
+    if (targets === undefined) return relay.close();
     // The operator may have given the port to another program.
-    else await relay.open(targets).catch(() => {});
+    const problem = await relay.open(targets).then(
+      () => undefined,
+      ({ message }: Error) => message,
+    );
+    if (problem !== undefined && problem !== this.#relayProblem)
+      logger.error(`cannot open the client port of this drained machine, and keeps trying: ${problem}`);
+    this.#relayProblem = problem;
   }
 
   get #mayBeExpelled(): boolean {
@@ -231,7 +247,6 @@ export class MachineSupervisor {
     relayTo,
   }: Assignments): Promise<void> {
     const { members } = this;
-    const { config, logger } = this.#options;
     const hasHome = members.processes.has(homeShard);
     this.isRetiring = isRetiring;
     members.isReleased =
@@ -272,8 +287,11 @@ export class MachineSupervisor {
     }
     await this.#executeErasures();
     for (const join of joins) if (!members.processes.has(join.shard)) await this.#join(join);
-    await this.#updateRelay();
-    const hasRetired = isRetiring && members.processes.size === 0;
+  }
+
+  #logRetirement(): void {
+    const { config, logger } = this.#options;
+    const hasRetired = this.isRetiring && this.members.processes.size === 0;
     if (hasRetired && !this.#hasRetired)
       logger.info(`${config.id} is retired: stop it, or run kvorum shard rebalance to use it again`);
     this.#hasRetired = hasRetired;

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { withSharedCores } from "../platform/gc-tuning.ts";
+import type { RuntimeAccess } from "../server/access/port-access.ts";
 import type { Launcher } from "./launcher.ts";
 
 export interface SystemLauncherOptions {
@@ -12,7 +13,7 @@ export interface SystemLauncherOptions {
 
 /** Runs members in child processes. They are detached from the terminal's Ctrl-C, so that they can be stopped in order. */
 export function systemLauncher({ args, environment, onOutput }: SystemLauncherOptions): Launcher {
-  return ({ id, role, isFirstStart, onReady }) => {
+  return ({ id, role, isFirstStart, onReady, onAccess }) => {
     // A restart must not undo a change to the default user that was made since the supervisor started.
     const own = args.filter((arg) => isFirstStart || arg !== "--reset-default-user");
     const child = spawn(
@@ -25,7 +26,9 @@ export function systemLauncher({ args, environment, onOutput }: SystemLauncherOp
       },
     );
     let error: string | undefined;
-    child.on("message", onReady);
+    child.on("message", (message: "ready" | RuntimeAccess) =>
+      message === "ready" ? onReady() : onAccess(message),
+    );
     for (const stream of [child.stdout!, child.stderr!])
       new Lines(stream, (line) => {
         error = /^kvorum: (.*)/.exec(line)?.[1] ?? error;

@@ -52,6 +52,11 @@ export class Machines {
     this.#tls = { ca: read("ca.crt"), cert: read("client.crt"), key: read("client.key") };
   }
 
+  concatenate(target: string, ...sources: string[]): void {
+    const { path } = this.#folder;
+    writeFileSync(join(path, target), Buffer.concat(sources.map((name) => readFileSync(join(path, name)))));
+  }
+
   address(n: number, port: number = ports.client): string {
     return `${this.#net}.${n}:${port}`;
   }
@@ -88,7 +93,11 @@ export class Machines {
       },
     );
     this.#running.set(n, running);
-    await running.sees(/serves on/);
+    await running.sees(/serves on|runs the members/);
+  }
+
+  async logs(n: number, pattern: RegExp): Promise<void> {
+    await this.#running.get(n)!.sees(pattern, "stderr");
   }
 
   /** Starts a node, and asserts that it serves no data without the current password at any moment of its start. */

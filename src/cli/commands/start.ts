@@ -124,6 +124,7 @@ async function runNode(
     removedExitCode: removedExitCodeOf(options.removedExitCode),
     resetsDefaultUser: options.resetDefaultUser === true,
     rejoinMarker: options.rejoinMarker,
+    onAccess: (access) => process.send?.(access, () => {}),
   });
   await runner.start();
   const isSupervised = member !== undefined && process.send !== undefined;

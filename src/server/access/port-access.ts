@@ -3,6 +3,7 @@ import { requirepassRow } from "../../engine/state/stored-settings.ts";
 import type { TlsInfo } from "../../platform/net/tls-port.ts";
 import { requiresPassword } from "../../settings/acl-file.ts";
 import type { ServerSettings } from "../../settings/settings.ts";
+import type { SettingValues } from "../../settings/table.ts";
 import type { ServerContext } from "../context.ts";
 import type { Passwords } from "./passwords.ts";
 
@@ -16,6 +17,66 @@ export type PortAccess = {
   /** The salted scrypt hash of `requirepass`; absent if there is none, or the replicated users override it. */
   readonly hash?: string | undefined;
 };
+
+const runtimeKeys = [
+  "requirepass",
+  "tlsAuthClients",
+  "tlsCertFile",
+  "tlsKeyFile",
+  "tlsCaCertFile",
+  "tlsCluster",
+] as const;
+
+/** The access settings that CONFIG SET can change on a single node. They include the password, and must not be logged. */
+export type RuntimeAccess = Pick<SettingValues, (typeof runtimeKeys)[number] | "bind" | "port">;
+
+/** Calls `listener` with a member's access settings, now and after each change. */
+export function watchAccess(
+  { settings, clientPort }: ServerContext,
+  listener: (access: RuntimeAccess) => void,
+): void {
+  const current = (): RuntimeAccess =>
+    ({
+      ...Object.fromEntries(runtimeKeys.map((key) => [key, settings[key]])),
+      ...clientPort.binding,
+    }) as RuntimeAccess;
+  listener(current());
+  settings.onChange((changes) => {
+    const access = current();
+    if (Object.keys(changes).some((key) => key in access)) listener(access);
+  });
+}
+
+/** How a member verifies client certificates. Older releases omit fields. */
+export type ClientVerification = {
+  readonly tlsAuthClients?: string;
+  /** The hash of the CA file; absent without TLS. */
+  readonly clientCa?: string | undefined;
+  /** Whether only CONFIG SET has made certificates mandatory. */
+  readonly isRequiredAtRuntime?: boolean;
+  /** Whether CONFIG SET has replaced the CA file with which clients are verified. */
+  readonly isCaReplaced?: boolean;
+};
+
+export function clientVerificationOf({ settings, parts }: ServerContext): ClientVerification {
+  const { tlsAuthClients, tlsCaCertFile, initial } = settings;
+  return {
+    tlsAuthClients,
+    clientCa: comparedSettings(settings, parts.tls)["tls-ca-cert-file"],
+    isRequiredAtRuntime: tlsAuthClients === "yes" && initial.tlsAuthClients !== "yes",
+    isCaReplaced: tlsAuthClients !== "no" && tlsCaCertFile !== (initial.tlsCaCertFile ?? ""),
+  };
+}
+
+/** Describes a requirement that CONFIG SET has added to `member` and that `added` lacks; undefined if there is none. */
+export function lostVerification(member: ClientVerification, added: ClientVerification): string | undefined {
+  const { tlsAuthClients = "yes", clientCa = member.clientCa } = added;
+  if (member.isRequiredAtRuntime && tlsAuthClients !== "yes")
+    return "would not require client certificates, because tls-auth-clients was set only with CONFIG SET";
+  if (member.isCaReplaced && tlsAuthClients !== "no" && clientCa !== member.clientCa)
+    return "would trust other client certificates, because tls-ca-cert-file was set only with CONFIG SET";
+  return undefined;
+}
 
 /** Returns a function that describes the current access settings of a member. It hashes each password once. */
 export function accessDescriber(server: ServerContext): () => Promise<PortAccess> {
