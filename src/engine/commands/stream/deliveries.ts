@@ -22,7 +22,7 @@ import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
-import { pendingEntryBytes } from "../../structures/streams/size.ts";
+import { bytesPerRow, pendingEntryBytes } from "../../structures/streams/size.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { needsOffer, takesAtOnce, waitFor } from "../internal/waits.ts";
 import { isLimited, rejectGrowth } from "../limit-copies.ts";
@@ -346,7 +346,8 @@ function deliverNew(x: Execution, most: number, options: Readonly<ReadOptions>):
     pending.write(stream, before);
   }
   if (hasGrowthLimit(x, options) && count > reservedEntries(x, options)) {
-    state.growthLimit.add(count * pendingEntryBytes);
+    const rowsPerEntry = stream.metadata.hasDeliveryOrder ? 3 : 2;
+    state.growthLimit.add(count * rowsPerEntry * bytesPerRow);
     if (!state.isInTransaction) state.growthLimit.commit();
   }
   return count;

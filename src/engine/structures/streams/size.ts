@@ -54,7 +54,7 @@ export const pendingEntryBytes = 128;
 /** The overhead of a block: its node, its row, and the inner item that points to it. */
 const blockOverheadBytes = 60;
 /** Estimated bytes per row other than a block: the average of a pending entry's two rows. */
-const bytesPerRow = 40;
+export const bytesPerRow = 40;
 /** The number of blocks that MEMORY USAGE samples, as in Redis. */
 const defaultSamples = 5;
 
