@@ -100,7 +100,8 @@ test("a client that sends the number of an interrupted batch gets a reply", asyn
   await burst(cluster.nodes.get("n3")!, "n")[0];
   cluster.kill("n3");
   await cluster.settled();
-  const { id, low } = [...leader.engine.sessions.all()].find(({ replies }) => replies.size > 0)!;
+  const { sessions } = leader.engine;
+  const { id, low } = [...sessions.all()].find((one) => sessions.interruptionOf(one.id, one.low))!;
   const reply = await leader.client().call("SESSION", "ID", `${id}`, `${low}`, `${low}`, "INCR", "n");
   assert.match(reply, /^\*1\r\n-/);
 });

@@ -29,7 +29,7 @@ export class Executor implements NestedExecutor {
   readonly state: State;
   readonly table: CommandTable;
   readonly branch: Branch = new Branch();
-  /** The steps that scripts and `storesResult` commands have taken since the caller reset this field. */
+  /** The steps that scripts, aborted transactions and `storesResult` commands have taken since the caller reset this field. */
   costlySteps = 0;
 
   readonly #context: ApplyContext;
@@ -140,7 +140,7 @@ export class Executor implements NestedExecutor {
       this.#run(command, args, db, out);
       if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
       const steps = x.work + requestWork(command, args);
-      // An aborted script has infinite steps. It reduces the time limit of the following ones, which an interruption would undo.
+      // An aborted script has infinite steps, and is charged after the rollback.
       if ((isScript || storesResult[command.id]) && Number.isFinite(steps)) this.costlySteps += steps;
       const hasTime = budget.spend(steps, this.#extraWork(), isScript);
       if (!x.changed) return hasTime;
@@ -158,7 +158,7 @@ export class Executor implements NestedExecutor {
       budget.pageStepsLeft = pageStepsLeft;
     }
     context.isUndoable = false;
-    if (!isDone && !isDryRun) budget.recordAbort(out);
+    if (!isDone && !isDryRun) this.costlySteps += budget.recordAbort(out);
     if (!isCommitted || changedDbs.length === 0) {
       changes.messages.end(isCommitted);
       return isDone;

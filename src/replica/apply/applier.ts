@@ -7,7 +7,7 @@ import { BatchReader } from "../../engine/executor/batch.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
 import { takeJoinedCommand } from "../../engine/executor/joined-write.ts";
 import { loggedName, skipCommand } from "../../engine/executor/skipped-command.ts";
-import type { Admission, Interruption } from "../../engine/state/sessions/session.ts";
+import type { Admission, Carryover, Interruption } from "../../engine/state/sessions/session.ts";
 import { decodeEngineVersion } from "../../engine/version.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
@@ -139,6 +139,7 @@ export class Applier {
       this.#writeWithoutClient(reader.command, reader.args, reader.db);
       if (!this.#runContinuation() || this.#isTurnOverAfter(item, reader.command)) return false;
     }
+    this.#carryOver();
     return true;
   }
 
@@ -154,6 +155,7 @@ export class Applier {
       while (this.#continuation !== undefined && !this.#runSlice(this.#continuation));
       this.#continuation = undefined;
     }
+    if (admission === "apply") this.#carryOver();
     return admission;
   }
 
@@ -168,9 +170,12 @@ export class Applier {
         .map(({ position }) => position);
     this.#begin(payload, term, kind === entryKinds.time);
     const { session, sequence } = this.#reader;
+    if (session === 0) return "apply";
     const interruption = this.#engine.sessions.interruptionOf(session, sequence);
     if (interruption !== undefined && !this.#continueFrom(interruption)) return "duplicate";
-    return session === 0 ? "apply" : this.#engine.sessions.admit(session, sequence);
+    const carryover = this.#engine.sessions.carryoverOf(session, sequence);
+    if (carryover !== undefined) this.#inherit(carryover);
+    return this.#engine.sessions.admit(session, sequence);
   }
 
   /**
@@ -185,7 +190,9 @@ export class Applier {
     batch.isBegun = true;
     while (batch.next < batch.count) {
       const item = batch.next;
-      if (this.#stepsLeft < 0 && !batch.isRead(item) && this.#interruptIfDue()) break;
+      // The writes of a refused batch are not in its entry, so other members cannot interrupt it.
+      if (this.#stepsLeft < 0 && !batch.isRead(item) && batch.refusal === undefined && this.#interruptIfDue())
+        break;
       const origin = batch.isDone ? noOrigin : batch.origins[item]!;
       const isTurnOver = this.#applyItem(batch, item, origin);
       if (this.#continuation !== undefined) return false;
@@ -195,6 +202,7 @@ export class Applier {
       if (isAnswered && !origin.isGone && batch.replies === undefined) origin.answered();
       if (isTurnOver && batch.next < batch.count) return false;
     }
+    if (batch.isAdmitted) this.#carryOver();
     this.#reader.args.release();
     return true;
   }
@@ -206,12 +214,39 @@ export class Applier {
     const { session, sequence } = this.#reader;
     this.isInterrupted =
       rules.interruptedBatches &&
-      sessions.interrupt(session, sequence, [this.nextAttempt, this.#position, budget.pageStepsLeft]);
+      sessions.interrupt(session, sequence, [
+        this.nextAttempt,
+        this.#position,
+        budget.pageStepsLeft,
+        this.#burstTime(),
+      ]);
     return this.isInterrupted;
   }
 
+  /** Charges the work of a completed batch to the next one, which may have been proposed before that work was known. */
+  #carryOver(): void {
+    const { sessions, rules, now } = this.#engine;
+    const { session, sequence, attempt } = this.#reader;
+    const spentMs = Math.floor(limits.entryWorkMsMax - this.#stepsLeft / stepsPerMs);
+    if (rules.interruptedBatches && (spentMs > 0 || attempt > 0))
+      sessions.carryOver(session, sequence + 1, [now + spentMs, this.#burstTime()]);
+  }
+
+  /** Deducts the work of earlier batches that exceeds the time between their entries and this one. */
+  #inherit([busyUntil, burstTime]: Carryover): void {
+    const { scriptTime, now } = this.#engine;
+    this.#stepsLeft -= Math.max(0, busyUntil - now) * stepsPerMs;
+    if (this.#reader.attempt > 0) scriptTime.burstTime = burstTime;
+  }
+
+  /** The `ScriptTime.burstTime` for the commands that are proposed again after this entry. */
+  #burstTime(): number {
+    const { scriptTime, now } = this.#engine;
+    return scriptTime.isReduced(now, false) ? Math.min(now, scriptTime.burstTime) : Number.POSITIVE_INFINITY;
+  }
+
   /** Skips the commands that earlier entries have executed, but restores their limits. Returns false for a stale copy. */
-  #continueFrom([attempt, position, pageStepsLeft]: Interruption): boolean {
+  #continueFrom([attempt, position, pageStepsLeft, burstTime]: Interruption): boolean {
     const reader = this.#reader;
     if (reader.attempt !== attempt) return false;
     while (this.#position < position && this.#readNext()) {
@@ -219,6 +254,7 @@ export class Applier {
       else this.#writeWithoutClient(reader.command, reader.args, reader.db);
     }
     this.#engine.budget.pageStepsLeft = pageStepsLeft;
+    this.#engine.scriptTime.burstTime = burstTime;
     return true;
   }
 
@@ -244,6 +280,7 @@ export class Applier {
     this.#position = 0;
     this.#stepsLeft = limits.entryWorkMsMax * stepsPerMs;
     this.isInterrupted = false;
+    this.#engine.scriptTime.burstTime = Number.POSITIVE_INFINITY;
     const { presence } = this.#engine.waiters;
     presence.isReordered = this.#reader.attempt > 0 || this.#engine.sessions.hasInterruptions;
     presence.begin(this.#engine.rules.confirmedDelivery ? term : 0);

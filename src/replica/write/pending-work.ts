@@ -29,10 +29,15 @@ export class PendingWork {
   /** The estimate for the first write with a new signature. Some clients never send a script twice. */
   #unknownMs: number = limits.pendingWorkMsMax;
   #pendingMs = 0;
+  #isInterrupted = false;
+
+  get batchCount(): number {
+    return this.#batches.size;
+  }
 
   /** Whether a write may be accepted now. Always true if no work is pending. */
   admits(signature: number): boolean {
-    if (this.#pendingMs >= limits.pendingWorkMsMax) return false;
+    if (this.#isInterrupted || this.#pendingMs >= limits.pendingWorkMsMax) return false;
     if (this.#msBySignature.has(signature)) return true;
     for (const { counts } of this.#batches) if (counts.has(signature)) return false;
     return true;
@@ -54,9 +59,15 @@ export class PendingWork {
     this.#pendingMs += limits.pendingWorkMsMax;
   }
 
+  /** Stops admission until no work is pending. New calls would inherit a reduced time limit, and could prolong it forever. */
+  interrupted(): void {
+    this.#isInterrupted = this.#batches.size > 0;
+  }
+
   /** Removes a batch that has left the queue. Updates the estimates if its writes were executed. */
   remove(work: BatchWork, isExecuted: boolean): void {
     this.#batches.delete(work);
+    this.#isInterrupted &&= this.#batches.size > 0;
     this.#pendingMs -= work.estimatedMs;
     if (!isExecuted) return;
     const estimates = this.#msBySignature;

@@ -225,7 +225,10 @@ export class Proposer {
   /** A sole voter numbers only the batches that may have to be interrupted, and those that must not overtake them. */
   #needsNumber({ work }: Batch): boolean {
     if (!this.#consensus.isAlone || !this.numbering.isIdle) return true;
-    return work !== undefined && work.total > 1 && this.#parts.engine.rules.interruptedBatches;
+    const { queue, engine } = this.#parts;
+    return (
+      work !== undefined && (work.total > 1 || queue.work.batchCount > 1) && engine.rules.interruptedBatches
+    );
   }
 
   /**

@@ -214,6 +214,7 @@ export class WriteQueue {
 
   /** Records that an entry has applied part of a batch. That is progress, so it restarts the timeouts. */
   interrupted(): void {
+    this.work.interrupted();
     this.#interruptedMs = this.#clock.monotonicMs();
     this.writtenMs = this.#interruptedMs;
   }

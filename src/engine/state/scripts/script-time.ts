@@ -38,6 +38,11 @@ type Row = { readonly limitMs?: number; readonly burst: Burst } | [limitMs: numb
  * Each abort therefore reduces the limit for the entries that were appended at about the same time.
  */
 export class ScriptTime {
+  /**
+   * The earlier cluster time by which the current log entry belongs to a burst, or Infinity. A batch that is proposed
+   * again after an interruption has a new timestamp, which must not restore the full limit.
+   */
+  burstTime: number = Number.POSITIVE_INFINITY;
   readonly #tables: Tables;
   readonly #rows: Rows;
   readonly #state: { readonly rules: EngineRules };
@@ -84,9 +89,13 @@ export class ScriptTime {
 
   /** Returns the limit at a cluster time: `limitMs`, divided by 4 for each abort in the current burst. */
   limitMsAt(now: number, isRead: boolean): number {
-    const { aborts, until } = isRead ? this.#readBurst : this.#burst;
-    if (now >= until) return this.limitMs;
+    if (!this.isReduced(now, isRead)) return this.limitMs;
+    const { aborts } = isRead ? this.#readBurst : this.#burst;
     return Math.max(Math.floor(this.limitMs / 2 ** Math.min(2 * aborts, 30)), limits.reducedScriptMsMin);
+  }
+
+  isReduced(now: number, isRead: boolean): boolean {
+    return isRead ? now < this.#readBurst.until : Math.min(now, this.burstTime) < this.#burst.until;
   }
 
   /** Whether a script has a reduced limit under engine version 7. */
@@ -100,7 +109,9 @@ export class ScriptTime {
   recordAbort(now: number, isRead: boolean): void {
     const { aborts, until } = isRead ? this.#readBurst : this.#burst;
     // Later aborts do not extend a burst, or calls that only exceed the reduced limit would keep it going.
-    const burst = now < until ? { aborts: aborts + 1, until } : { aborts: 1, until: now + this.limitMs / 10 };
+    const burst = this.isReduced(now, isRead)
+      ? { aborts: aborts + 1, until }
+      : { aborts: 1, until: now + this.limitMs / 10 };
     if (isRead) this.#readBurst = burst;
     else {
       this.#burst = burst;

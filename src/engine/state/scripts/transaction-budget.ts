@@ -205,11 +205,11 @@ export class TransactionBudget {
   /**
    * Reduces the time limit of later calls, and notifies the client's reply writer so that its node can
    * throttle it. Call this after an aborted transaction was rolled back. Both are skipped if the configured
-   * limit is so low that no client can block the cluster for long.
+   * limit is so low that no client can block the cluster for long. Returns the steps to charge to the log entry.
    */
-  recordAbort(out: ReplyWriter): void {
+  recordAbort(out: ReplyWriter): number {
     // A full store is not the script's fault, and its client must learn of it without delay.
-    if ([overGrowthLimit, overCopyLimit, overMaxmemory].includes(this.error)) return;
+    if ([overGrowthLimit, overCopyLimit, overMaxmemory].includes(this.error)) return 0;
     const time = this.#time;
     if (time.isLegacy) {
       if (this.#aborted !== undefined) time.penalize(...this.#aborted, this.#now, this.#isRead);
@@ -217,6 +217,7 @@ export class TransactionBudget {
       time.recordAbort(this.#now, this.#isRead);
       out.exceededBudget();
     }
+    return this.#limitMs * stepsPerMs;
   }
 
   /** The steps of a whole transaction. */

@@ -60,11 +60,21 @@ export interface SessionSaver {
  */
 export type Admission = "apply" | "duplicate" | "gap" | "unknown";
 
-/** The copy that continues an interrupted batch, the number of its executed commands, and its remaining page budget. */
-export type Interruption = readonly [attempt: number, position: number, pageStepsLeft: number];
+/** The copy that continues an interrupted batch, the number of its executed commands, its remaining page budget, and its `ScriptTime.burstTime`. */
+export type Interruption = readonly [
+  attempt: number,
+  position: number,
+  pageStepsLeft: number,
+  burstTime: number,
+];
+
+/** What a batch passes to the next one: the cluster time at which its counted work ends, and its `ScriptTime.burstTime`. */
+export type Carryover = readonly [busyUntil: number, burstTime: number];
 
 /** An `Interruption` is stored as the reply of its batch, after this prefix. It is valid RESP, but no real reply has the leading zero. */
 const interruptionPrefix = "*01\r\n-";
+/** A `Carryover` is stored in the same way, as the reply of the next batch. */
+const carryoverPrefix = "*01\r\n+";
 
 /**
  * All open sessions. Expired ones are removed in deadline order (ties by ID), a limited number at a time, so
@@ -245,7 +255,23 @@ export class Sessions {
     const session = this.#interrupted.has(id) ? this.find(id) : undefined;
     if (session?.low !== sequence) return undefined;
     const fields = session.replies.get(sequence)!.slice(interruptionPrefix.length).split(" ");
-    return [Number(fields[0]), Number(fields[1]), Number(fields[2])];
+    return [Number(fields[0]), Number(fields[1]), Number(fields[2]), Number(fields[3])];
+  }
+
+  /** Stores `carryover` until the batch with this number is admitted, provided that it is the next one. */
+  carryOver(id: number, sequence: number, carryover: Carryover): void {
+    const session = this.find(id);
+    if (session?.low !== sequence) return;
+    this.saver?.save(session);
+    this.#forget(session, sequence);
+    this.#store(session, sequence, `${carryoverPrefix}${carryover.join(" ")}\r\n`);
+  }
+
+  carryoverOf(id: number, sequence: number): Carryover | undefined {
+    const stored = this.find(id)?.replies.get(sequence);
+    if (!stored?.startsWith(carryoverPrefix)) return undefined;
+    const fields = stored.slice(carryoverPrefix.length).split(" ");
+    return [Number(fields[0]), Number(fields[1])];
   }
 
   /** Adds a session from a snapshot. Returns false if its id exists already. */
