@@ -46,12 +46,14 @@ export class SortPatterns {
   /**
    * Returns the CPU cost, in the steps of costs.ts, of applying pattern `i` to an element of `bytes` bytes.
    */
-  stepsFor(i: number, bytes: number): number {
+  stepsFor({ state }: Execution, i: number, bytes: number): number {
     const offsets = this.#offsets;
     const star = offsets[3 * i + 1]!;
     if (star < 0) return 0;
     const before = star - offsets[3 * i]!;
-    const after = offsets[3 * i + 2]! - star - 1;
+    const keyEnd = offsets[3 * i + 2]!;
+    const end = state.rules.proportionalWrites ? offsets[3 * i + 3]! : keyEnd;
+    const after = end - star - 1;
     return stepsPerPatternKey + (before + bytes + after) * (1 + stepsPerHashedByte);
   }
 
@@ -69,7 +71,7 @@ export class SortPatterns {
     if (star < 0) return to - from === 1 && bytes[from] === hash;
     const { keyspace } = x;
     const length = keyEnd - from - 1 + element.length;
-    x.work += this.stepsFor(i, element.length);
+    x.work += this.stepsFor(x, i, element.length);
     if (length > key.length) return false;
     copyBytes(bytes, from, star, key, 0);
     copyBytes(element.bytes, element.from, element.to, key, star - from);

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { parseTextDouble } from "../../../base/math/parse-double.ts";
-import { stepsPerElement, stepsPerSortedElement } from "../../costs.ts";
+import { stepsPerElement, stepsPerPatternKey, stepsPerSortedElement } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
@@ -106,7 +106,7 @@ class SortTask implements RetryJob {
       this.elements = readsKeys(options) ? Number.POSITIVE_INFINITY : this.#count * times;
       this.bytes = this.#collection.bytes * times;
     }
-    this.work = stepsOfPatterns(this.#collection, options);
+    this.work = stepsOfPatterns(x, this.#collection, options);
     this.#options = options;
     this.#weights = options.by === undefined && options.store > 0 ? this.#found : new GatheredMembers();
     this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.#count);
@@ -114,6 +114,12 @@ class SortTask implements RetryJob {
 
   get workingBytes(): number {
     return this.#found.workingBytes + (this.#weights === this.#found ? 0 : this.#weights.bytes);
+  }
+
+  /** Each element may refer to a hash, if there are that many keys. Three lookups per pass allow about 50 fields. */
+  inputWork({ keyspace }: Execution): number {
+    const lookups = 3 * Math.min(this.#count, keyspace.records);
+    return this.#count * stepsPerSortedElement + this.#collection.bytes + lookups * stepsPerPatternKey;
   }
 
   reopen(x: Execution): void {
@@ -227,6 +233,7 @@ class SortTask implements RetryJob {
 
 /** Estimates the CPU cost, in the steps of costs.ts, of applying the BY and GET patterns to the elements. */
 function stepsOfPatterns(
+  x: Execution,
   { count: elements, bytes }: Elements,
   { by, gets, offset, count }: SortOptions,
 ): number {
@@ -234,7 +241,7 @@ function stepsOfPatterns(
   const stepsOf = (patterns: SortPatterns): number => {
     let steps = 0;
     for (let i = 0; i < patterns.count; i++)
-      steps += stepsPerElement + patterns.stepsFor(i, bytes / elements);
+      steps += stepsPerElement + patterns.stepsFor(x, i, bytes / elements);
     return steps;
   };
   const chosen = Math.max(0, Math.min(elements - Math.max(offset, 0), count < 0 ? elements : count));
