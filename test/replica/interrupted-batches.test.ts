@@ -119,3 +119,13 @@ for (const members of [10, 2 * limits.elementsAtOnce])
     for (const { engine } of cluster.nodes.values())
       assert.equal(stateHash(engine), stateHash(leader.engine));
   });
+
+test("a sole voter interrupts a burst of list searches", async (t) => {
+  const { leader } = await start(t);
+  const searches = () => [1, 2, 3, 4].map(() => leader.client().call("LREM", "list", "0", "missing"));
+  for (const _ of [1, 2]) await Promise.all(searches());
+  await leader.client().call("RPUSH", "list", "element");
+  const before = leader.durable.member.appliedIndex;
+  assert.deepEqual(await Promise.all(searches()), new Array(4).fill(":0\r\n"));
+  assert.ok(leader.durable.member.appliedIndex - before >= 4);
+});

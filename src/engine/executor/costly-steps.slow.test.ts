@@ -6,7 +6,7 @@ import { limits } from "../../base/limits.ts";
 import { commands } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Engine } from "../engine.ts";
-import { storesResult } from "./work.ts";
+import { isCostly } from "./work.ts";
 
 const calls = [
   ...["SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE"].map((name) => `${name} to s few`),
@@ -19,6 +19,10 @@ const calls = [
   "SORT s STORE to",
   "SORT l BY missing* GET # GET missing*",
   "BITOP NOT to text",
+  "LINSERT l AFTER missing x",
+  "LINSERT l BEFORE 9 x",
+  "LREM l 0 10",
+  "LREM l -1 x",
   ...["s", "z", "l", "h", "x", "text"].map((key) => `MOVE ${key} 1`),
 ].map((line) => line.split(" "));
 
@@ -34,10 +38,10 @@ function stepsOf({ executor }: Engine, out: ReplyWriter): Record<string, number>
   );
 }
 
-test("every command that stores a result is compared", () => {
+test("every costly command is compared", () => {
   assert.deepEqual(
     new Set(calls.map((words) => commandOf(words).fullName)),
-    new Set(commands.filter(({ id }) => storesResult[id]).map(({ fullName }) => fullName)),
+    new Set(commands.filter(({ id }) => isCostly[id]).map(({ fullName }) => fullName)),
   );
 });
 

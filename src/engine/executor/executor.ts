@@ -18,7 +18,7 @@ import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution
 import { serveWaiters } from "./serving.ts";
 import { slotRefusal } from "./slot-check.ts";
 import { forEachWithin } from "./within.ts";
-import { heldWork, requestWork, storesResult } from "./work.ts";
+import { heldWork, isCostly, requestWork } from "./work.ts";
 import { WriteMemory } from "./write-memory.ts";
 
 /** Executes one command of a transaction. Returns false once the transaction is over its work limit. */
@@ -29,7 +29,7 @@ export class Executor implements NestedExecutor {
   readonly state: State;
   readonly table: CommandTable;
   readonly branch: Branch = new Branch();
-  /** The steps that scripts, aborted transactions and `storesResult` commands have taken since the caller reset this field. */
+  /** The steps that scripts, aborted transactions and `isCostly` commands have taken since the caller reset this field. */
   costlySteps = 0;
 
   readonly #context: ApplyContext;
@@ -76,7 +76,7 @@ export class Executor implements NestedExecutor {
     this.#run(command, args, db, out);
     if (state.changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(command.isWrite);
     const { slice } = x;
-    if (storesResult[command.id]) this.costlySteps += x.work;
+    if (isCostly[command.id]) this.costlySteps += x.work;
     if (x.changed) this.#finishWrite(db);
     if (state.waiters.hasReady) this.serveWaiters();
     return slice;
@@ -141,7 +141,7 @@ export class Executor implements NestedExecutor {
       if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
       const steps = x.work + requestWork(command, args);
       // An aborted script has infinite steps, and is charged after the rollback.
-      if ((isScript || storesResult[command.id]) && Number.isFinite(steps)) this.costlySteps += steps;
+      if ((isScript || isCostly[command.id]) && Number.isFinite(steps)) this.costlySteps += steps;
       const hasTime = budget.spend(steps, this.#extraWork(), isScript);
       if (!x.changed) return hasTime;
       changedDbs.push(db);
@@ -214,7 +214,7 @@ export class Executor implements NestedExecutor {
       context.isUndoable = false;
       if (!isDone) return false;
       state.isWritingInSlices = false;
-      if (storesResult[x.command.id]) this.costlySteps += x.work;
+      if (isCostly[x.command.id]) this.costlySteps += x.work;
       if (x.changed) this.#finishWrite(x.db, by);
       this.serveWaiters();
       return true;

@@ -7,9 +7,9 @@ import type { Allocation } from "../storage/memory/demand.ts";
 import { mediumBytesMax } from "../storage/memory/size-classes.ts";
 import type { Execution } from "./execution.ts";
 
-/** Whether a command, by ID, computes a value from stored values of any size. A change requires a new engine version. */
-export const storesResult: readonly boolean[] = commands.map(({ fullName }) =>
-  /^(?:(?:s|z|geo)\w+store|georadius(?:bymember)?|sort|copy|move|bitop)$/.test(fullName),
+/** Whether a write, by ID, copies, combines or searches stored values of any size. A change requires a new engine version. */
+export const isCostly: readonly boolean[] = commands.map(({ fullName }) =>
+  /^(?:(?:s|z|geo)\w+store|georadius(?:bymember)?|sort|copy|move|bitop|lrem|linsert)$/.test(fullName),
 );
 
 /**

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { forEachWithin } from "../../engine/executor/within.ts";
-import { storesResult } from "../../engine/executor/work.ts";
+import { isCostly } from "../../engine/executor/work.ts";
 import { signatureOf } from "../../engine/state/scripts/script-growth.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -102,7 +102,7 @@ function signatureAt(command: Command | undefined, args: Arguments, at: number):
   if (command.script !== undefined) return signatureOf(undefined, command, args, at);
   const { scriptAt, id } = command;
   if (scriptAt !== undefined) return signatureAt(findCommand(args, at + scriptAt), args, at + scriptAt);
-  return storesResult[id] ? id : undefined;
+  return isCostly[id] ? id : undefined;
 }
 
 /** Longer than an ordinary garbage collection. */

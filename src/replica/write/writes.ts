@@ -2,6 +2,7 @@ import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
 import { tooMuchWork } from "../../engine/executor/apply-transaction.ts";
+import { isCostly } from "../../engine/executor/work.ts";
 import { engineVersionMax } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -109,7 +110,7 @@ export class Writes {
         split,
         wanted,
       );
-    if (!command.isPlain) {
+    if (!command.isPlain || isCostly[command.id]) {
       const signature = workSignatureOf(command, args);
       if (signature !== undefined && !this.#queue.work.admits(signature)) return this.#queue.later(origin);
       limitScripts(this.#engine, this.#queue, request, wanted);
