@@ -104,6 +104,8 @@ export const introducedIn = {
   copyGrowthLimits: 9,
   /** The hard growth limit of a log entry also covers XREADGROUP without COUNT. */
   deliveryGrowthLimits: 9,
+  /** The replies and pending entries that one write creates for blocked commands are limited. */
+  boundedServing: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
   backlogReports: 9,
   /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */

@@ -179,6 +179,29 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
     setup: groups(100 * scale),
     steps: [pipeline(times(100 * scale, readGroup))],
   }),
+  "blocked-groups": (scale) => ({
+    setup: [loop(200, "redis.call('XGROUP', 'CREATE', 'stream', i, 0, 'MKSTREAM')")],
+    steps: [
+      ...times(200, (i) => ({ ...stepOf(readGroup(i, "BLOCK", "0")), staysOpen: true })),
+      loop(30_000 * scale, "redis.call('XADD', 'stream', '*', 'f', i)"),
+      ...times(100, () => single("PING")),
+    ],
+  }),
+  "blocked-readers": (scale) => ({
+    steps: [
+      { ...single("XREAD", "BLOCK", 0, "STREAMS", "stream", "$"), clients: 200, staysOpen: true },
+      loop(500 * scale, "redis.call('XADD', 'stream', '*', 'f', s)"),
+      // Each step writes a log entry, so the readers are all served before the load ends.
+      ...times(300, () => single("PING")),
+    ],
+  }),
+  "batched-replies": (scale) => ({
+    setup: [single("SETRANGE", "a", 5 * MiB * scale, "x"), single("XADD", "s", 1, "f", "v".repeat(5 * MiB))],
+    steps: ["GET a", "GETEX a EX 999", "XRANGE s - +", "XREAD BLOCK 0 STREAMS s 0"].map((line) => ({
+      ...stepOf(line.split(" ")),
+      clients: 200,
+    })),
+  }),
   "relayed-messages": (scale) => ({
     steps: [1e4, 3e7].flatMap((bytes) => {
       const words = ["PUBLISH", "channel", "m".repeat(bytes)];
@@ -314,8 +337,8 @@ function groups(count: number): LoadStep[] {
   ];
 }
 
-function readGroup(index: number): Words {
-  return ["XREADGROUP", "GROUP", `${index + 1}`, "c", "STREAMS", "stream", ">"];
+function readGroup(index: number, ...options: string[]): Words {
+  return ["XREADGROUP", "GROUP", `${index + 1}`, "c", ...options, "STREAMS", "stream", ">"];
 }
 
 /** Copies, combines and lists a sorted set of `2 * count` members, and again whenever it has been halved. */

@@ -17,13 +17,22 @@ import type { Executor } from "./executor.ts";
 
 /** The waiters whose offers were checked for the current batch of ready keys. Any change starts another batch. */
 const checked = new Set<number>();
+/**
+ * The reply bytes that the current call of `serveWaiters` may still write. One write can unblock thousands of readers
+ * of the same data, whose replies are sent only afterwards. Once this is negative, waiters get offers instead, and a
+ * later log entry serves them.
+ */
+let replyBytesLeft = 0;
+/** The part of `listingBytesMax` with which `replyBytesLeft` starts. */
+const replyShare = 1 / 16;
 
 /**
  * Serves the blocked commands whose keys are ready. Called after a command or a whole transaction, so no
  * client sees an element that a transaction added and removed again.
  */
 export function serveWaiters(executor: Executor): void {
-  const { waiters } = executor.state;
+  const { waiters, rules, limits } = executor.state;
+  replyBytesLeft = rules.boundedServing ? limits.listingBytesMax * replyShare : Number.POSITIVE_INFINITY;
   // Serving BLMOVE pushes to another key, which may unblock more commands.
   while (waiters.hasReady) {
     for (const ready of waiters.takeReady()) serveKey(executor, ready);
@@ -66,14 +75,36 @@ function serveByType(executor: Executor, ready: AwaitedKey): void {
     const next = state.waiters.next(ready, kindOf(keyspace.arena, handle), after);
     if (next === undefined) return;
     after = next.waiter.id;
-    // XREAD consumes nothing, and each reader waits for its own ID.
-    if (next.waiter.kind === kinds.stream) serve(executor, next);
-    else if (!serveOrOffer(executor, next, state.waiters.reserved(ready, ""))) return;
+    if (next.waiter.kind === kinds.stream) {
+      if (!serveReader(executor, next)) return;
+    } else if (!serveOrOffer(executor, next, state.waiters.reserved(ready, ""))) return;
   }
 }
 
+/**
+ * Serves an XREAD, which consumes nothing and waits for its own ID. Returns false if it got an offer instead.
+ * The end of that offer makes the key ready again for all its readers.
+ */
+function serveReader(executor: Executor, next: QueuedWaiter): boolean {
+  const { waiters, revision } = executor.state;
+  const mayReply = replyBytesLeft >= 0;
+  if (mayReply) serve(executor, next);
+  else
+    waiters.offer(next.waiter, {
+      revision,
+      shares: new Map([[next.key, 1]]),
+      isConfirmed: false,
+      isRenewed: false,
+    });
+  return mayReply;
+}
+
 function serve(executor: Executor, { waiter, key }: QueuedWaiter, shares?: Shares): boolean {
-  return replyToWaiter(executor.state, waiter, (out) => executor.serve(waiter, key, out, shares));
+  return replyToWaiter(executor.state, waiter, (out) => {
+    const isServed = executor.serve(waiter, key, out, shares);
+    replyBytesLeft -= out.bulkBytes;
+    return isServed;
+  });
 }
 
 /**
@@ -83,7 +114,7 @@ function serve(executor: Executor, { waiter, key }: QueuedWaiter, shares?: Share
 function serveOrOffer(executor: Executor, next: QueuedWaiter, reserved: number): boolean {
   const { waiters, revision } = executor.state;
   const { waiter, key } = next;
-  if (reserved === 0 && waiters.presence.proves(waiter)) return serve(executor, next);
+  if (reserved === 0 && replyBytesLeft >= 0 && waiters.presence.proves(waiter)) return serve(executor, next);
   const count = executor.shareOf(waiter, key, reserved);
   // Without data, the reply can still be an error, such as that the stream was deleted.
   if (count === 0) return reserved === 0 && serve(executor, next);
@@ -115,6 +146,10 @@ function serveFirstOffer(executor: Executor, ready: AwaitedKey, group: string): 
   const { shares, isConfirmed, isRenewed } = waiter.offer!;
   checked.add(waiter.id);
   if (!isConfirmed && !waiters.presence.proves(waiter)) return;
+  if (replyBytesLeft < 0) {
+    if (isConfirmed) waiters.offer(waiter, { revision, shares, isConfirmed: false, isRenewed });
+    return;
+  }
   const keys = [...shares.keys()];
   for (const key of keys)
     if (key !== first.key && waiters.next(keyOf(waiter, key), offered, 0, group)!.waiter.id < waiter.id)

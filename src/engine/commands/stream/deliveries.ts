@@ -160,11 +160,21 @@ function share(x: Execution, key: number, reserved: number): number {
   // Entries are counted one by one after each XADD, so large offers are served before the next one is made.
   if (reserved > limits.elementsAtOnce) return 0;
   const options = readReadOptions(x)!;
-  const most = Math.min(
-    options.most || Number.POSITIVE_INFINITY,
-    Math.ceil(limits.atOnceWorkMax / stepsPerChange),
-  );
+  const most = Math.min(options.most || Number.POSITIVE_INFINITY, servedEntriesMax(x));
   return Math.max(0, countDeliverable(x, key, options, reserved + most) - reserved);
+}
+
+/**
+ * Returns how many entries a blocked XREADGROUP may receive. Nothing has reserved memory for them, and one write can
+ * unblock any number of groups, so all blocked commands share an eighth of the budgets of one command.
+ */
+function servedEntriesMax({ state }: Execution): number {
+  if (!state.rules.boundedServing) return state.limits.deliveredMax;
+  const entries = Math.min(
+    state.limits.workingBytesMax / pendingEntryBytes,
+    limits.atOnceWorkMax / stepsPerChange,
+  );
+  return Math.ceil(entries / 8 / state.waiters.count);
 }
 
 /** Counts the new entries of a stream, up to `most`. Returns at least 1 if CLAIM would find a pending entry. */
@@ -239,7 +249,7 @@ function serve(x: Execution, key: number, shares?: Shares): boolean {
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, nameAt + 1, consumerName);
-  const perStream = Math.ceil(x.state.limits.deliveredMax / (shares?.size ?? 1));
+  const perStream = Math.ceil(servedEntriesMax(x) / (shares?.size ?? 1));
   for (const each of shares?.keys() ?? [key]) {
     openConsumer(x, each);
     if (!isMap) out.array(2);

@@ -147,3 +147,40 @@ test("a confirmation takes a number of lookups that is linear in its streams", (
   assert.match(clients.replies.get("b")!, /"s99", \[\["2-0"/);
   assert.ok(lookups.callCount() < 10 * keys.length, `${lookups.callCount()} lookups`);
 });
+
+for (const prefix of ["", "SEEN 0 1 "])
+  for (const line of [
+    "XREAD BLOCK 0 STREAMS s $",
+    "XREADGROUP GROUP # c BLOCK 0 STREAMS s >",
+    "BRPOPLPUSH l l 0",
+  ])
+    test(`large replies to ${prefix}${line} are spread over several writes`, () => {
+      using _limits = lowerLimits({ listingBytesMax: 24_000 });
+      const { engine, call, run, replies } = start();
+      for (const name of "1234567") {
+        run(`XGROUP CREATE s ${name} 0`);
+        call(name, prefix + line.replace("#", name));
+      }
+      const value = "v".repeat(1_000);
+      run(line.startsWith("X") ? `XADD s 1 f ${value}` : `RPUSH l ${value}`);
+      for (let before = 0; ; ) {
+        const served = replies().filter((reply) => reply.includes(value)).length;
+        assert.ok(served - before <= 2, `${served - before} replies at once`);
+        if (served === 7) break;
+        before = served;
+        assert.equal(stateHash(loadedCopy(engine)), stateHash(engine));
+        const offers = engine.waiters.all().filter(({ offer }) => offer?.isConfirmed === false);
+        assert.notEqual(offers.length, 0, "the remaining waiters would never be served");
+        run(`KVORUM CONFIRM ${offers.map(({ id, offer }) => `${id} ${offer!.revision}`).join(" ")}`);
+      }
+      assert.equal(engine.waiters.hasOffers, false);
+    });
+
+test("blocked consumers share a limit on the entries that they receive", () => {
+  const { clients, call, run } = start("BLPOP l 0");
+  for (let id = 1; id <= 100; id++) run(`XADD s ${id} f x`);
+  using _limits = lowerLimits({ atOnceWorkMax: 800_000 });
+  call("b", "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+  clients.confirm("b");
+  assert.match(run("XPENDING s g"), /^\[50,/);
+});
