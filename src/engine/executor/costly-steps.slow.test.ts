@@ -24,7 +24,32 @@ const calls = [
   "LREM l 0 10",
   "LREM l -1 x",
   ...["s", "z", "l", "h", "x", "text"].map((key) => `MOVE ${key} 1`),
+  "SETRANGE sparse 2000000 x",
+  // This reply may keep a reference to the value, which the next change must then copy.
+  "GETEX sparse EX 100",
+  "SETBIT sparse 1 1",
+  "BITFIELD sparse SET u8 90000000 1",
+  "SETRANGE text2 20 x",
+  ...["sparse", "s2", "z2", "l2", "h2", "x2"].flatMap((key) => [
+    `PERSIST ${key}`,
+    `RENAME ${key} other`,
+    `RENAMENX other ${key}`,
+  ]),
+  "PFMERGE sketch sketch",
+  "LMOVE l2 l3 LEFT RIGHT",
+  "RPOPLPUSH l2 l2",
+  "XREADGROUP GROUP g c STREAMS x2 >",
+  "XREADGROUP GROUP g c STREAMS x2 0",
+  "XREADGROUP GROUP g c CLAIM 0 STREAMS x2 >",
+  "XAUTOCLAIM x2 g d 0 0 COUNT 1000",
+  "XCLAIM x2 g c 0 1 3",
 ].map((line) => line.split(" "));
+
+class LendingWriter extends ReplyWriter {
+  protected override get mayLend(): boolean {
+    return true;
+  }
+}
 
 function stepsOf({ executor }: Engine, out: ReplyWriter): Record<string, number> {
   return Object.fromEntries(
@@ -49,16 +74,18 @@ for (const size of [10, 600, 3 * limits.elementsAtOnce])
   test(`the steps that interrupt a batch are the same on every member, with ${size} elements`, () => {
     const client = newestClient();
     const run = (...lines: string[]) => lines.map((line) => client.run(...line.split(" ")));
-    run("SADD few 1 2 3", `SETRANGE text ${size} x`);
+    run("XGROUP CREATE x g 0 MKSTREAM", "PFADD sketch a", "SADD few 1 2 3", `SETRANGE text ${size} x`);
     for (let i = 1; i <= size; i++)
       run(`SADD s ${i}`, `GEOADD z ${i / size} 0 ${i}`, `LPUSH l ${i}`, `HSET h ${i} v`, `XADD x ${i} f v`);
     // Deletions leave partly filled nodes, which a snapshot does not preserve.
     for (let i = 2; i <= size; i += 2)
       run(`SREM s ${i}`, `ZREM z ${i}`, "RPOP l", `HDEL h ${i}`, `XDEL x ${i}`);
+    for (const key of "szlhx") run(`EXPIRE ${key} 1000`);
     const resp3 = stepsOf(loadedCopy(client.engine), Object.assign(new ReplyWriter(), { protocol: 3 }));
     const muted = new ReplyWriter();
     muted.muted = true;
     assert.deepEqual(stepsOf(loadedCopy(client.engine), muted), resp3);
-    assert.deepEqual(stepsOf(client.engine, new ReplyWriter()), resp3);
+    assert.deepEqual(stepsOf(client.engine, new LendingWriter()), resp3);
     assert.ok(resp3["SORT s STORE to"]! > size);
+    assert.ok(resp3["SETRANGE sparse 2000000 x"]! > 2e6);
   });

@@ -69,6 +69,8 @@ export interface Execution {
 
 /** The part of the Executor that a handler may use. */
 export interface NestedExecutor {
+  /** The steps of scripts, aborted transactions and `isCostly` commands since the caller reset this field. */
+  costlySteps: number;
   readonly table: { readonly commandsById: readonly ({ readonly allocates: unknown } | undefined)[] };
   /** Tracks which IF/ELSE branch of the running transaction is executed. */
   readonly branch: Branch;

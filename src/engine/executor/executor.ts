@@ -18,7 +18,7 @@ import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution
 import { serveWaiters } from "./serving.ts";
 import { slotRefusal } from "./slot-check.ts";
 import { forEachWithin } from "./within.ts";
-import { heldWork, isCostly, requestWork } from "./work.ts";
+import { heldWork, isCostly, isCostlyInTransaction, requestWork } from "./work.ts";
 import { WriteMemory } from "./write-memory.ts";
 
 /** Executes one command of a transaction. Returns false once the transaction is over its work limit. */
@@ -29,7 +29,6 @@ export class Executor implements NestedExecutor {
   readonly state: State;
   readonly table: CommandTable;
   readonly branch: Branch = new Branch();
-  /** The steps that scripts, aborted transactions and `isCostly` commands have taken since the caller reset this field. */
   costlySteps = 0;
 
   readonly #context: ApplyContext;
@@ -141,7 +140,8 @@ export class Executor implements NestedExecutor {
       if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
       const steps = x.work + requestWork(command, args);
       // An aborted script has infinite steps, and is charged after the rollback.
-      if ((isScript || isCostly[command.id]) && Number.isFinite(steps)) this.costlySteps += steps;
+      if ((isScript || isCostlyInTransaction[command.id]) && Number.isFinite(steps))
+        this.costlySteps += steps;
       const hasTime = budget.spend(steps, this.#extraWork(), isScript);
       if (!x.changed) return hasTime;
       changedDbs.push(db);

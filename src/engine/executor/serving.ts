@@ -75,20 +75,18 @@ function serveByType(executor: Executor, ready: AwaitedKey): void {
     const next = state.waiters.next(ready, kindOf(keyspace.arena, handle), after);
     if (next === undefined) return;
     after = next.waiter.id;
-    if (next.waiter.kind === kinds.stream) {
-      if (!serveReader(executor, next)) return;
-    } else if (!serveOrOffer(executor, next, state.waiters.reserved(ready, ""))) return;
+    if (next.waiter.kind === kinds.stream) serveReader(executor, next);
+    else if (!serveOrOffer(executor, next, state.waiters.reserved(ready, ""))) return;
   }
 }
 
 /**
- * Serves an XREAD, which consumes nothing and waits for its own ID. Returns false if it got an offer instead.
- * The end of that offer makes the key ready again for all its readers.
+ * Serves an XREAD, which consumes nothing and waits for its own ID. An offer only defers it and suspends its timeout:
+ * the confirmation returns it to the queue.
  */
-function serveReader(executor: Executor, next: QueuedWaiter): boolean {
+function serveReader(executor: Executor, next: QueuedWaiter): void {
   const { waiters, revision } = executor.state;
-  const mayReply = replyBytesLeft >= 0;
-  if (mayReply) serve(executor, next);
+  if (replyBytesLeft >= 0) serve(executor, next);
   else
     waiters.offer(next.waiter, {
       revision,
@@ -96,7 +94,6 @@ function serveReader(executor: Executor, next: QueuedWaiter): boolean {
       isConfirmed: false,
       isRenewed: false,
     });
-  return mayReply;
 }
 
 function serve(executor: Executor, { waiter, key }: QueuedWaiter, shares?: Shares): boolean {

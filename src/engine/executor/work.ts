@@ -7,9 +7,22 @@ import type { Allocation } from "../storage/memory/demand.ts";
 import { mediumBytesMax } from "../storage/memory/size-classes.ts";
 import type { Execution } from "./execution.ts";
 
-/** Whether a write, by ID, copies, combines or searches stored values of any size. A change requires a new engine version. */
-export const isCostly: readonly boolean[] = commands.map(({ fullName }) =>
-  /^(?:(?:s|z|geo)\w+store|georadius(?:bymember)?|sort|copy|move|bitop|lrem|linsert)$/.test(fullName),
+const costlyWrites: ReadonlySet<string> = new Set([
+  ...["sinterstore", "sunionstore", "sdiffstore", "zinterstore", "zunionstore", "zdiffstore", "zrangestore"],
+  ...["geosearchstore", "georadius", "georadiusbymember", "sort", "pfmerge"],
+  ...["copy", "move", "rename", "renamenx", "persist", "getex", "setrange", "setbit", "bitfield", "bitop"],
+  ...["lrem", "linsert", "lmove", "rpoplpush", "xreadgroup", "xclaim", "xautoclaim"],
+]);
+
+/**
+ * Whether a write, by ID, can repeatedly create, copy or search values of any size. The work of other writes is in
+ * proportion to their request or to the data that they remove. A change requires a new engine version.
+ */
+export const isCostly: readonly boolean[] = commands.map(({ fullName }) => costlyWrites.has(fullName));
+
+/** Like `isCostly`, for a command in a logged transaction. Its reads are replayed too. */
+export const isCostlyInTransaction: readonly boolean[] = commands.map(
+  ({ id, flags }) => isCostly[id]! || (flags.includes("readonly") && !flags.includes("fast")),
 );
 
 /**

@@ -76,6 +76,8 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   } catch (error) {
     out.truncate(before);
     if (error instanceof Exhausted) {
+      // Other aborts are charged their whole time limit after the rollback.
+      if (!isRead && state.budget.error === overMaxmemory) x.executor.costlySteps += steps - budget.steps;
       x.work = Number.POSITIVE_INFINITY;
       state.budget.abortScript(name, steps, error instanceof OutOfMemory ? error.message : undefined);
       if (isRead) state.budget.recordAbort(out);

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { forEachWithin } from "../../engine/executor/within.ts";
-import { isCostly } from "../../engine/executor/work.ts";
+import { isCostly, isCostlyInTransaction } from "../../engine/executor/work.ts";
 import { signatureOf } from "../../engine/state/scripts/script-growth.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -91,7 +91,8 @@ export function workSignatureOf(command: Command, args: Arguments): number | und
   if (inner?.route !== "transaction" && !inner?.children.length) return signatureAt(inner, args, at);
   let signature: number | undefined;
   forEachWithin(command, args, (queued, queuedArgs) => {
-    const part = signatureAt(queued, queuedArgs, 0);
+    const part =
+      signatureAt(queued, queuedArgs, 0) ?? (isCostlyInTransaction[queued.id] ? queued.id : undefined);
     if (part !== undefined) signature = ((signature ?? 0) + part) | 0;
   });
   return signature;

@@ -111,7 +111,8 @@ export class Writes {
         wanted,
       );
     if (!command.isPlain || isCostly[command.id]) {
-      const signature = workSignatureOf(command, args);
+      // A connection has only one blocking command in flight.
+      const signature = isBlocking ? undefined : workSignatureOf(command, args);
       if (signature !== undefined && !this.#queue.work.admits(signature)) return this.#queue.later(origin);
       limitScripts(this.#engine, this.#queue, request, wanted);
       if (signature !== undefined) return this.#queue.addSlowWrite(logged, db, origin, wanted, signature);

@@ -20,8 +20,12 @@ export function setDeadline(x: Execution, handle: number, deadline: number): voi
  * layout, so the record may be reallocated and its value copied.
  */
 function moveDeadline(x: Execution, handle: number, deadline: number): void {
-  const moved = x.keyspace.expire(handle, deadline);
-  if (moved !== handle) x.work += valueLength(x.keyspace.arena, moved);
+  const { keyspace, state } = x;
+  const mustCopy =
+    (deadlineOf(keyspace.arena, handle) === 0) !== (deadline === 0) || keyspace.copiesForUndo(handle);
+  const moved = keyspace.expire(handle, deadline);
+  if (state.rules.logicalCopySteps ? mustCopy : moved !== handle)
+    x.work += valueLength(keyspace.arena, moved);
 }
 
 /** Removes the TTL of a record. Returns false if it had none. */

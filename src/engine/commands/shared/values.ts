@@ -55,8 +55,10 @@ export function growValue(x: Execution, handle: number, size: number): number {
   }
   const before = valueLength(keyspace.arena, handle);
   const after = Math.max(before, size);
+  const mustCopy = keyspace.copiesForUndo(handle);
   const moved = keyspace.resize(handle, after);
-  x.work += moved === handle ? after - before : after;
+  const isCopied = x.state.rules.logicalCopySteps ? mustCopy : moved !== handle;
+  x.work += isCopied ? after : after - before;
   return moved;
 }
 

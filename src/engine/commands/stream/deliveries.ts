@@ -166,7 +166,7 @@ function share(x: Execution, key: number, reserved: number): number {
 
 /**
  * Returns how many entries a blocked XREADGROUP may receive. Nothing has reserved memory for them, and one write can
- * unblock any number of groups, so all blocked commands share an eighth of the budgets of one command.
+ * unblock any number of groups, so an eighth of the budgets of one command is divided by the number of waiters.
  */
 function servedEntriesMax({ state }: Execution): number {
   if (!state.rules.boundedServing) return state.limits.deliveredMax;
@@ -174,8 +174,11 @@ function servedEntriesMax({ state }: Execution): number {
     state.limits.workingBytesMax / pendingEntryBytes,
     limits.atOnceWorkMax / stepsPerChange,
   );
-  return Math.ceil(entries / 8 / state.waiters.count);
+  return Math.max(servedEntriesMin, Math.ceil(entries / 8 / state.waiters.count));
 }
+
+/** A usual COUNT. Its pending entries take about as much memory as the connection. */
+const servedEntriesMin = 100;
 
 /** Counts the new entries of a stream, up to `most`. Returns at least 1 if CLAIM would find a pending entry. */
 function countDeliverable(x: Execution, key: number, options: Readonly<ReadOptions>, most: number): number {

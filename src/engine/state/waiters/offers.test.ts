@@ -168,6 +168,11 @@ for (const prefix of ["", "SEEN 0 1 "])
         assert.ok(served - before <= 2, `${served - before} replies at once`);
         if (served === 7) break;
         before = served;
+        if (line.startsWith("X"))
+          assert.ok(
+            engine.waiters.all().every(({ offer }) => offer),
+            "a reader could time out",
+          );
         assert.equal(stateHash(loadedCopy(engine)), stateHash(engine));
         const offers = engine.waiters.all().filter(({ offer }) => offer?.isConfirmed === false);
         assert.notEqual(offers.length, 0, "the remaining waiters would never be served");
@@ -178,9 +183,9 @@ for (const prefix of ["", "SEEN 0 1 "])
 
 test("blocked consumers share a limit on the entries that they receive", () => {
   const { clients, call, run } = start("BLPOP l 0");
-  for (let id = 1; id <= 100; id++) run(`XADD s ${id} f x`);
-  using _limits = lowerLimits({ atOnceWorkMax: 800_000 });
+  for (let id = 1; id <= 400; id++) run(`XADD s ${id} f x`);
+  using _limits = lowerLimits({ atOnceWorkMax: 3_200_000 });
   call("b", "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
   clients.confirm("b");
-  assert.match(run("XPENDING s g"), /^\[50,/);
+  assert.match(run("XPENDING s g"), /^\[200,/);
 });

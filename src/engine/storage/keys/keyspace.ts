@@ -326,6 +326,11 @@ export class Keyspace {
     return moved;
   }
 
+  /** Whether a change copies the record for the rollback of a transaction. This is the same on all members. */
+  copiesForUndo(handle: number): boolean {
+    return this.#undoLog.mustKeep(handle);
+  }
+
   /** Sets or removes the deadline of a record. */
   expire(handle: number, deadline: number): number {
     const size = valueLength(this.arena, handle);
