@@ -32,7 +32,7 @@ export const merges: readonly Mutant[] = [
     rule: "The last round of a merge has all changes up to the freeze.",
     ...inOperations,
     file: "engine/snapshot/merge/export.js",
-    right: 'state.shard.phase !== "frozen"',
-    wrong: 'state.shard.phase === "serving"',
+    right: "this.#track(change);",
+    wrong: 'if (state.shard.phase === "serving") this.#track(change);',
   },
 ];

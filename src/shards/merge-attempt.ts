@@ -77,7 +77,9 @@ export class MergeAttempt {
   async #beginImport(): Promise<void> {
     const { own, server } = this.#parts;
     const { shard, first, last } = own.state.ownership;
-    const fields = { ticket: this.plan.ticket, shard, first, last, sequence: ++this.#sequence };
+    const { countedBytes, programBytes } = server.budget;
+    const bytes = countedBytes - programBytes - server.replica.store.eviction.looseBytes;
+    const fields = { ticket: this.plan.ticket, shard, first, last, bytes, sequence: ++this.#sequence };
     for (; ; await pause(server.clock, 2 * retryMs)) {
       const { isOpen, isSwept } = await this.#ask("begin-import", fields);
       if (!isOpen) throw new KvorumError("BUSY", `shard ${this.plan.into} has begun a later split or merge`);

@@ -18,6 +18,8 @@ export type ImportPosition = Partial<Pick<Import, "next" | "status">>;
 const pollMs = 500;
 /** The share of maxmemory that an import leaves free, so that it fails before the writes of clients do. */
 export const reservedShare = 0.02;
+/** The share of an evicting target's memory for data that the source may need. The rest allows for its growth during the copy. */
+const importedShareMax = 0.9;
 
 /** The target's side of a merge. It logs the source's data, and adopts or discards it as the source decides. */
 export class MergeTarget implements ShardTask {
@@ -27,11 +29,17 @@ export class MergeTarget implements ShardTask {
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
-    const { requests, own } = parts;
-    requests.onLeaderAction("begin-import", async ({ ticket, shard, first, last, sequence }) => ({
-      isOpen: await own.change("IMPORT", ...[ticket, shard, first, last, sequence].map(Number)),
-      isSwept: own.state.ownership.sweepAt === undefined,
-    }));
+    const { requests, own, server } = parts;
+    requests.onLeaderAction("begin-import", async ({ ticket, shard, first, last, sequence, bytes }) => {
+      const dataBytesMax = server.settings.maxmemoryBytes - server.budget.programBytes;
+      // Imported keys cannot be evicted, so this shard would evict all of its own and then fail.
+      if (server.evictor.isOn && Number(bytes) > dataBytesMax * importedShareMax)
+        throw tooLittleMemory(own.number);
+      return {
+        isOpen: await own.change("IMPORT", ...[ticket, shard, first, last, sequence].map(Number)),
+        isSwept: own.state.ownership.sweepAt === undefined,
+      };
+    });
     requests.onLeaderAction("import-part", (part) => this.#addPart(part as ImportPart));
     requests.onLeaderAction("cluster-time", () => own.clusterTime());
     requests.onLeaderAction("end-import", async ({ ticket, isReleased }) => {
@@ -85,10 +93,13 @@ export class MergeTarget implements ShardTask {
       (evictor.isOn
         ? evictor.admits(bytes, false)
         : budget.freeBytes() >= bytes + maxmemoryBytes * reservedShare);
-    if (!fits || replica.store.isFull)
-      throw new KvorumError(
-        "ERR",
-        `shard ${own.number} has too little memory for the keys of both shards: raise maxmemory, or delete keys`,
-      );
+    if (!fits || replica.store.isFull) throw tooLittleMemory(own.number);
   }
+}
+
+function tooLittleMemory(shard: number): KvorumError {
+  return new KvorumError(
+    "ERR",
+    `shard ${shard} has too little memory for the keys of both shards: raise maxmemory, or delete keys`,
+  );
 }

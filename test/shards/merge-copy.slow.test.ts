@@ -217,6 +217,9 @@ for (const policy of ["allkeys-random", "volatile-lru"])
     await using cluster = await startFullShards(policy);
     using client = await cluster.client("n1");
     const { store } = cluster.nodes.get("n1")!.replica;
+    await client.call("CONFIG", "SET", "notify-keyspace-events", "Ke");
+    using subscriber = await cluster.client("n1");
+    await subscriber.call("PSUBSCRIBE", "__keyspace@0__:{?}[0-9]*");
     const bytesMax = store.residentBytes + 7 * 2 ** 20;
     const replies = new Set<unknown>();
     let [pushed, peakBytes] = [0, 0];
@@ -240,7 +243,17 @@ for (const policy of ["allkeys-random", "volatile-lru"])
     const queued = await client.call("LLEN", "{a}queue");
     if (policy === "volatile-lru") assert.deepEqual([keys.length - length, queued], [3_000, 5_050]);
     else assert.ok(queued === 5_050 || queued === 0);
+    const evicted = await subscriber.replies(7_000 - keys.length);
+    assert.equal(new Set(evicted.map(String)).size, evicted.length);
   });
+
+test("a merge is refused before any eviction if the source's keys alone would fill the target", async () => {
+  await using cluster = await startFullShards("allkeys-random");
+  using client = await cluster.client("n1");
+  await client.pipeline(Array.from({ length: 4_000 }, (_, i) => ["SET", `{a}${i}`, "a".repeat(4_000)]));
+  assert.match(await controlMerge(cluster, "forced", true), /^failed shard 0 has too little memory/);
+  assert.equal(cluster.nodes.get("n1")!.replica.store.keyspace(0).keys, 2_000);
+});
 
 for (const named of ["n1", "n1.1"])
   test(`a backup at ${named} starts again if a merge erases a shard meanwhile`, async () => {

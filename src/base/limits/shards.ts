@@ -33,7 +33,7 @@ export const shardLimits = {
   mergeStalledMsMax: 30_000,
   /**
    * The number of imported keys that are kept past their TTL until a merge ends, which takes about 2 µs for each.
-   * Further keys expire without an event from the target. A change needs a new engine version.
+   * At this limit, the target suspends the removal of all expired keys. A change needs a new engine version.
    */
   mergeDeferredKeysMax: 65_536,
   /** How far back the checks before a split look. It covers periodic jobs, and is also the wait after an application is corrected. */

@@ -76,7 +76,9 @@ export class Expiry {
     if (!shard.hasForeignKeys || keyspace.earliestDeadline > keyspace.context.now) return false;
     const { deadlines, expiring } = keyspace;
     const handle = expiring.earliest < deadlines.earliest ? expiring.first() : deadlines.first();
-    return shard.isImported(keyspace, handle) && shard.deferredExpiry.add(handle);
+    if (!shard.isImported(keyspace, handle)) return false;
+    shard.deferredExpiry.add(handle);
+    return true;
   }
 
   #firstToExpire(): Keyspace {

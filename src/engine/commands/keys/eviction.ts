@@ -18,7 +18,7 @@ export const evictionCommands: EngineCommands = {
 /**
  * KVORUM EVICT [ALLKEYS | VOLATILE] key …: evicts the keys. They were chosen before the preceding log entries
  * were applied, so each is checked again. A key is kept if it has since been attached to a lease or written
- * through etcd or, with VOLATILE, has lost its TTL.
+ * through etcd or, with VOLATILE, has lost its TTL. The frozen source of a merge keeps all keys.
  */
 function evict(x: Execution): void {
   const { args, state, keyspace } = x;
@@ -26,7 +26,8 @@ function evict(x: Execution): void {
   let removed = 0;
   for (let i = isVolatile || args.is(2, "allkeys") ? 3 : 2; i < args.count; i++) {
     const handle = peekKey(x, i);
-    if (handle === 0 || !state.eviction.mayGo(keyspace, handle, isVolatile)) continue;
+    if (handle === 0 || state.shard.isFrozenForMerge || !state.eviction.mayGo(keyspace, handle, isVolatile))
+      continue;
     state.eviction.goes(keyspace, handle);
     removeRecord(x, handle);
     removed++;

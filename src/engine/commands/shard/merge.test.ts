@@ -223,6 +223,43 @@ test("the target reports no event for the import, and the expiry of keys and fie
   assert.deepEqual(events, ["expired a", "hexpired {a}h"]);
 });
 
+test("the target reports all keys that expire during the freeze, also more than it can defer", () => {
+  const pair = new Pair();
+  const count = limits.mergeDeferredKeysMax + 100;
+  for (let i = 0; i < count; i++) pair.source.run("SET", `{a}${i}`, 1, "PX", 10);
+  pair.target.run("SET", "b", 1, "PX", 20);
+  pair.begin();
+  pair.freeze();
+  pair.pass(100);
+  const { engine, now } = pair.target;
+  pair.target = Object.assign(new EngineClient(loadedCopy(engine)), { now });
+  const events: string[] = [];
+  pair.target.engine.changes.listen((changes) => {
+    for (const { key, event } of changes) events.push(`${event} ${key}`);
+  });
+  assert.deepEqual([engine.isDue(now), pair.target.engine.isDue(now)], [false, false]);
+  assert.equal(pair.target.run("EXISTS", "b"), "0");
+  pair.release();
+  pair.pass(0);
+  assert.deepEqual([events.length, new Set(events).size], [count + 1, count + 1]);
+});
+
+test("only the shard that serves a key evicts it, and reports that once", () => {
+  const pair = new Pair();
+  const { source, target } = pair;
+  const events: string[] = [];
+  source.run("SET", "a", 1);
+  for (const { engine } of [source, target])
+    engine.changes.listen((changes) => events.push(...changes.map(({ event }) => event)));
+  const evict = (shard: EngineClient): string => shard.run("KVORUM", "EVICT", "ALLKEYS", "a");
+  pair.begin();
+  pair.freeze();
+  assert.deepEqual([evict(source), evict(target)], ["0", "0"]);
+  pair.release();
+  assert.equal(evict(target), "1");
+  assert.equal(events.filter((event) => event === "evicted").length, 1);
+});
+
 test("the first of MERGE-RELEASE and CANCEL decides, and a stale map cannot take the slots back", () => {
   const [merged, canceled] = [new Pair(), new Pair()] as const;
   for (const pair of [merged, canceled]) {

@@ -53,8 +53,7 @@ export class ShardExport {
     this.#rangeBits = 32 - Math.clz32(this.#keyspace.records / keysPerRange);
     this.#keys = new KeyExporter(state, this.#batch, offsetMs);
     this.#stopListening = state.changes.listen((changes) => {
-      // A key that is evicted after the freeze may stay in the target.
-      if (state.shard.phase !== "frozen") for (const change of changes) this.#track(change);
+      for (const change of changes) this.#track(change);
     });
   }
 
@@ -111,7 +110,10 @@ export class ShardExport {
     while (this.progress < 1) {
       this.#batch.extraCost += keysPerRange * keyCost;
       for (const key of this.#keysIn(reverseBits(this.#cursor++, this.#rangeBits))) yield* this.#write(key);
-      if (this.#changedBytes > limits.mergeChangedBytesMax / 4) yield* this.#writeChanged(this.#changed.size);
+      const { size } = this.#changed;
+      // The target keeps each expired key until it learns of its removal.
+      if (this.#changedBytes > limits.mergeChangedBytesMax / 4 || size > limits.mergeDeferredKeysMax / 2)
+        yield* this.#writeChanged(size);
       if (this.#batch.isFull) yield;
     }
   }

@@ -13,7 +13,6 @@ import {
   recordLength,
 } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
-import { isTree } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import type { ActiveSnapshot, State } from "../state.ts";
@@ -81,8 +80,8 @@ export class Eviction {
   mayGo(keyspace: Keyspace, handle: number, isVolatile: boolean): boolean {
     const { arena, db } = keyspace;
     const { leases, shard } = this.#state;
-    // A merge updates a large collection by its differences.
-    if (shard.isImported(keyspace, handle) && isTree(arena, handle)) return false;
+    // Only the owner of a key can report its eviction.
+    if (shard.isImported(keyspace, handle)) return false;
     if (this.#state.isReservedForEtcd(db)) return false;
     if (isEtcdKey(arena, handle) || (isVolatile && deadlineOf(arena, handle) === 0)) return false;
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));

@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { deadlineOf } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
-import { isTree, mayHaveFieldTtls } from "../../storage/trees/head.ts";
+import { mayHaveFieldTtls } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 
@@ -23,19 +23,21 @@ export class DeferredExpiry {
     this.#database = database;
   }
 
-  /** Exempts a key and its fields from expiry. Returns false if too many keys are exempt. */
-  add(handle: number): boolean {
+  /** Whether no further key may be added, because `resume` would take too long. */
+  get isFull(): boolean {
+    return this.#count >= limits.mergeDeferredKeysMax;
+  }
+
+  /** Exempts a key and its fields from expiry. */
+  add(handle: number): void {
     const keyspace = this.#database();
     const { arena } = keyspace;
-    // Large collections are few, and the copy would have to start again if one of them changed.
-    if (this.#count >= limits.mergeDeferredKeysMax && !isTree(arena, handle)) return false;
     const deadline = deadlineOf(arena, handle);
     const value = new Span().set(Buffer.alloc(8), 0, 8);
     value.bytes.writeDoubleLE(deadline, 0);
     if (this.#tables.add(tables.deferredExpiry, readKeyOf(arena, handle, new Span()), value)) this.#count++;
     if (deadline !== 0) changeDeadline(keyspace, handle, limits.deadlineMsMax);
     if (mayHaveFieldTtls(arena, handle)) keyspace.expiring.leave(handle);
-    return true;
   }
 
   /** Lets a key expire again, if it is exempt. */
@@ -47,6 +49,8 @@ export class DeferredExpiry {
     this.#tables.delete(tables.deferredExpiry, row);
     this.#count--;
     const keyspace = this.#database();
+    // If expiry was suspended, the cached time of the next one ignores all keys.
+    keyspace.context.quietUntil = Number.NEGATIVE_INFINITY;
     const handle = keyspace.locate(key, 0, key.length);
     if (handle === 0) return;
     if (deadline !== 0) changeDeadline(keyspace, handle, deadline);

@@ -158,9 +158,14 @@ export class ShardState {
     return importing?.status === "ready" && slot > last && slot <= importing.last;
   }
 
-  /** Whether a merge has frozen this shard. Its keys and fields then stay past their TTL, so that the target can report their expiry. */
-  get suspendsExpiry(): boolean {
+  /** Whether a merge has frozen this shard. It then removes no key, because the target would keep its copy. */
+  get isFrozenForMerge(): boolean {
     return this.phase === "frozen" && this.ownership.exporting !== undefined;
+  }
+
+  /** Whether expired keys and fields stay in memory, so that the target of a merge can report them once it owns them. */
+  get suspendsExpiry(): boolean {
+    return this.isFrozenForMerge || (this.deferredExpiry.isFull && this.ownership.importing !== undefined);
   }
 
   /** Whether a record belongs to the merge into this shard that is in progress. */
