@@ -22,6 +22,8 @@ export type TopicKind = "channel" | "pattern" | "shard";
 export interface ShardFeeds {
   /** Whether the changes of all shards arrive. */
   readonly isComplete: boolean;
+  /** The number of other shards whose feeds are being read. */
+  readonly size: number;
   /** Opens the feeds. Unless each is open or unreachable already, returns a promise that resolves when it is. */
   open(): Promise<void> | undefined;
 }

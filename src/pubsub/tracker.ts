@@ -54,6 +54,11 @@ export class Tracker {
     return this.optsIn ? this.isNextChosen : !(this.optsOut && this.isNextChosen);
   }
 
+  /** Whether the client may cache any key of any shard, so that it is told of a flush only after the last shard's. */
+  get awaitsAllFlushes(): boolean {
+    return this.isBroadcast && this.spansShards;
+  }
+
   sendInvalidation(invalidation: Invalidation): void {
     const target = this.redirect === 0 ? this.#client : this.#clientOf(this.redirect);
     if (target === undefined) {

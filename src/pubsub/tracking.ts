@@ -7,6 +7,7 @@ import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { ShardFeeds } from "./contract.ts";
 import { Invalidation } from "./invalidation.ts";
 import { NameMap } from "./name-map.ts";
+import { PendingFlushes } from "./pending-flushes.ts";
 import { Prefixes } from "./prefixes.ts";
 import { type TrackedRead, TrackedReads } from "./tracked-reads.ts";
 import type { Tracker } from "./tracker.ts";
@@ -44,6 +45,9 @@ export class Tracking {
   feeds: ShardFeeds | undefined;
   /** For each link that executes the commands of a NOLOOP client, that client as `ID@MEMBER`. */
   readonly forwardedWriters: WeakMap<ReplyWriter, string> = new WeakMap();
+  /** Called when a flush finds no keys in this shard. */
+  onEmptyFlush: (() => void) | undefined;
+  readonly #flushes: PendingFlushes;
   readonly #forwarded = new TrackedReads();
   readonly #parts: TrackingParts;
   /** The clients that have tracking enabled. */
@@ -70,7 +74,13 @@ export class Tracking {
   constructor(parts: TrackingParts) {
     this.#parts = parts;
     parts.events.onDrop = () => this.#takeDeferred();
-    parts.events.onEmptyFlush = () => this.invalidateAllSoon();
+    parts.events.onEmptyFlush = () => {
+      this.invalidateAllSoon();
+      this.onEmptyFlush?.();
+    };
+    this.#flushes = new PendingFlushes(parts.clock, () =>
+      this.#invalidateCaches(({ awaitsAllFlushes }) => awaitsAllFlushes),
+    );
   }
 
   /** Number of tracked keys. */
@@ -158,13 +168,28 @@ export class Tracking {
     for (const tracker of this.trackers) {
       if (!tracker.spansShards) continue;
       if (flushed === undefined) tracker.sendInvalidation(everything);
-      else tracker.sendFlush(flushed, everything);
+      else if (!tracker.awaitsAllFlushes) tracker.sendFlush(flushed, everything);
     }
+    if (flushed !== undefined) this.#flushes.add(flushed, this.#shardCount);
+  }
+
+  /** Invalidates all keys of the clients that `invalidateOtherShards` omits. */
+  invalidateOwnShard(): void {
+    this.#invalidateCaches(({ spansShards }) => !spansShards);
+  }
+
+  #invalidateCaches(isAffected: (tracker: Tracker) => boolean): void {
+    const everything = new Invalidation(undefined);
+    for (const tracker of this.trackers) if (isAffected(tracker)) tracker.sendInvalidation(everything);
+  }
+
+  get #shardCount(): number {
+    return 1 + (this.feeds?.size ?? 0);
   }
 
   /** Sends the pending invalidations, such as those of BCAST. The server calls this before it sends replies. */
   flush(): void {
-    if (this.#invalidatesAll) this.#invalidateAll();
+    if (this.#invalidatesAll) this.#invalidateAll(true);
     this.#broadcast(false);
   }
 
@@ -190,7 +215,7 @@ export class Tracking {
     if (this.trackers.size === 0) return;
     this.#evictExcess();
     const hasLeader = this.#parts.hasLeader();
-    if (this.#hadLeader && !hasLeader) this.#invalidateAll();
+    if (this.#hadLeader && !hasLeader) this.#invalidateAll(false);
     this.#hadLeader = hasLeader;
   }
 
@@ -210,9 +235,9 @@ export class Tracking {
     const reads = this.#takeDeferred();
     let next = 0;
     const lastFlush = changes.findLastIndex(({ key }) => key === undefined);
-    for (const [i, { key }] of changes.entries()) {
+    for (const [i, { key, event }] of changes.entries()) {
       if (key !== undefined) this.#changed(key.toString("latin1"), by);
-      else if (i === lastFlush) this.#invalidateAll();
+      else if (i === lastFlush) this.#invalidateAll(event === "flushdb");
       for (; next < reads.length && reads[next]!.changesBefore <= i + 1; next++)
         this.#track(reads[next]!.key, reads[next]!.tracker);
     }
@@ -291,11 +316,13 @@ export class Tracking {
     for (let i = 0; i < evictionBatchSize && this.#readers.size > maxKeys; i++) this.#evictOne();
   }
 
-  #invalidateAll(): void {
+  #invalidateAll(isFlush: boolean): void {
     this.#forwarded.allChanged();
     this.#clear();
     const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers) tracker.sendFlush(ownShard, everything);
+    for (const tracker of this.trackers)
+      if (!(isFlush && tracker.awaitsAllFlushes)) tracker.sendFlush(ownShard, everything);
+    if (isFlush) this.#flushes.add(ownShard, this.#shardCount);
   }
 
   #clear(): void {
@@ -307,7 +334,7 @@ export class Tracking {
   }
 }
 
-/** Stands for this member's shard in `Tracker.sendFlush`. */
+/** Stands for this member's shard in `Tracker.sendFlush` and `PendingFlushes`. */
 const ownShard = -1;
 /** Maximum number of keys evicted per batch (about 1 ms of work). */
 const evictionBatchSize = 1_000;

@@ -232,20 +232,42 @@ test("FLUSHALL invalidates a cache once, unless the client reads between the flu
     `GET ${other}`,
   );
   const everything = ["invalidate", null];
-  const expectOne = async (shards: number): Promise<void> => {
-    assert.deepEqual(await broadcast.replies(shards), new Array(shards).fill(everything));
+  const expectOne = async (): Promise<void> => {
+    assert.deepEqual([await broadcast.reply(), await broadcast.call("PING")], [everything, "PONG"]);
     assert.deepEqual([await client.call("PING"), await client.reply()], [everything, "PONG"]);
   };
-  for (const keys of [[low, high], [low, high], [high]]) {
+  for (const keys of [[low, high], [low, high], [high], [low], []]) {
     for (const key of keys) await callAt(cluster, "n1", "SET", key, 1);
     await callAt(cluster, "n1", "FLUSHALL");
-    await expectOne(2);
+    await expectOne();
   }
   await callAt(cluster, "n1", "SET", high, 1);
   for (const { replica } of cluster.nodes.values()) {
     assert.equal(await client.call("GET", other), null);
     await call(replica, ["FLUSHALL"]);
-    await expectOne(1);
+    await expectOne();
+  }
+});
+
+test("each split and merge invalidates a cache once, and later changes are reported once", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  const shards = cluster.nodes.get("n1")!.shards!;
+  const merge = (shard: number): Promise<void> => {
+    const plan = { ticket: 10 - shard, into: shard - 1 };
+    return until(async () => (await shards.ask(shard, "merge", plan)).phase === "released", 20);
+  };
+  for (const change of [() => cluster.split(0), () => cluster.split(1), () => merge(2), () => merge(1)]) {
+    const ids = [...cluster.nodes].filter(([, { replica }]) => replica.store.shard.phase !== "merged");
+    const clients = await Promise.all(
+      ids.map(([id]) => connect(cluster, id, "HELLO 3", "CLIENT TRACKING ON BCAST")),
+    );
+    await change();
+    for (const client of clients) assert.deepEqual(await client.reply(), ["invalidate", null]);
+    for (const key of [high, low, other]) {
+      await callAt(cluster, "n1", "SET", key, 1);
+      for (const client of clients) assert.deepEqual(await client.reply(), ["invalidate", [key]]);
+    }
+    for (const client of clients) client[Symbol.dispose]();
   }
 });
 

@@ -22,15 +22,13 @@ export class Gate implements ShardTask {
   #leaderlessSinceMs: number | undefined;
 
   constructor(parts: ShardParts) {
-    const { own, server } = parts;
+    const { own } = parts;
     this.#parts = parts;
     own.state.listen(() => {
       const { split } = own.state.ownership;
       if (own.state.phase !== "frozen" || split!.ticket === this.#frozenTicket) return;
       this.#frozenTicket = split!.ticket;
       this.freezes++;
-      // This member will not see the changes of the moved keys, so no client may keep them cached.
-      server.replica.store.events.onEmptyFlush?.();
     });
   }
 

@@ -10,6 +10,8 @@ export function changedKeyTasks(parts: ShardParts): ShardTask[] {
   const name = "changed-keys";
   const source: FeedSource = new FeedSource(parts, name, () =>
     server.replica.store.events.listen((changes, by) => {
+      // The source of a merge erases its keys, but they have not changed.
+      if (own.state.phase === "merged") return;
       const label = (by && tracking.forwardedWriters.get(by)) ?? "";
       for (const { revision, db, key } of changes) source.add({ revision, db, key, label });
     }),
@@ -18,16 +20,21 @@ export function changedKeyTasks(parts: ShardParts): ShardTask[] {
     label.endsWith(`@${own.id}`) ? server.clients.get(Number.parseInt(label, 10))?.out : undefined;
   const readers = new FeedReaders(parts, {
     name,
-    isWanted: () => own.state.isActive && tracking.needsAllShards,
+    isWanted: () => tracking.needsAllShards,
     received: (records, _ageMs, shard) => tracking.changedElsewhere(shard, records, writerOf),
     interrupted: () => tracking.invalidateOtherShards(),
+    flushedEmpty: (shard) => tracking.invalidateOtherShards(shard),
   });
   tracking.feeds = readers;
+  tracking.onEmptyFlush = () => source.addEmptyFlush();
   let { last } = own.state.ownership;
   own.state.listen(() => {
-    // The changes of the moved keys now arrive on another path, or for a cluster client not at all.
-    if (own.state.ownership.last !== last) tracking.invalidateAllSoon();
+    const hasLostSlots = own.state.ownership.last < last;
     last = own.state.ownership.last;
+    if (!hasLostSlots) return;
+    if (own.state.phase === "merged") tracking.invalidateAllSoon();
+    // The caches of the other clients are invalidated when the feed of the new shard starts.
+    else tracking.invalidateOwnShard();
   });
   return [source, readers];
 }

@@ -11,6 +11,8 @@ export const feedFrames = {
   start: 2,
   /** The revision up to which the feed is now complete, the age of the records in ms, and the records. */
   records: 3,
+  /** A flush has found no keys. It has no revision, so it is not in the backlog. */
+  emptyFlush: 4,
 } as const;
 
 export interface FeedRequest {

@@ -17,6 +17,8 @@ export interface FeedConsumer {
   received(records: Iterable<FeedRecord>, ageMs: number, shard: number): void;
   /** Called if a shard is new, gone or unreachable, so that records may be late or missing. */
   interrupted?(): void;
+  /** Called if a flush has found no keys in a shard. */
+  flushedEmpty?(shard: number): void;
 }
 
 interface ReaderOptions {
@@ -110,7 +112,7 @@ export class FeedReader {
 
   #opened(stream: Stream, peer: string): FrameStream {
     const { clock } = this.#parts.server;
-    const { shard, sinceMs, isNewShard } = this.#options;
+    const { shard, sinceMs, isNewShard, consumer } = this.#options;
     const request: FeedRequest = {
       shard,
       after: this.#revision,
@@ -118,8 +120,11 @@ export class FeedReader {
       isNewShard,
     };
     const frames = new FrameStream(stream, clock, {
-      received: (type, payload) =>
-        type === feedFrames.start ? this.#started(peer, payload[0] === 1) : this.#received(payload),
+      received: (type, payload) => {
+        if (type === feedFrames.start) this.#started(peer, payload[0] === 1);
+        else if (type === feedFrames.emptyFlush) consumer.flushedEmpty?.(shard);
+        else this.#received(payload);
+      },
       closed: () => this.#connect(),
     });
     this.#frames = frames;

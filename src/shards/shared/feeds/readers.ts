@@ -30,6 +30,10 @@ export class FeedReaders implements ShardFeeds, ShardTask {
     return this.#sinceMs !== undefined;
   }
 
+  get size(): number {
+    return this.#readers.size;
+  }
+
   open(): Promise<void> | undefined {
     this.#wantedUntilMs = this.#parts.server.coarseMs + lingerMs;
     if (this.#sinceMs === undefined) this.tick();
@@ -66,7 +70,11 @@ export class FeedReaders implements ShardFeeds, ShardTask {
     const { own, directory, server } = this.#parts;
     const isNewShard = this.#sinceMs !== undefined;
     this.#sinceMs ??= server.clock.monotonicMs();
-    const others = own.state.isSharded ? directory.map.filter(({ shard }) => shard !== own.number) : [];
+    const { first, last } = own.state.ownership;
+    // A shard that was split from this one is read only after this member has applied the release of its slots.
+    const others = own.state.isSharded
+      ? directory.map.filter((one) => one.shard !== own.number && (one.first < first || one.first > last))
+      : [];
     for (const [number, reader] of this.#readers) {
       if (others.some(({ shard }) => shard === number)) continue;
       this.#readers.delete(number);

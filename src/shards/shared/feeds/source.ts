@@ -34,6 +34,7 @@ export class FeedSource {
   readonly #streams = new Map<FrameStream, boolean>();
   readonly #unsent = new FieldWriter();
   #isUnsentReplayed = false;
+  #hasEmptyFlush = false;
   /** The revision up to which all records have been added. */
   #revision = 0;
   #backlog: Batch[] = [];
@@ -74,6 +75,16 @@ export class FeedSource {
     this.#revision = record.revision;
     this.#isUnsentReplayed = isRepeated;
     writeRecord(this.#unsent, record);
+  }
+
+  /** Tells the readers of a flush that found no keys, at most once per event loop iteration. */
+  addEmptyFlush(): void {
+    if (this.#hasEmptyFlush || this.#streams.size === 0) return;
+    this.#hasEmptyFlush = true;
+    this.#parts.server.clock.nextTurn(() => {
+      this.#hasEmptyFlush = false;
+      for (const [frames, hasStarted] of this.#streams) if (hasStarted) frames.send(feedFrames.emptyFlush);
+    });
   }
 
   tick(): void {
