@@ -1,4 +1,5 @@
 import { keySlot } from "../../src/protocol/key-slot.ts";
+import type { ControlState } from "../../src/shards/control/state.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { Owners } from "../checkers/shards/owners.ts";
 import { TimeObserver } from "../run/time-observer.ts";
@@ -95,8 +96,9 @@ export function isSettled(members: readonly NodeView[]): boolean {
     ownership!.shard === shard &&
     (ownership!.split ?? ownership!.parent ?? ownership!.sweepAt) === undefined;
   const configured = leader?.status.configuration.members ?? [];
-  const areVoters = configured.length === members.length && configured.every(({ isVoter }) => isVoter);
-  return areVoters && members.every(isDone);
+  const { standbys = [] }: ControlState = JSON.parse(leader?.store.shard.record("control") || "{}");
+  const haveTheirRoles = configured.every(({ id, isVoter }) => isVoter || standbys.includes(id));
+  return configured.length === members.length && haveTheirRoles && members.every(isDone);
 }
 
 export function describeNode({ id, isReady, member, ownership, machine }: NodeView): string {

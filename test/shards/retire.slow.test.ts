@@ -2,11 +2,23 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { GlideClusterClient, Logger } from "@valkey/valkey-glide";
+import { Cluster, Redis } from "ioredis";
 import { formatAddress } from "../../src/base/address.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
+
+function untilLayout(cluster: ShardedProcesses, expected: string): Promise<void> {
+  return cluster.until(async () => {
+    const shards = (await cluster.list()).map(({ members }) =>
+      members.map(({ id, kind }) => `${id} ${kind}`).sort(),
+    );
+    return shards.join("; ") === expected;
+  });
+}
 
 test("the only founder is retired and used again, and a missing voter is reported and replaced", async () => {
   const environment = { KVORUM_REQUIREPASS: "secret" };
@@ -87,35 +99,86 @@ test("a script drains a machine for maintenance and uses it again, all at that m
   using other = await RawClient.connect(address.port, cluster.addressOf("n2").host);
   assert.equal((await rebalance()).stdout, "1 member was moved\n");
   assert.equal(await other.call("SET", "b", 1), "OK");
-  assert.deepEqual(
-    (await cluster.list()).map(({ members }) => members.map(({ id }) => id).sort()),
-    [["n1", "n2"], ["n2.1"]],
+  await untilLayout(cluster, "n1 learner,n2 voter; n2.1 voter");
+  assert.equal((await rebalance("--drain", "n2")).stdout, "2 members were moved\n");
+  await untilLayout(cluster, "n1 voter; n1.1 voter");
+});
+
+test("drains of one shard keep a needed voter, reuse a drained machine, and redirect only for cluster clients", async (t) => {
+  await using cluster = await ShardedProcesses.start();
+  const leader = async (): Promise<string> => (await cluster.list())[0]!.leader;
+  /** Drains a machine while each client repeats a command. Fails at the first error. */
+  const drain = async (id: string, ...clients: ((count: number) => Promise<unknown>)[]): Promise<string> => {
+    let isRunning = true;
+    const [{ code, stdout, stderr }] = await Promise.all([
+      cluster.run("shard", "rebalance", "--drain", id).finally(() => {
+        isRunning = false;
+      }),
+      ...clients.map(async (send) => {
+        for (let count = 1; isRunning; count++) await send(count);
+      }),
+    ]);
+    assert.equal(code, 0, stderr);
+    return stderr + stdout;
+  };
+  assert.match(await drain("n3"), /^warning: do not stop n3 yet.*Add a machine.*not retired: n3\n$/s);
+  await untilLayout(cluster, "n1 voter,n2 voter,n3 voter");
+
+  await cluster.startMachine("n4").sees(/shard rebalance/);
+  const plain = new Redis(cluster.addressOf("n3")).on("error", () => {});
+  t.after(() => plain.disconnect());
+  const read = () =>
+    plain.get("a").then(
+      () => sleep(20),
+      (error) => assert.doesNotMatch(error.message, /MOVED/),
+    );
+  assert.doesNotMatch(await drain("n3", read), /warning/);
+  plain.disconnect();
+
+  Logger.init("off");
+  const drained = await leader();
+  const other = drained === "n2" ? "n4" : "n2";
+  const addresses = [cluster.addressOf(other)];
+  const ioredis = new Cluster(addresses).on("error", () => {});
+  t.after(() => ioredis.disconnect());
+  const glide = await GlideClusterClient.createClient({ addresses, requestTimeout: 30_000 });
+  t.after(() => glide.close());
+  const counters = [ioredis, glide].map(
+    (client, at) => async (count: number) => assert.equal(await client.incr(`counter:${at}`), count),
   );
+  assert.match(
+    await drain(drained, ...counters),
+    /n3 was drained, but is used again.*1 member was moved\n$/s,
+  );
+
+  await cluster.stopMachine(other);
+  const reuse = new RegExp(`${drained} was drained, but`);
+  await cluster.until(async () => reuse.test((await cluster.run("shard", "split", "--dry-run")).stdout), 200);
+  const { code, stderr } = await cluster.run("shard", "split", "--force");
+  assert.equal(code, 0, stderr);
+  assert.match(stderr, reuse);
 });
 
 test(
-  "a drain that a leader of 0.2.0 cannot complete, or a split that it cannot check, is an error",
+  "a drain that a leader of 0.2.0 cannot complete warns, and a split that it cannot check is an error",
   requireRelease(thirdRelease, "the other tests drain with this release"),
   async () => {
     await using cluster = new ShardedProcesses({ machines: 1 });
     cluster.startMachine("n1", 1, { program: oldRelease(thirdRelease) });
     await cluster.untilServing(1);
     const { code, stdout, stderr } = await cluster.run("shard", "rebalance", "--drain", "n1");
-    assert.deepEqual([code, stdout], [1, ""]);
-    assert.match(stderr, /n1 is still a member of shard 0/);
+    assert.deepEqual([code, stdout], [0, "0 members were moved; not retired: n1\n"]);
+    assert.match(stderr, /do not stop n1 yet.*Upgrade all members/);
 
     await cluster.startMachine("n2", 0).sees(/follows/, "stderr");
     using client = await RawClient.connect(cluster.addressOf("n2").port, cluster.addressOf("n2").host);
     await client.call("SET", "a", 1);
-    for (const words of [
-      ["VOTERS", "2"],
-      ["DRAIN", "n1"],
-    ])
-      assert.match(
-        String(await client.call("SHARD", "REBALANCE", ...words)),
-        /the leader runs an older release/,
-      );
+    assert.match(
+      String(await client.call("SHARD", "REBALANCE", "VOTERS", "2")),
+      /the leader runs an older release/,
+    );
     assert.match(String(await client.call("SHARD", "SPLIT")), /older release.*upgrade.*--force/);
     assert.doesNotMatch(String(await client.call("SHARD", "SPLIT", "FORCE")), /older release/);
+    assert.doesNotMatch(String(await client.call("SHARD", "REBALANCE", "DRAIN", "n1")), /older release/);
   },
 );

@@ -78,20 +78,15 @@ export class Administrator extends RedisClient {
     const { random } = this;
     const { world, reached } = this.#parts;
     if (order.kind === "merge" && (await this.#countShards()) === 1) await this.execute(firstOrders[0]!);
-    let before = await this.#until((status) => status?.state !== "running");
+    const before = await this.#until((status) => status?.state !== "running");
     if ((order.kind === "rebalance" || order.kind === "drain") && this.#spares.length > 0) {
       const spares = this.#spares.splice(0);
       for (const { machine } of spares) machine.start();
       while (spares.some(({ machine }) => !machine.disk.peek("/data/machine.json"))) await this.pause(pollMs);
     }
-    let needsRebalance = false;
     do {
-      // A drain does not use the machines that were drained before.
-      if (order.kind === "drain" && needsRebalance)
-        before = await this.execute({ kind: "rebalance", cancels: false });
       const words = this.#wordsOf(order, await this.#countShards());
       await this.#send(words);
-      needsRebalance = this.lastReply.includes("run kvorum shard rebalance");
       world.trace.note(`SHARD ${words.join(" ")}: ${this.lastReply}`);
       await this.pause(pollMs);
     } while ((await this.#until(() => true))?.id === before?.id);

@@ -192,7 +192,8 @@ export class ControlRun extends NodesRun {
     // A supervisor may still be waiting for a leader that has died.
     await this.until(() => false, scheduler.nowMs + limits.machineSilenceMsMax);
     const mayDie =
-      this.#hosts.every(({ machine }) => machine.isUp) && this.#shards.every(({ length }) => length >= 3);
+      this.#hosts.every(({ machine }) => machine.isUp) &&
+      this.#shards.every((members) => countVoters(members) >= 3);
     const hasEnded = await this.#complete("the last drain does not end", async () => {
       if (mayDie && this.nodes[0]!.isInCluster && this.world.fork().chance(0.5)) {
         founder.machine.crash("process", { isMachineOn: false });
@@ -220,8 +221,8 @@ export class ControlRun extends NodesRun {
   async #audit(): Promise<void> {
     const shards = this.#shards;
     for (const members of Object.values(shards))
-      if (members.length < Math.max(this.plan.faults.aims.length > 0 ? 1 : 3, this.plan.members))
-        this.violations.add(`Shard ${members[0]!.shard} has only ${members.length} voters.`);
+      if (countVoters(members) < Math.max(this.plan.faults.aims.length > 0 ? 1 : 3, this.plan.members))
+        this.violations.add(`Shard ${members[0]!.shard} has only ${countVoters(members)} voters.`);
     this.observer.settled(
       Array.from(shards, (members) => members?.[0]?.ownership?.first ?? -1),
       permanentKeys,
@@ -243,7 +244,7 @@ export class ControlRun extends NodesRun {
     return shards;
   }
 
-  /** Waits until exactly the voters of each shard have a process and data. */
+  /** Waits until exactly the members of each shard have a process and data. */
   #settle(): Promise<boolean> {
     return this.expect(() => {
       const unsettled = this.#shards.findIndex((members) => members !== undefined && !isSettled(members));
@@ -295,4 +296,9 @@ export class ControlRun extends NodesRun {
     const reason = node && this.#directories.erasing(node);
     if (reason !== undefined && path.endsWith("identity.json")) this.#reached.count(`${reason} erased`);
   }
+}
+
+function countVoters(members: readonly HostedNode[]): number {
+  const configured = members.find(({ member }) => member)?.member?.status.configuration.members ?? [];
+  return configured.filter(({ isVoter }) => isVoter).length;
 }

@@ -71,7 +71,7 @@ Examples:
   kvorum shard merge 2`;
 
 const rebalanceHelp = `
-A rebalance also adds the voters that a shard lacks. Without --drain, it uses drained machines again if they are running. ${resumes}
+A rebalance also adds the voters that a shard lacks. It uses drained machines again if they are running; with --drain, only if the others do not suffice. ${resumes}
 
 Examples:
   kvorum start --id n4 --listen 127.0.0.1:7000 --shards 1 --join 127.0.0.1:6379
@@ -153,14 +153,14 @@ function rebalance(options: Options): Promise<void> {
   return withClient(options, async (client, shards) => {
     const operation = await startOperation(client, words, isSame);
     for (const { id, client: address } of shards[0]!.members)
-      if (machines.includes(id))
+      if (machines.includes(id) && !machinesOf(operation.kept).includes(id))
         await write(
           process.stderr,
           `${id} will stop serving at ${address}: remove that address from your clients. Open connections close during the drain. Until you stop or remove ${id}, kvorum start (but not kvorum cluster) passes new ones to a member with the same password and TLS settings\n`,
         );
     const ended = await followOperation(client, operation);
-    if (ended.state === "done") await checkRebalanced(client, machines, voters);
-    await finish(client, ended, "done", options);
+    const checked = ended.state === "done" ? await checkRebalanced(client, ended, voters) : ended;
+    await finish(client, checked, "done", options);
   });
 }
 
@@ -183,14 +183,20 @@ async function finish(
   if (operation.state !== expected)
     throw new KvorumError("ERR", operation.state === "done" ? `it was too late to cancel: ${text}` : text);
   if (options.json === true) return;
+  if (operation.state === "done" && operation.kept !== undefined)
+    return say(`${movedText(operation.moves)}; not retired: ${operation.kept.replaceAll(",", ", ")}`);
   // A machine that has just been started may not have joined yet.
   const isUnchanged = operation.kind === "rebalance" && expected === "done" && operation.moves === 0;
   const machines = isUnchanged ? await client.machines() : [];
   await say(machines.length === 0 ? text : `${text} (available machines: ${machines.join(", ")})`);
 }
 
+function movedText(moves: number): string {
+  return `${moves} ${moves === 1 ? "member was" : "members were"} moved`;
+}
+
 function outcomeText({ kind, state, shard, newShard, first, last, moves, error }: ShardOperation): string {
-  const moved = `${moves} ${moves === 1 ? "member was" : "members were"} moved`;
+  const moved = movedText(moves);
   const kept = kind === "rebalance" ? moved : `shard ${shard} keeps its slots`;
   if (state === "failed") return `the ${kind} has failed (${kept}): ${error}`;
   if (state === "canceled") return `the ${kind} was canceled: ${kept}`;

@@ -34,7 +34,7 @@ export async function startOperation(
     await write(process.stderr, `attaching to the ${before.kind} in progress\n`);
     return before;
   }
-  return retrying(async () => {
+  const started = await retrying(async () => {
     const current = await client.status();
     if (current !== undefined && current.id !== before?.id && isSame(current)) return current;
     if (current?.state === "running")
@@ -44,6 +44,12 @@ export async function startOperation(
       );
     return (await client.control(words))!;
   });
+  for (const id of started.reused?.split(",") ?? [])
+    await write(
+      process.stderr,
+      `warning: ${id} was drained, but is used again, because too few other machines are up. Drain it again before you stop it\n`,
+    );
+  return started;
 }
 
 /** Shows the progress of an operation on standard error, and resolves with its final status. */

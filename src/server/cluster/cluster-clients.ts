@@ -19,6 +19,8 @@ export interface ClusterClientPlan {
 export class ClusterClients {
   /** The advertised address; undefined if the port is not open. */
   address: Address | undefined;
+  /** Whether a client has loaded the slot map, as far as this member knows. */
+  areKnown = false;
   readonly #server: ServerContext;
   readonly #port: ClientPort;
   #announce: Partial<Address> = {};
@@ -52,9 +54,10 @@ export class ClusterClients {
   /**
    * Whether the client port redirects too, because it is about to close permanently. A cluster client that
    * connected before the first split still uses that port, and reloads its slot map only after MOVED.
+   * For a plain client MOVED is an error, so a cluster with one shard sends it only if it has cluster clients.
    */
   get redirectsAll(): boolean {
-    return this.#isFinal && this.isLeaving && !this.#server.replica.leads;
+    return this.#isFinal && this.areKnown && this.isLeaving && !this.#server.replica.leads;
   }
 
   /** Returns the address at which cluster clients should reach a member. */

@@ -36,6 +36,7 @@ export class ClientState {
   readonly port: PortRules;
   /** Whether the client gets MOVED, and commands such as DBSIZE concern only this shard, as in Redis Cluster. */
   readonly hasClusterSemantics: boolean;
+  readonly ignoresRedirects: boolean;
   readonly remoteAddress: string;
   readonly localAddress: string;
   /** The path of the Unix domain socket through which the client is connected, if any. */
@@ -91,6 +92,7 @@ export class ClientState {
   constructor(id: number, port: PortRules, stream: Stream, nowMs: number, redirects: boolean) {
     this.id = id;
     this.port = port;
+    this.ignoresRedirects = stream.ignoresRedirects === true;
     this.hasClusterSemantics =
       port.isForClusterClients === true || (redirects && !port.neverRedirects && !stream.ignoresRedirects);
     this.remoteAddress = stream.remoteAddress;

@@ -8,12 +8,15 @@ import type { ClientState } from "./client-state.ts";
 
 /** Whether this member is a follower that redirects a client's commands instead of forwarding them. */
 export function isSentToLeader(
-  { settings, replica }: ServerContext,
-  { port, watched }: ClientState,
+  { settings, replica, clusterClients }: ServerContext,
+  { port, watched, ignoresRedirects }: ClientState,
 ): boolean {
   // A client that follows MOVED would repeat its transaction without the WATCH.
   if (port.isForClusterClients) return !replica.leads && watched.heldBytes === 0;
-  return settings.redirect === "moved" && !replica.leads && !port.neverRedirects;
+  const redirects =
+    settings.redirect === "moved" ||
+    (clusterClients.redirectsAll && !ignoresRedirects && watched.heldBytes === 0);
+  return redirects && !replica.leads && !port.neverRedirects;
 }
 
 /**

@@ -24,7 +24,7 @@ function admitSixth(bytes: number, isNew: boolean, wantedShards: number | undefi
     directory: { map, ask: async () => ({ residentBytes: bytes, keptBytes: bytes, movedBytes: 0 }) },
   } as unknown as ShardParts;
   const memory = { bytes: 512 * MiB, isContainer: true, shares: 6 };
-  const machines = { get: () => ({ isNew, memory }) } as unknown as Machines;
+  const machines = { retired: [], get: () => ({ isNew, memory }) } as unknown as Machines;
   return admitSplit(
     parts,
     machines,

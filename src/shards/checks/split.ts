@@ -52,10 +52,13 @@ export async function reportOn(
       ? { problems: [], notes: [] }
       : checkSplitMemory(parts, machines, split, split.machines),
   ]);
+  const reuses = machines.retired
+    .filter((id) => split.machines.includes(id))
+    .map((id) => `${id} was drained, but would be used again, because too few other machines are up`);
   return {
     ...{ shard: parent.shard, first, last: parent.last, machines: split.machines.toSorted() },
     problems: [...(obstacle === "" ? [] : [obstacle]), ...commands.problems, ...memory.problems],
-    notes: [...commands.notes, ...memory.notes],
+    notes: [...reuses, ...commands.notes, ...memory.notes],
     forcible: Number(isForcible(parts, obstacle)),
   };
 }

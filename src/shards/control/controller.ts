@@ -277,8 +277,10 @@ export class Controller {
       ...plan,
       attempts: 1,
       isChecked: !isForced,
+      reused: this.#machines.retired.filter((id) => machines.includes(id)),
     };
-    await this.#record.update(state, { lastTicket: ticket, operation });
+    const retired = state.retired?.filter((id) => !machines.includes(id));
+    await this.#record.update(state, { lastTicket: ticket, retired, operation });
     server.parts.logger.info(
       `splitting shard ${parent.shard}: the slots ${first} to ${parent.last} move to shard ${shard} on ${machines.join(", ")}`,
     );
@@ -287,7 +289,13 @@ export class Controller {
   async #place(cut: Cut): Promise<ProposedSplit> {
     const { directory } = this.#parts;
     await this.#awaitMachines(directory.map);
-    return { ...cut, machines: machinesForSplit(directory.map, cut.parent, this.#machines.available) };
+    const { available, retired } = this.#machines;
+    const missing = votersOf(cut.parent).length - available.length;
+    const spares = missing > 0 ? await this.#machines.confirmRunning(retired, discoveryMs) : [];
+    return {
+      ...cut,
+      machines: machinesForSplit(directory.map, cut.parent, [...available, ...spares.slice(0, missing)]),
+    };
   }
 
   async #beginMerge(
@@ -330,9 +338,13 @@ export class Controller {
       this.#nowMs - (this.#activeMs ?? 0) >= discoveryMs || undefined;
     await poll(server.clock, { timeoutMs: discoveryMs, backoff: { minMs: pollMs } }, isDiscovered);
     const { drained, isForced } = request;
-    const returning =
-      drained.length > 0 ? [] : await this.#machines.confirmRunning(this.#machines.retired, discoveryMs);
-    const { moves, targets, ...changes } = planRebalance(directory.map, this.#machines, request, returning);
+    const running = await this.#machines.confirmRunning(this.#machines.retired, discoveryMs);
+    const { moves, targets, kept, reused, ...changes } = planRebalance(
+      directory.map,
+      this.#machines,
+      request,
+      running,
+    );
     const problems = isForced ? [] : await checkMoveMemory(this.#parts, this.#machines, directory.map, moves);
     if (problems.length > 0) throw refusalOf("rebalance", problems);
     const operation: Operation = {
@@ -340,6 +352,8 @@ export class Controller {
       kind: "rebalance",
       drained,
       targets,
+      kept,
+      reused,
       plannedMoves: moves.length,
       isChecked: !isForced,
       moves: 0,

@@ -59,6 +59,13 @@ export class Machines {
     return this.#record.read().vacated ?? [];
   }
 
+  get standbys(): readonly string[] {
+    const { info } = this.#parts.own;
+    return (
+      this.#record.read().standbys?.filter((id) => hasMember(info, id) && !votersOf(info).includes(id)) ?? []
+    );
+  }
+
   /** Makes a machine's loss of shard 0 permanent. Resolves with whether a rebalance has removed its member already. */
   async release(id: string): Promise<boolean> {
     const state = this.#record.read();

@@ -19,6 +19,8 @@ export type MoveRequest = {
   readonly remove: string | undefined;
   /** Whether to stop the move. The old member then stays, and the new one is removed unless it is a voter already. */
   readonly undo: boolean;
+  /** Whether the move ends with `add` as a learner, instead of promoting it or, with `undo`, removing it. */
+  readonly keepsLearner?: boolean;
 };
 
 /** A voter gets the leadership only if it lags by less than this, because writes wait until it has caught up. */
@@ -31,6 +33,7 @@ export function addMemberActions(parts: ShardParts): void {
     seeds: directory.map.find(({ shard }) => shard === homeShard)?.members.map(({ peer }) => peer) ?? [],
   }));
   requests.onAction("access", accessDescriber(parts.server));
+  requests.onAction("cluster-clients", () => ({ areKnown: parts.server.clusterClients.areKnown }));
   requests.onLeaderAction("members", () => ({ members: own.info.members }));
   requests.onLeaderAction("tombstones", () => ({
     merged: own.state.ownership.merged,
@@ -49,16 +52,20 @@ export function addMemberActions(parts: ShardParts): void {
 }
 
 /** Takes the next step of a move. The old voter is removed only after the new one has been promoted. */
-async function moveMember(parts: ShardParts, { add, remove, undo }: MoveRequest): Promise<MoveProgress> {
+async function moveMember(
+  parts: ShardParts,
+  { add, remove, undo, keepsLearner }: MoveRequest,
+): Promise<MoveProgress> {
   const { members } = parts.own.info;
   const added = members.find(({ id }) => id === add);
   if (add !== undefined && added === undefined)
     return undo ? onceCommitted(parts, "undone") : { phase: "joining" };
   if (added?.isVoter === false && undo) {
+    if (keepsLearner) return onceCommitted(parts, "undone");
     await administrationOf(parts).changeMembers({ type: "remove", id: added.id });
     return { phase: "undone" };
   }
-  if (added?.isVoter === false) return promote(parts, added);
+  if (added?.isVoter === false) return catchUp(parts, added, !keepsLearner);
   if (members.some(({ id }) => id === remove))
     return undo ? onceCommitted(parts, "undone") : dismiss(parts, remove!);
   return onceCommitted(parts, "moved");
@@ -73,10 +80,15 @@ async function onceCommitted({ own }: ShardParts, phase: "moved" | "undone"): Pr
   throw new KvorumError("CLUSTERDOWN", `the leader or the members of shard ${own.number} have just changed`);
 }
 
-async function promote(parts: ShardParts, { id, peer }: ShardMember): Promise<MoveProgress> {
+async function catchUp(
+  parts: ShardParts,
+  { id, peer }: ShardMember,
+  promotes: boolean,
+): Promise<MoveProgress> {
   const { isCaughtUp, keys } = await parts.requests.ask([peer], undefined, "catch-up", {});
   const percent = Math.min(99, Math.floor((100 * Number(keys)) / Math.max(1, parts.own.info.keys)));
   if (isCaughtUp !== true) return { phase: "copying", percent };
+  if (!promotes) return onceCommitted(parts, "moved");
   await administrationOf(parts).changeMembers({ type: "promote", id });
   return { phase: "switching" };
 }
@@ -100,9 +112,10 @@ async function dismiss(parts: ShardParts, id: string): Promise<MoveProgress> {
 async function departAndRemove(parts: ShardParts, id: string): Promise<void> {
   const { network, requests } = parts;
   const peers = network.isUp(id) ? [network.addressOf(id) ?? ""] : [];
-  const depart = (undo: boolean): Promise<unknown> =>
-    requests.ask(peers, undefined, "depart", { undo, isFinal: true }).catch(() => {});
   const { epoch } = parts.own;
+  const hasClusterClients = parts.own.state.isSharded || (await knowsClusterClients(parts));
+  const depart = (undo: boolean): Promise<unknown> =>
+    requests.ask(peers, undefined, "depart", { undo, isFinal: true, hasClusterClients }).catch(() => {});
   await depart(false);
   try {
     // The checks of the caller are outdated if the members have changed meanwhile.
@@ -111,6 +124,17 @@ async function departAndRemove(parts: ShardParts, id: string): Promise<void> {
     void depart(true);
     throw error;
   }
+}
+
+/** Asks all members, because a cluster client may have loaded its slot map from any of them. */
+async function knowsClusterClients({ own, network, requests, server }: ShardParts): Promise<boolean> {
+  const others = own.info.members.filter(({ id }) => id !== own.id && network.isUp(id));
+  const replies = await Promise.all(
+    others.map(({ peer }) => requests.ask([peer], undefined, "cluster-clients", {}).catch(() => undefined)),
+  );
+  // The result is stored, because the member that knows it may be the one that is removed.
+  server.clusterClients.areKnown ||= replies.some((reply) => reply?.areKnown === true);
+  return server.clusterClients.areKnown;
 }
 
 function administrationOf({ server, own }: ShardParts): Administration {

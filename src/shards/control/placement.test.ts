@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { evenFirstSlot, lastSlotOf, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { Machines } from "./machines.ts";
 import {
+  afterMove,
   allMoves,
   growthCut,
   machinesForSplit,
@@ -117,7 +118,6 @@ test("a drain moves shard 0 last, and begins with the machines that are down", (
   assert.equal(rebalanced("a a", "ab", "a", 1), "b b");
   assert.equal(allMoves(mapOf("abc abc"), [..."abcdef"], [..."abc"], 3).length, 6);
   assert.deepEqual(nextMove(mapOf("abc abc"), [..."acde"], [..."ab"], 3), { shard: 1, to: "d", from: "b" });
-  assert.throws(() => rebalanced("abc", "abc", "a"), /shard 0 from a: add a machine first/);
 });
 
 test("a rebalance restores the intended number of voters, which only a drain lowers", () => {
@@ -159,20 +159,48 @@ test("shards that have grown from one voter to three shrink only on request", ()
   assert.equal(planRebalance(mapOf("a a"), machines, { drained: ["a"] }).voters, 1);
 });
 
-test("a drained machine gets shard 0 back in a plain rebalance, and nothing in a drain", () => {
-  const vacated = [..."ad"].map((id) => ({ id, wasVoter: true }));
-  const machines = {
+/** Returns idle machines, of which the retired ones have had a voter of shard 0. */
+function machinesOf(available: string, retired: string = "", isReplaced: boolean = true): Machines {
+  return {
     intendedVoters: 3,
-    available: [..."bce"],
-    retired: [..."ad"],
-    vacated,
+    available: [...available],
+    retired: [...retired],
+    vacated: [...retired].map((id) => ({ id, wasVoter: true, isReplaced })),
     get: () => ({ members: [] }),
   } as unknown as Machines;
-  const plan = planRebalance(mapOf("bce"), machines, { drained: [] }, ["a"]);
-  assert.deepEqual([plan.moves, plan.retired], [[{ shard: 0, to: "a" }], ["d"]]);
-  assert.equal(rebalanced("bcea", "abcef", "e"), "bca");
+}
+
+test("a drain leaves the voters that shard 0 needs in place, and lists them", () => {
+  const plan = planRebalance(mapOf("abcd"), machinesOf("abcd"), { drained: [..."ab"] });
+  assert.deepEqual([plan.moves.map(({ from }) => from), plan.kept], [["a"], ["b"]]);
+  assert.equal(rebalanced("abc a", "abc", "a"), "abc bc");
+  assert.equal(rebalanced("a", "a", "a", 1), "a");
+});
+
+test("a drain uses as few drained machines as possible, and only those that are running", () => {
+  for (const map of [mapOf("bce"), mapOf("bce bce")]) {
+    const outcome = (available: string, drained: string): string[] => {
+      const plan = planRebalance(map, machinesOf(available, "ad"), { drained: [...drained] }, [..."ad"]);
+      return [plan.reused, plan.retired!, plan.kept].map((ids) => ids.join(""));
+    };
+    assert.deepEqual(outcome("bce", "b"), ["a", "d", ""]);
+    assert.deepEqual(outcome("bce", "ab"), ["d", "a", ""]);
+    assert.deepEqual(outcome("bce", "bc"), ["ad", "", ""]);
+    assert.deepEqual(outcome("bcef", "b"), ["", "ad", ""]);
+  }
   assert.throws(
-    () => planRebalance(mapOf("bce"), machines, { drained: ["b"] }),
-    /rebalance to use a, d again/,
+    () => planRebalance(mapOf("bce bce"), machinesOf("bce", "a"), { drained: ["b"] }),
+    /add a machine first/,
   );
+});
+
+test("a replaced machine returns to shard 0 as a learner, which is promoted once a voter is needed", () => {
+  const plan = planRebalance(mapOf("bce"), machinesOf("bce", "ad"), { drained: [] }, ["a"]);
+  assert.deepEqual([plan.moves, plan.retired], [[{ shard: 0, to: "a", isLearner: true }], ["d"]]);
+  const map = afterMove(mapOf("bce"), plan.moves[0]!);
+  assert.deepEqual(allMoves(map, [..."abcef"], ["e"], 3, [], ["a"]), [{ shard: 0, to: "a", from: "e" }]);
+  assert.deepEqual(allMoves(map, [..."abce"], [], 4, [], ["a"]), [{ shard: 0, to: "a" }]);
+  assert.deepEqual(allMoves(map, [..."abce"], ["e"], 3), [], "a read replica is not promoted");
+  const { moves } = planRebalance(mapOf("bce"), machinesOf("bce", "a", false), { drained: [] }, ["a"]);
+  assert.deepEqual(moves, [{ shard: 0, to: "a", isLearner: false }]);
 });

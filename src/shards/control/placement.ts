@@ -100,7 +100,8 @@ export function nextShardNumber(map: ShardMap, lastShard: number, merged: Tombst
 
 /**
  * Returns the next step of a rebalance; undefined if none is left. A member of shard 0 moves only off a drained
- * machine (last), because clients are configured with its ports. Throws KvorumError if a machine cannot be drained.
+ * machine (last), because clients are configured with its ports, and it stays if it is needed and cannot be replaced.
+ * Throws KvorumError if that applies to a member of another shard.
  */
 export function nextMove(
   map: ShardMap,
@@ -108,6 +109,7 @@ export function nextMove(
   drained: readonly string[],
   intendedVoters: number,
   vacated: readonly Vacated[] = [],
+  standbys: readonly string[] = [],
 ): Move | undefined {
   const machines = available
     .filter((machine) => !drained.includes(machine))
@@ -115,32 +117,38 @@ export function nextMove(
   const movable = map.filter(({ shard }) => shard !== homeShard).sort((a, b) => a.bytes - b.bytes);
   // Replacing the members that are down first keeps the majority of each shard as large as possible.
   const leaving = drained.toSorted((a, b) => Number(available.includes(a)) - Number(available.includes(b)));
-  for (const info of [...movable, ...map.filter(({ shard }) => shard === homeShard)]) {
-    const from = leaving.find((machine) => hasMember(info, machine));
-    if (from === undefined) continue;
-    const voters = votersOf(info);
-    const others = voters.filter((machine) => machine !== from).length;
-    // A learner needs no replacement, and neither does the extra voter of a canceled move or a returned machine.
-    if (others === intendedVoters || others === voters.length) return { shard: info.shard, from };
-    const to = machines.find((machine) => !hasMember(info, machine));
-    if (to !== undefined || others >= Math.min(votersMin, intendedVoters))
-      return { shard: info.shard, to, from };
-    throw new KvorumError(
-      "ERR",
-      `no other machine can take the member of shard ${info.shard} from ${from}: add a machine first`,
-    );
-  }
+  const home = map.find(({ shard }) => shard === homeShard)!;
+  const promotable = machines.filter((id) => standbys.includes(id) && !votersOf(home).includes(id));
+  const candidatesFor = (info: ShardInfo): string[] => [
+    ...(info === home ? promotable : []),
+    ...machines.filter((machine) => !hasMember(info, machine)),
+  ];
+  for (const info of [...movable, home])
+    for (const from of leaving.filter((machine) => hasMember(info, machine))) {
+      const voters = votersOf(info);
+      const others = voters.filter((machine) => machine !== from).length;
+      // A learner needs no replacement, and neither does the extra voter of a canceled move.
+      if (others === intendedVoters || others === voters.length) return { shard: info.shard, from };
+      const [to] = candidatesFor(info);
+      if (to !== undefined || others >= Math.min(votersMin, intendedVoters))
+        return { shard: info.shard, to, from };
+      if (info !== home)
+        throw new KvorumError(
+          "ERR",
+          `no other machine can take the member of shard ${info.shard} from ${from}: add a machine first`,
+        );
+    }
   for (const info of map) {
     const { length } = votersOf(info);
-    const free = machines.filter((machine) => !hasMember(info, machine));
+    const free = candidatesFor(info);
     // Two voters tolerate no failure either, and are down twice as often as one.
     const wanted = Math.max(intendedVoters, length + free.length >= votersMin ? votersMin : 0);
     if (length < wanted && free.length > 0) return { shard: info.shard, to: free[0]! };
   }
-  const home = map.find(({ shard }) => shard === homeShard)!;
-  // The replacement keeps its voter, since it may have clients by now. The next drain removes the extra one.
-  for (const { id, wasVoter } of drained.length === 0 ? vacated : [])
-    if (wasVoter && machines.includes(id) && !hasMember(home, id)) return { shard: homeShard, to: id };
+  // Both a returning machine and its replacement may have clients, so both get a member, but only one of them votes.
+  for (const { id, wasVoter, isReplaced = false } of drained.length === 0 ? vacated : [])
+    if (wasVoter && machines.includes(id) && !hasMember(home, id))
+      return { shard: homeShard, to: id, isLearner: isReplaced };
   for (const to of machines)
     for (const from of machines.toReversed()) {
       if (membersOn(map, from) - membersOn(map, to) < 2) break;
@@ -157,10 +165,11 @@ export function allMoves(
   drained: readonly string[],
   intendedVoters: number,
   vacated: readonly Vacated[] = [],
+  standbys: readonly string[] = [],
 ): Move[] {
   const moves: Move[] = [];
   for (let map = start; ; ) {
-    const move = nextMove(map, available, drained, intendedVoters, vacated);
+    const move = nextMove(map, available, drained, intendedVoters, vacated, standbys);
     if (move === undefined) return moves;
     moves.push(move);
     map = afterMove(map, move);
@@ -179,11 +188,12 @@ export function votersAfterRebalance(map: ShardMap, intended: number, hasDrained
   return Math.max(votersMin, hasDrained ? Math.min(fewest, intended) : intended);
 }
 
-export function afterMove<T extends ShardInfo>(map: readonly T[], { shard, to, from }: Move): T[] {
+export function afterMove<T extends ShardInfo>(map: readonly T[], { shard, to, from, isLearner }: Move): T[] {
   return map.map((info) => {
     if (info.shard !== shard) return info;
-    const members = info.members.filter(({ id }) => machineOf(id, shard) !== from);
-    if (to !== undefined) members.push({ id: memberIdOf(to, shard), isVoter: true, client: "", peer: "" });
+    const members = info.members.filter(({ id }) => ![from, to].includes(machineOf(id, shard)));
+    if (to !== undefined)
+      members.push({ id: memberIdOf(to, shard), isVoter: !isLearner, client: "", peer: "" });
     return { ...info, members };
   });
 }

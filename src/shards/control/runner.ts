@@ -56,13 +56,16 @@ export class OperationRunner {
         ? { ...running, ...(ending && { phase: "canceling" }) }
         : { phase: "", percent: state === "done" ? 100 : 0, error };
     const none = { shard: -1, newShard: -1, first: -1, last: -1, from: "", to: "", moves: 0, drained: "" };
-    const common = { id, kind, state, ...progress, ...none };
+    const reused = operation.reused?.join(",");
+    const common = { id, kind, state, ...progress, ...none, ...(reused && { reused }) };
     if (operation.kind === "rebalance") {
       const { move, moves, plannedMoves = 0 } = operation;
+      const kept = operation.kept?.join(",");
       const overall = Math.floor((100 * moves + progress.percent) / Math.max(plannedMoves, moves + 1));
       return {
         ...common,
-        ...move,
+        shard: move?.shard ?? -1,
+        ...(kept && { kept }),
         ...{ from: move?.from ?? "", to: move?.to ?? "", moves, drained: operation.drained.join(",") },
         ...(state === "running" && { percent: overall }),
       };
@@ -171,7 +174,8 @@ export class OperationRunner {
   async #rebalance(state: ControlState, operation: RebalanceOperation): Promise<void> {
     const { move, moves, ending } = operation;
     if (move === undefined) return this.#planMove(state, operation);
-    const { shard, to, from } = move;
+    const { shard, to, from, isLearner = false } = move;
+    const isStandby = shard === homeShard && state.standbys?.some((id) => id === to) === true;
     const targets = to === undefined ? [] : [to];
     // A member that is still joining could be added after it was found absent.
     if (ending && to && this.#machines.memberOn(to, shard)?.state === "joining") return;
@@ -179,6 +183,7 @@ export class OperationRunner {
       add: to && memberIdOf(to, shard),
       remove: from && memberIdOf(from, shard),
       undo: ending !== undefined,
+      keepsLearner: ending ? isStandby : isLearner,
     };
     const progress = (await this.#parts.directory.ask(shard, "move-member", request).catch(async (error) => {
       await this.#failIfStalled(state, operation, shard, targets);
@@ -187,7 +192,7 @@ export class OperationRunner {
     const { phase, percent = phase === "joining" ? 0 : 100 } = progress;
     if (phase === "moved" || phase === "undone") {
       const next = { ...operation, move: undefined, moves: moves + Number(phase === "moved") };
-      const added = phase === "undone" && to !== undefined ? [{ shard, to }] : [];
+      const added = phase === "undone" && to !== undefined && !isStandby ? [{ shard, to }] : [];
       const undone = [...(state.undone ?? []), ...added].slice(-undoneKept);
       // Shard 0 moves last, so the machine is retired even if the rest of the rebalance is canceled.
       const emptied = operation.drained.filter(
@@ -199,6 +204,10 @@ export class OperationRunner {
         operation: next,
         undone,
         vacated,
+        standbys:
+          phase === "moved" && shard === homeShard
+            ? [...(state.standbys ?? []).filter((id) => id !== to), ...(isLearner ? targets : [])]
+            : state.standbys,
         retired: withRetired(state, emptied),
       });
     }
@@ -216,21 +225,24 @@ export class OperationRunner {
       directory.map.map(async (info) => ({ ...info, ...(await directory.ask(info.shard, "members")) })),
     );
     const { drained } = operation;
-    const { available, intendedVoters, vacated } = this.#machines;
+    const { available, intendedVoters, vacated, standbys } = this.#machines;
     let move: Move | undefined;
     try {
-      move = nextMove(map, available, drained, intendedVoters, vacated);
+      move = nextMove(map, available, drained, intendedVoters, vacated, standbys);
     } catch (error) {
       return this.#finish(state, { ...operation, state: "failed", error: (error as Error).message });
     }
+    const home = map.find(({ shard }) => shard === homeShard)!;
     if (move === undefined) {
-      const isEmptying = drained.some((id) => this.#machines.memberOn(id, homeShard));
+      const kept = drained.filter((id) => hasMember(home, id));
+      const emptied = drained.filter((id) => !kept.includes(id));
+      const isEmptying = emptied.some((id) => this.#machines.memberOn(id, homeShard));
       if (isEmptying && this.#nowMs - this.#healthyMs < emptyingMsMax) return;
       const voters = votersAfterRebalance(map, intendedVoters, drained.length > 0);
       return this.#finish(
         state,
-        { ...operation, state: "done" },
-        { voters, retired: withRetired(state, drained) },
+        { ...operation, state: "done", kept },
+        { voters, retired: withRetired(state, emptied) },
       );
     }
     // The data or the machines may have changed.
@@ -238,12 +250,12 @@ export class OperationRunner {
       ? await checkMoveMemory(this.#parts, this.#machines, map, [move], operation)
       : [];
     if (error !== undefined) return this.#finish(state, { ...operation, state: "failed", error });
-    const home = map.find(({ shard }) => shard === homeShard)!;
     const undone = state.undone?.filter(({ shard, to }) => shard !== move.shard || to !== move.to);
     await this.#record.update(state, {
       operation: { ...operation, move },
       undone,
-      vacated: move.shard === homeShard && move.from ? withVacated(state, move.from, home) : vacated,
+      standbys,
+      vacated: withVacated(this.#machines, move, home),
     });
   }
 
@@ -293,9 +305,16 @@ function withRetired({ retired = [] }: ControlState, machines: readonly string[]
   return [...new Set([...retired, ...machines])].slice(-retiredKept);
 }
 
-function withVacated({ vacated = [] }: ControlState, id: string, home: ShardInfo): Vacated[] {
+function withVacated(
+  { vacated, standbys, intendedVoters }: Machines,
+  { shard, from: id, to }: Move,
+  home: ShardInfo,
+): readonly Vacated[] {
+  if (shard !== homeShard || id === undefined) return vacated;
+  const [voters, isStandby] = [votersOf(home), standbys.includes(id)];
+  const isReplaced = isStandby || to !== undefined || voters.length > intendedVoters;
   const others = vacated.filter((one) => one.id !== id);
-  return [...others, { id, wasVoter: votersOf(home).includes(id) }].slice(-retiredKept);
+  return [...others, { id, wasVoter: isStandby || voters.includes(id), isReplaced }].slice(-retiredKept);
 }
 
 function keyOf(operation: Operation): string {

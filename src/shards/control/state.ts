@@ -14,9 +14,11 @@ export interface ControlState {
   readonly undone?: readonly { readonly shard: number; readonly to: string }[] | undefined;
   /** The value of the `shards` setting whose automatic splits an operator has canceled. */
   readonly declinedShards?: number | undefined;
-  /** The machines that were drained. They get no members until a rebalance without a drain finds them running. */
+  /** The machines that were drained. They get members only in a rebalance without a drain, or as a last resort. */
   readonly retired?: readonly string[] | undefined;
   readonly vacated?: readonly Vacated[] | undefined;
+  /** The replaced machines that have returned to shard 0 as learners. Unlike read replicas, they may be promoted. */
+  readonly standbys?: readonly string[] | undefined;
   /** The number of voters that each shard should have at least; absent before the first operation. */
   readonly voters?: number | undefined;
   /** The highest number of shards, existing or configured, that a merge has reduced. `shards` must exceed it to add any. */
@@ -28,8 +30,10 @@ export interface ControlState {
 /** A machine whose member of shard 0 a drain is moving or has moved. Clients may be configured with its address. */
 export interface Vacated {
   readonly id: string;
-  /** If set, the machine gets a voter of shard 0 when a rebalance uses it again. */
+  /** If set, the machine gets a member of shard 0 when a rebalance uses it again. */
   readonly wasVoter: boolean;
+  /** Whether another machine has its vote, so that it returns as a learner. */
+  readonly isReplaced?: boolean;
 }
 
 export type Operation = SplitOperation | MergeOperation | RebalanceOperation;
@@ -44,6 +48,8 @@ interface OperationBase {
   /** Set once the operation is being undone: the state in which it will end. */
   readonly ending?: "failed" | "canceled" | undefined;
   readonly error?: string | undefined;
+  /** The retired machines that a split or drain uses, because the others do not suffice. */
+  readonly reused?: readonly string[];
 }
 
 export interface SplitOperation extends OperationBase {
@@ -85,6 +91,8 @@ export interface RebalanceOperation extends OperationBase {
   readonly kind: "rebalance";
   /** The machines that must end up without members. */
   readonly drained: readonly string[];
+  /** The drained machines that keep their voter of shard 0. Until the rebalance is done, this is the plan. */
+  readonly kept?: readonly string[];
   /** The machines that were available at the start. A new leader waits for their reports. */
   readonly targets?: readonly string[];
   /** Set unless the rebalance was forced. It then fails before a move for which the memory does not suffice. */
@@ -101,6 +109,8 @@ export interface Move {
   readonly shard: number;
   readonly to?: string | undefined;
   readonly from?: string | undefined;
+  /** If set, the new member is not promoted. */
+  readonly isLearner?: boolean;
 }
 
 const recordName = "control";
@@ -153,7 +163,7 @@ export class ControlRecord {
 function afterRestore(stored: ControlState, last: Operation): ControlState {
   const error = "the cluster was restored from a backup during the operation";
   const operation: Operation = last.state === "running" ? { ...last, state: "failed", error } : last;
-  return { ...stored, operation, retired: undefined, vacated: undefined };
+  return { ...stored, operation, retired: undefined, vacated: undefined, standbys: undefined };
 }
 
 /** Returns the operation in progress, if there is one. */

@@ -24,12 +24,13 @@ export function addDeparture({ server, requests }: ShardParts, gate: Gate): void
     return false;
   }
 
-  requests.onAction("depart", async ({ undo, isFinal }) => {
+  requests.onAction("depart", async ({ undo, isFinal, hasClusterClients }) => {
     if (undo === true) {
       gate.departsUntilMs = Number.NEGATIVE_INFINITY;
       clusterClients.stay();
       return {};
     }
+    clusterClients.areKnown ||= hasClusterClients === true;
     const startMs = clock.monotonicMs();
     gate.departsUntilMs = startMs + limits.departureMs;
     const [isDrained] = await Promise.all([drain(startMs), clusterClients.leave(isFinal === true)]);

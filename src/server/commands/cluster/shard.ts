@@ -90,17 +90,14 @@ function rebalance(connection: ClientContext, args: Arguments): void {
     else break;
   const drained = Array.from({ length: Math.max(0, args.count - at - 1) }, (_, i) => args.text(at + 1 + i));
   const fields = { token: tokenOf(connection), drained, isForced, voters };
-  // Release 0.2.0 knows only "start-rebalance". It would ignore `voters`, and leave shard 0 on a drained machine.
-  const actionIn = ({ map }: Shards): string =>
-    voters !== undefined || map[0]!.members.some(({ id }) => drained.includes(id))
-      ? "start-full-rebalance"
-      : "start-rebalance";
+  // Release 0.2.0 knows only "start-rebalance". It would ignore `voters`.
+  const action = voters === undefined ? "start-rebalance" : "start-full-rebalance";
   if (args.count > at && (drained.length === 0 || !args.is(at, "drain"))) connection.out.error(syntaxError);
   else if (voters !== undefined && !(voters >= 1 && voters <= limits.intendedVotersMax))
     connection.out.error(`ERR the number of voters must be from 1 to ${limits.intendedVotersMax}`);
   else if (!drained.every((id) => nodeIdPattern.test(id)))
     connection.out.error(`ERR the id of a machine is ${nodeIdExpected}`);
-  else reply(connection, (shards) => control(shards, actionIn(shards), fields));
+  else reply(connection, (shards) => control(shards, action, fields));
 }
 
 async function cancel(shards: Shards): Promise<Value> {
