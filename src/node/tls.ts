@@ -76,6 +76,8 @@ function warningsOf(
 
 /** Adds TLS to a node's connections, and reloads the certificate when its files change. */
 export class NodeTls {
+  /** False if the files that CONFIG SET has named could not be loaded. */
+  usesCurrentFiles = true;
   /** The network layer for the client ports, with TLS added. */
   readonly net: Net;
   /** The network and dialer for connections between members. */
@@ -157,7 +159,9 @@ export class NodeTls {
     settings.onChange(({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCluster }) => {
       if ((tlsCertFile ?? tlsKeyFile ?? tlsCaCertFile) !== undefined)
         this.#reload(() => {
+          this.usesCurrentFiles = false;
           this.info.certificates.load(filesOf(settings));
+          this.usesCurrentFiles = true;
           return true;
         });
       if (tlsCluster === undefined || tlsCluster === this.#memberDialer.mode) return;

@@ -38,3 +38,10 @@ test("a client reaches the first member that is up, and gets its reply after a h
 test("a remote client is not passed to a member that would consider it local", async () => {
   assert.equal(await replyFor("192.0.2.1:5000"), "");
 });
+
+test("the relay listens on a required address of `bind`, and an IPv6 wildcard does not open IPv4", async () => {
+  const net: Net = { listen: (options) => Promise.reject(options) };
+  const relay = new ClientRelay({ host: "0.0.0.0", port: 7000 }, { ...systemPlatform, net });
+  relay.follow({ bind: "-192.0.2.1 ::* 127.0.0.1", port: 7001 });
+  await assert.rejects(relay.open([]), { host: "::", port: 7001, isIpv6Only: true });
+});

@@ -38,11 +38,16 @@ export class ClientRelay {
   async open(targets: readonly string[]): Promise<void> {
     const { port } = this.#binding ?? this.#config;
     const bound = bindAddressesOf(this.#binding?.bind ?? "");
-    const { host } = bound.find((address) => address.host === this.#config.host) ?? bound[0] ?? this.#config;
+    const { host } =
+      bound.find((address) => address.host === this.#config.host) ??
+      bound.find(({ isOptional }) => !isOptional) ??
+      bound[0] ??
+      this.#config;
     this.#targets = targets;
     this.#listener ??= await this.#platform.net.listen({
       host,
       port,
+      isIpv6Only: bound.length > 1,
       keepAliveMs,
       accept: (client) => this.#accept(client),
     });

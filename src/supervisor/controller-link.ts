@@ -95,6 +95,7 @@ export class ControllerLink {
 
   /** Resolves with an access setting in which the member of shard 0 at `peer` differs from this machine, if any. */
   async accessDifferenceAt(peer: string, cluster: string): Promise<string | undefined> {
+    if (this.#tls?.usesCurrentFiles === false) return "tls-ca-cert-file";
     const member = await this.#ask(peer, cluster, { to: homeShard, action: "access", fields: {} });
     this.#passwords ??= new Passwords();
     const own: ServerSettings = { ...this.#config.server, ...this.#settings };

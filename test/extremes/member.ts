@@ -74,12 +74,15 @@ export class Member {
     out.protocol = task.isMuted ? 3 : 2;
     this.#blockedMs = 0;
     this.#work = 0;
+    this.#engine.executor.costlySteps = 0;
     this.#bytesLeft = 0;
     const [rss, peak] = [process.memoryUsage.rss(), peakBytes()];
     const isComparable = args !== undefined && this.#run(task, args, out);
     const grownMiB = peakBytes() > peak ? (peakBytes() - rss) / 2 ** 20 : 0;
     // Members that count different work would stop a longer transaction or script at different places.
-    const steps = isComparable ? `, work ${this.#work}, memory left ${this.#bytesLeft}` : "";
+    const steps = isComparable
+      ? `, work ${this.#work}, costly ${this.#engine.executor.costlySteps}, memory left ${this.#bytesLeft}`
+      : "";
     return {
       reply: isComparable && !task.isMuted ? summarize(out) : undefined,
       state: `revision ${this.#engine.revision}${steps}${task.wantsHash ? `, hash ${stateHash(this.#engine)}` : ""}`,
