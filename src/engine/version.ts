@@ -106,8 +106,8 @@ export const introducedIn = {
   deliveryGrowthLimits: 9,
   /** The replies and pending entries that one write creates for blocked commands are limited. */
   boundedServing: 9,
-  /** The steps of a change to a string or TTL do not depend on whether this member could make it in place. */
-  logicalCopySteps: 9,
+  /** Steps do not depend on whether a member changes a value in place, or on how full its tree nodes are. */
+  layoutIndependentSteps: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
   backlogReports: 9,
   /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */

@@ -45,6 +45,14 @@ const calls = [
   "XCLAIM x2 g c 0 1 3",
 ].map((line) => line.split(" "));
 
+/** Any command counts inside a script. These visit or remove whole tree nodes. */
+const scripts = [
+  ...["LPOS l2 missing", "LRANGE l2 1 -2", "ZRANGE z2 1 -2", "SMEMBERS s2", "HGETALL h2", "XRANGE x2 - +"],
+  ...["s2", "z2", "l2", "h2", "x2"].flatMap((key) => [`DUMP ${key}`, `MEMORY USAGE ${key}`]),
+  ...["ZREMRANGEBYRANK z2 1 -100", "ZPOPMIN z2 50", "LTRIM l2 100 -100", "LPOP l2 1000", "SPOP s2 1000"],
+  ...["XTRIM x2 MAXLEN 10", "DEL s2 z2 l2 h2 x2"],
+].map((line) => ["EVAL", "redis.call(unpack(ARGV))", "0", ...line.split(" ")]);
+
 class LendingWriter extends ReplyWriter {
   protected override get mayLend(): boolean {
     return true;
@@ -53,7 +61,7 @@ class LendingWriter extends ReplyWriter {
 
 function stepsOf({ executor }: Engine, out: ReplyWriter): Record<string, number> {
   return Object.fromEntries(
-    calls.map((words) => {
+    [...calls, ...scripts].map((words) => {
       executor.costlySteps = 0;
       const slice = executor.execute(commandOf(words), argumentsOf(words), 0, out);
       while (slice !== undefined && !slice());

@@ -24,7 +24,7 @@ function moveDeadline(x: Execution, handle: number, deadline: number): void {
   const mustCopy =
     (deadlineOf(keyspace.arena, handle) === 0) !== (deadline === 0) || keyspace.copiesForUndo(handle);
   const moved = keyspace.expire(handle, deadline);
-  if (state.rules.logicalCopySteps ? mustCopy : moved !== handle)
+  if (state.rules.layoutIndependentSteps ? mustCopy : moved !== handle)
     x.work += valueLength(keyspace.arena, moved);
 }
 

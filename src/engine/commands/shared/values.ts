@@ -57,7 +57,7 @@ export function growValue(x: Execution, handle: number, size: number): number {
   const after = Math.max(before, size);
   const mustCopy = keyspace.copiesForUndo(handle);
   const moved = keyspace.resize(handle, after);
-  const isCopied = x.state.rules.logicalCopySteps ? mustCopy : moved !== handle;
+  const isCopied = x.state.rules.layoutIndependentSteps ? mustCopy : moved !== handle;
   x.work += isCopied ? after : after - before;
   return moved;
 }

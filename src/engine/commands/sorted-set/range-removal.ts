@@ -34,8 +34,11 @@ export function* removeMembers(x: Execution, zset: SortedSet, rank: number, coun
     for (let left = count; left > 0; ) {
       const { bytes } = elements;
       elements.seekRank(rank);
-      left -= elements.remove(left);
-      if (budget.spend(stepsPerChange + bytes - elements.bytes)) yield;
+      // This removes up to one leaf, whose size differs between members.
+      const removed = elements.remove(left);
+      const steps = x.state.rules.layoutIndependentSteps ? removed * stepsPerElement : stepsPerChange;
+      left -= removed;
+      if (budget.spend(steps + bytes - elements.bytes)) yield;
     }
     return;
   }
