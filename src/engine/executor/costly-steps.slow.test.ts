@@ -97,3 +97,14 @@ for (const size of [10, 600, 3 * limits.elementsAtOnce])
     assert.ok(resp3["SORT s STORE to"]! > size);
     assert.ok(resp3["SETRANGE sparse 2000000 x"]! > 2e6);
   });
+
+test("a transaction counts its slow reads, and the strings that it copies for a rollback", () => {
+  const client = newestClient();
+  const { executor } = client.engine;
+  client.run("SETRANGE", "text", 1e6, "x");
+  for (const line of ["APPEND text x", "EXPIRE text 100", "PEXPIRE text 9000", "GETRANGE text 0 -1"]) {
+    executor.costlySteps = 0;
+    client.transaction(["INCR", "n"], line.split(" "));
+    assert.ok(executor.costlySteps > 1e6, line);
+  }
+});

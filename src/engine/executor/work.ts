@@ -20,9 +20,12 @@ const costlyWrites: ReadonlySet<string> = new Set([
  */
 export const isCostly: readonly boolean[] = commands.map(({ fullName }) => costlyWrites.has(fullName));
 
-/** Like `isCostly`, for a command in a logged transaction. Its reads are replayed too. */
+/** Like `isCostly`, for a transaction. It replays its reads too, copies a string that it changes, and never blocks. */
 export const isCostlyInTransaction: readonly boolean[] = commands.map(
-  ({ id, flags }) => isCostly[id]! || (flags.includes("readonly") && !flags.includes("fast")),
+  ({ id, flags, fullName }) =>
+    isCostly[id]! ||
+    /^(?:append|p?expire(?:at)?|blmove|brpoplpush)$/.test(fullName) ||
+    (flags.includes("readonly") && !flags.includes("fast")),
 );
 
 /**
