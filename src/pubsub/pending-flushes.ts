@@ -6,13 +6,13 @@ const waitMsMax = 250;
 /** Combines the flushes that one FLUSHALL or FLUSHDB causes in all shards. */
 export class PendingFlushes {
   readonly #clock: Clock;
-  readonly #report: () => void;
+  readonly #report: (isComplete: boolean) => void;
   /** The number of unreported flushes, by shard. */
   readonly #counts = new Map<number, number>();
   #timer: Timer | undefined;
 
   /** `report` is called when all shards have flushed, or after `waitMsMax` if only some have. */
-  constructor(clock: Clock, report: () => void) {
+  constructor(clock: Clock, report: (isComplete: boolean) => void) {
     this.#clock = clock;
     this.#report = report;
   }
@@ -21,8 +21,11 @@ export class PendingFlushes {
     const counts = this.#counts;
     counts.set(shard, (counts.get(shard) ?? 0) + 1);
     if (counts.size >= shardCount) this.#finish(1);
-    if (counts.size > 0)
-      this.#timer ??= this.#clock.after(waitMsMax, () => this.#finish(Number.POSITIVE_INFINITY));
+    if (counts.size > 0) this.#timer ??= this.#clock.after(waitMsMax, () => this.stopWaiting());
+  }
+
+  stopWaiting(): void {
+    if (this.#counts.size > 0) this.#finish(Number.POSITIVE_INFINITY);
   }
 
   #finish(flushesPerShard: number): void {
@@ -31,6 +34,6 @@ export class PendingFlushes {
       else this.#counts.delete(shard);
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#report();
+    this.#report(flushesPerShard === 1);
   }
 }

@@ -1,6 +1,6 @@
 import { PushMessage } from "../protocol/push-message.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { Invalidation } from "./invalidation.ts";
+import { Invalidation } from "./invalidation.ts";
 import { NameMap } from "./name-map.ts";
 import type { Prefix } from "./prefixes.ts";
 import type { TrackedRead } from "./tracked-reads.ts";
@@ -38,6 +38,11 @@ export class Tracker {
   readonly forwardedReads: Set<TrackedRead> = new Set();
   /** The client's BCAST prefixes, keyed by latin1 text. */
   readonly prefixes: NameMap<Prefix> = new NameMap();
+  /** The number of the client's own FLUSHALL and FLUSHDB commands that await their reply. */
+  #ownFlushes = 0;
+  #flushReports = 0;
+  /** Whether the client has been told of its own flush, and the shards have yet to report it. */
+  #skipsFlushReport = false;
 
   constructor(client: TrackedClient, clientOf: (id: number) => TrackedClient | undefined) {
     this.#client = client;
@@ -81,9 +86,34 @@ export class Tracker {
     this.flushedShards?.add(shard);
   }
 
+  /** Called when all shards have reported a flush or, if `isComplete` is false, the wait for some has timed out. */
+  reportFlush(isComplete: boolean, everything: Invalidation): void {
+    this.#flushReports++;
+    const isRedundant = isComplete && (this.#ownFlushes > 0 || this.#skipsFlushReport);
+    this.#skipsFlushReport = false;
+    if (this.awaitsAllFlushes && !isRedundant) this.sendInvalidation(everything);
+  }
+
+  /**
+   * Called when the client's own flush is forwarded. Its reply can arrive before the shards' reports, so the
+   * returned function sends the invalidation. Call it before writing the reply.
+   */
+  beginFlush(): (isOk: boolean) => void {
+    const reports = this.#flushReports;
+    this.#ownFlushes++;
+    return (isOk) => {
+      this.#ownFlushes--;
+      const isReported = this.#flushReports !== reports;
+      if (!this.isOn || !(isOk || isReported)) return;
+      this.#skipsFlushReport = !isReported;
+      this.sendInvalidation(new Invalidation(undefined));
+    };
+  }
+
   /** Turns tracking off and clears its option flags. */
   reset(): void {
     this.isOn = false;
+    this.#skipsFlushReport = false;
     this.isBroken = false;
     this.isBroadcast = false;
     this.optsIn = false;

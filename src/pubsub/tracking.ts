@@ -78,9 +78,10 @@ export class Tracking {
       this.invalidateAllSoon();
       this.onEmptyFlush?.();
     };
-    this.#flushes = new PendingFlushes(parts.clock, () =>
-      this.#invalidateCaches(({ awaitsAllFlushes }) => awaitsAllFlushes),
-    );
+    this.#flushes = new PendingFlushes(parts.clock, (isComplete) => {
+      const everything = new Invalidation(undefined);
+      for (const tracker of this.trackers) tracker.reportFlush(isComplete, everything);
+    });
   }
 
   /** Number of tracked keys. */
@@ -175,12 +176,8 @@ export class Tracking {
 
   /** Invalidates all keys of the clients that `invalidateOtherShards` omits. */
   invalidateOwnShard(): void {
-    this.#invalidateCaches(({ spansShards }) => !spansShards);
-  }
-
-  #invalidateCaches(isAffected: (tracker: Tracker) => boolean): void {
     const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers) if (isAffected(tracker)) tracker.sendInvalidation(everything);
+    for (const tracker of this.trackers) if (!tracker.spansShards) tracker.sendInvalidation(everything);
   }
 
   get #shardCount(): number {
@@ -237,7 +234,7 @@ export class Tracking {
     const lastFlush = changes.findLastIndex(({ key }) => key === undefined);
     for (const [i, { key, event }] of changes.entries()) {
       if (key !== undefined) this.#changed(key.toString("latin1"), by);
-      else if (i === lastFlush) this.#invalidateAll(event === "flushdb");
+      else if (i === lastFlush) this.#invalidateAll(event === "flushdb", by);
       for (; next < reads.length && reads[next]!.changesBefore <= i + 1; next++)
         this.#track(reads[next]!.key, reads[next]!.tracker);
     }
@@ -316,13 +313,16 @@ export class Tracking {
     for (let i = 0; i < evictionBatchSize && this.#readers.size > maxKeys; i++) this.#evictOne();
   }
 
-  #invalidateAll(isFlush: boolean): void {
+  #invalidateAll(isFlush: boolean, by?: ReplyWriter): void {
     this.#forwarded.allChanged();
     this.#clear();
     const everything = new Invalidation(undefined);
     for (const tracker of this.trackers)
       if (!(isFlush && tracker.awaitsAllFlushes)) tracker.sendFlush(ownShard, everything);
     if (isFlush) this.#flushes.add(ownShard, this.#shardCount);
+    // A flush that was not forwarded, such as FLUSHDB outside database 0, affects no other shard.
+    for (const { out, awaitsAllFlushes } of this.trackers)
+      if (awaitsAllFlushes && out === by) this.#flushes.stopWaiting();
   }
 
   #clear(): void {

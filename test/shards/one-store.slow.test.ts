@@ -249,6 +249,26 @@ test("FLUSHALL invalidates a cache once, unless the client reads between the flu
   }
 });
 
+test("a BCAST client gets one invalidation for its own flush, before the reply", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await cluster.split();
+  using client = await connect(cluster, "n1", "HELLO 3", "CLIENT TRACKING ON BCAST", `GET ${other}`);
+  for (const command of ["FLUSHALL", "FLUSHDB", "FLUSHALL"]) {
+    assert.deepEqual([await client.call(command), await client.reply()], [["invalidate", null], "OK"]);
+    for (const key of [low, high]) {
+      await callAt(cluster, "n1", "SET", key, 1);
+      assert.deepEqual(await client.reply(), ["invalidate", [key]]);
+    }
+  }
+  await callAt(cluster, "n1", "FLUSHALL");
+  assert.deepEqual(await client.reply(), ["invalidate", null]);
+  await client.call("SELECT", 1);
+  await client.call("SET", low, 1);
+  await client.reply();
+  const replies = [await client.call("FLUSHDB"), await client.call("PING")];
+  assert.deepEqual(new Set(replies), new Set([["invalidate", null], "OK"]));
+});
+
 test("each split and merge invalidates a cache once, and later changes are reported once", async () => {
   await using cluster = await ShardedCluster.start(1);
   const shards = cluster.nodes.get("n1")!.shards!;

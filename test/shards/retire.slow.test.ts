@@ -121,10 +121,14 @@ test("drains of one shard keep a needed voter, reuse a drained machine, and redi
     assert.equal(code, 0, stderr);
     return stderr + stdout;
   };
-  assert.match(await drain("n3"), /^warning: do not stop n3 yet.*Add a machine.*not retired: n3\n$/s);
+  assert.match(await drain("n3"), /^warning: n3 is not retired.*Add a machine.*not retired: n3\n$/s);
   await untilLayout(cluster, "n1 voter,n2 voter,n3 voter");
 
   await cluster.startMachine("n4").sees(/shard rebalance/);
+  for (const id of ["n1", "n3"]) {
+    using monitor = await RawClient.connect(cluster.addressOf(id).port, cluster.addressOf(id).host);
+    assert.match(String(await monitor.call("CLUSTER", "NODES")), /myself/);
+  }
   const plain = new Redis(cluster.addressOf("n3")).on("error", () => {});
   t.after(() => plain.disconnect());
   const read = () =>
@@ -168,7 +172,7 @@ test(
     await cluster.untilServing(1);
     const { code, stdout, stderr } = await cluster.run("shard", "rebalance", "--drain", "n1");
     assert.deepEqual([code, stdout], [0, "0 members were moved; not retired: n1\n"]);
-    assert.match(stderr, /do not stop n1 yet.*Upgrade all members/);
+    assert.match(stderr, /n1 is not retired.*Upgrade all members/);
 
     await cluster.startMachine("n2", 0).sees(/follows/, "stderr");
     using client = await RawClient.connect(cluster.addressOf("n2").port, cluster.addressOf("n2").host);

@@ -39,7 +39,7 @@ export async function checkRebalanced(
       : "release 0.2.0 does not move. Upgrade all members and drain again";
     await write(
       process.stderr,
-      `warning: do not stop ${id} yet: it is still a member of shard 0, which ${remedy}\n`,
+      `warning: ${id} is not retired: it is still a member of shard 0, which ${remedy}. If it is up, keep it running until then\n`,
     );
   }
   if (shortage !== undefined)

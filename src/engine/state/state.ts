@@ -249,7 +249,9 @@ export class State {
   get earliestDeadline(): number {
     const { sessions, leases, longArguments } = this;
     let earliest = Math.min(sessions.earliestDeadline, leases.earliest, longArguments.earliestDeadline);
-    if (this.shard.suspendsExpiry) return earliest;
+    if (this.shard.isFrozenForMerge) return earliest;
+    // Expired keys hide the next deadline, so a read at any later time needs a log entry that advances the time.
+    if (this.shard.suspendsExpiry) return Math.min(earliest, this.now + 1);
     for (const keyspace of this.keyspaces) earliest = Math.min(earliest, keyspace.earliestDeadline);
     return earliest;
   }

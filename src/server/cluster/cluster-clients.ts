@@ -19,7 +19,7 @@ export interface ClusterClientPlan {
 export class ClusterClients {
   /** The advertised address; undefined if the port is not open. */
   address: Address | undefined;
-  /** Whether a client has loaded the slot map, as far as this member knows. */
+  /** Whether the cluster had cluster clients when the removal of this member began. */
   areKnown = false;
   readonly #server: ServerContext;
   readonly #port: ClientPort;
@@ -44,6 +44,11 @@ export class ClusterClients {
       shard.isSharded &&
       (settings.clusterClientListen !== "" || shard.record(clusterClientPortsRecord) !== "")
     );
+  }
+
+  /** Whether a connection that has requested the slot map is open at this member. */
+  get areConnected(): boolean {
+    return [...this.#server.clients.values()].some(({ state }) => state.hasSlotMap);
   }
 
   /** Whether this member is about to stop or to be removed. */

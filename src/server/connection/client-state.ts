@@ -60,6 +60,8 @@ export class ClientState {
   isReadonly = false;
   /** Whether the client has sent a command that only Redis Cluster clients use, such as CLUSTER SLOTS. */
   isClusterAware = false;
+  /** Whether the client has sent CLUSTER NODES, SLOTS or SHARDS. */
+  hasSlotMap = false;
   /** Undefined at a node without a peer port. */
   routing: Routing | undefined;
   /** Whether the client has sent CLIENT CAPA redirect. */

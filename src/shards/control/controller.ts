@@ -20,7 +20,7 @@ import {
   requestedCut,
   votersOf,
 } from "./placement.ts";
-import { planRebalance, type RebalanceRequest } from "./rebalance-plan.ts";
+import { checkErased, planRebalance, type RebalanceRequest } from "./rebalance-plan.ts";
 import type { MachineReport } from "./reports.ts";
 import { OperationRunner } from "./runner.ts";
 import {
@@ -292,10 +292,9 @@ export class Controller {
     const { available, retired } = this.#machines;
     const missing = votersOf(cut.parent).length - available.length;
     const spares = missing > 0 ? await this.#machines.confirmRunning(retired, discoveryMs) : [];
-    return {
-      ...cut,
-      machines: machinesForSplit(directory.map, cut.parent, [...available, ...spares.slice(0, missing)]),
-    };
+    const reused = spares.slice(0, missing);
+    checkErased(this.#machines, reused);
+    return { ...cut, machines: machinesForSplit(directory.map, cut.parent, [...available, ...reused]) };
   }
 
   async #beginMerge(

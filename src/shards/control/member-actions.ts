@@ -33,7 +33,7 @@ export function addMemberActions(parts: ShardParts): void {
     seeds: directory.map.find(({ shard }) => shard === homeShard)?.members.map(({ peer }) => peer) ?? [],
   }));
   requests.onAction("access", accessDescriber(parts.server));
-  requests.onAction("cluster-clients", () => ({ areKnown: parts.server.clusterClients.areKnown }));
+  requests.onAction("cluster-clients", () => ({ areKnown: parts.server.clusterClients.areConnected }));
   requests.onLeaderAction("members", () => ({ members: own.info.members }));
   requests.onLeaderAction("tombstones", () => ({
     merged: own.state.ownership.merged,
@@ -132,9 +132,7 @@ async function knowsClusterClients({ own, network, requests, server }: ShardPart
   const replies = await Promise.all(
     others.map(({ peer }) => requests.ask([peer], undefined, "cluster-clients", {}).catch(() => undefined)),
   );
-  // The result is stored, because the member that knows it may be the one that is removed.
-  server.clusterClients.areKnown ||= replies.some((reply) => reply?.areKnown === true);
-  return server.clusterClients.areKnown;
+  return server.clusterClients.areConnected || replies.some((reply) => reply?.areKnown === true);
 }
 
 function administrationOf({ server, own }: ShardParts): Administration {

@@ -101,7 +101,7 @@ export function nextShardNumber(map: ShardMap, lastShard: number, merged: Tombst
 /**
  * Returns the next step of a rebalance; undefined if none is left. A member of shard 0 moves only off a drained
  * machine (last), because clients are configured with its ports, and it stays if it is needed and cannot be replaced.
- * Throws KvorumError if that applies to a member of another shard.
+ * Throws KvorumError if a required voter of another shard has no replacement.
  */
 export function nextMove(
   map: ShardMap,

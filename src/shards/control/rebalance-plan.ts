@@ -35,9 +35,7 @@ export function planRebalance(
   const unknown = drained.find((id) => !isKnown(id));
   if (unknown !== undefined) throw new KvorumError("ERR", `there is no machine with the id ${unknown}`);
   const planWith = (returning: readonly string[]): RebalancePlan => {
-    const erasing = returning.find((id) => machines.get(id)?.members.length);
-    if (erasing !== undefined)
-      throw new KvorumError("BUSY", `${erasing} is still erasing its old members; try again`);
+    checkErased(machines, returning);
     const targets = [...machines.available, ...returning].sort();
     if (targets.length === 0)
       throw new KvorumError(
@@ -59,4 +57,11 @@ export function planRebalance(
       if (!(error instanceof KvorumError)) throw error;
     }
   return planWith(spares);
+}
+
+/** Throws KvorumError if one of these drained machines cannot be reused yet. */
+export function checkErased(machines: Machines, ids: readonly string[]): void {
+  const erasing = ids.find((id) => machines.get(id)?.members.length);
+  if (erasing !== undefined)
+    throw new KvorumError("BUSY", `${erasing} is still erasing its old members; try again`);
 }

@@ -23,3 +23,35 @@ test("a canceled drain forgets the machine, unless its member of shard 0 has mov
     assert.deepEqual(state.vacated, phase === "moved" ? vacated : []);
   }
 });
+
+/** Takes the last step of an operation. Only a, b and c are up, and they are the voters of the only shard. */
+async function finish(operation: object): Promise<ControlState> {
+  const state: ControlState = { lastTicket: 0, lastShard: 0, canceled: [] };
+  const available = ["a", "b", "c"];
+  const map = [{ shard: 0, members: available.map((id) => ({ id, isVoter: true })) }];
+  const parts = {
+    directory: { map, refresh: async () => {}, ask: async () => ({ phase: "canceled" }) },
+    server: { clock: { monotonicMs: () => 0 }, parts: { logger: { info() {}, error() {} } } },
+  };
+  await new OperationRunner(
+    parts as unknown as ShardParts,
+    { update: Object.assign } as unknown as ControlRecord,
+    { available, intendedVoters: 3 } as unknown as Machines,
+  ).step(state, operation as Operation);
+  return state;
+}
+
+test("a drain fails if a machine keeps its voter of shard 0 against the plan", async () => {
+  const drain = { kind: "rebalance", drained: ["a"] };
+  assert.equal((await finish({ ...drain, kept: ["a"] })).operation?.state, "done");
+  assert.equal((await finish({ ...drain, kept: [] })).operation?.state, "failed");
+});
+
+test("a reused machine that has received no member is retired again", async () => {
+  for (const ending of ["canceled", "failed"]) {
+    assert.deepEqual((await finish({ kind: "rebalance", reused: ["c", "d"], ending })).retired, ["d"]);
+    assert.deepEqual((await finish({ kind: "split", machines: ["d"], reused: ["d"], ending })).retired, [
+      "d",
+    ]);
+  }
+});

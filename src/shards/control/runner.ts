@@ -236,6 +236,15 @@ export class OperationRunner {
     if (move === undefined) {
       const kept = drained.filter((id) => hasMember(home, id));
       const emptied = drained.filter((id) => !kept.includes(id));
+      const unplanned = kept.filter((id) => operation.kept?.includes(id) === false);
+      if (unplanned.length > 0) {
+        const error = `no machine is available to replace ${unplanned.join(", ")} in shard 0: start or add one, then drain again`;
+        return this.#finish(
+          state,
+          { ...operation, state: "failed", error, kept },
+          { retired: withRetired(state, emptied) },
+        );
+      }
       const isEmptying = emptied.some((id) => this.#machines.memberOn(id, homeShard));
       if (isEmptying && this.#nowMs - this.#healthyMs < emptyingMsMax) return;
       const voters = votersAfterRebalance(map, intendedVoters, drained.length > 0);
@@ -287,12 +296,27 @@ export class OperationRunner {
     await this.#record.update(state, { operation: { ...operation, ending: "failed", error } });
   }
 
+  /** Returns the drained machines that an ended operation was to reuse, but has left without a member. */
+  async #unusedMachinesOf({ kind, state, reused = [] }: Operation): Promise<readonly string[]> {
+    if (kind === "split" || reused.length === 0) return state === "done" ? [] : reused;
+    const { directory } = this.#parts;
+    await directory.refresh();
+    // The map may still list the learner of an undone move.
+    return reused.filter((id) => !directory.map.some((info) => votersOf(info).includes(id)));
+  }
+
   async #finish(
     state: ControlState,
     operation: Operation,
     changes: Partial<ControlState> = {},
   ): Promise<void> {
-    await this.#record.update(state, { voters: this.#machines.intendedVoters, ...changes, operation });
+    const retired = withRetired({ ...state, ...changes }, await this.#unusedMachinesOf(operation));
+    await this.#record.update(state, {
+      voters: this.#machines.intendedVoters,
+      ...changes,
+      retired,
+      operation,
+    });
     const { logger } = this.#parts.server.parts;
     const name =
       operation.kind === "split" ? `the split of shard ${operation.parent}` : `the ${operation.kind}`;

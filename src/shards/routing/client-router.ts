@@ -235,6 +235,9 @@ export class ClientRouter implements Routing {
     const job = create();
     if (job.isExclusive && this.#connection.isWaiting) return WAIT;
     if (job.trackedKeys !== undefined && !this.#track(job, job.trackedKeys)) return WAIT;
+    const { tracker } = this.#connection.state;
+    if (tracker?.awaitsAllFlushes && (command.fullName === "flushall" || command.fullName === "flushdb"))
+      job.beforeReply = tracker.beginFlush();
     this.#connection.forwarded(command, job.mayBlock);
     forwarder.add(job);
     if (job.isExclusive) this.#connection.waitForReplies();

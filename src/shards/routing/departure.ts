@@ -30,7 +30,7 @@ export function addDeparture({ server, requests }: ShardParts, gate: Gate): void
       clusterClients.stay();
       return {};
     }
-    clusterClients.areKnown ||= hasClusterClients === true;
+    clusterClients.areKnown = clusterClients.redirectsAll || hasClusterClients === true;
     const startMs = clock.monotonicMs();
     gate.departsUntilMs = startMs + limits.departureMs;
     const [isDrained] = await Promise.all([drain(startMs), clusterClients.leave(isFinal === true)]);

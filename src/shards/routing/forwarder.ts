@@ -235,8 +235,9 @@ export class Forwarder implements Forwarding, LaneOwner {
     if (!this.isFull) connection.drain();
   }
 
-  #answer({ mayBlock, trackedRead }: Job, reply: Buffer): void {
+  #answer({ mayBlock, trackedRead, beforeReply }: Job, reply: Buffer): void {
     const connection = this.#connection;
+    beforeReply?.(!isError(reply));
     // A canceled blocking command gets no reply, as at a single node.
     if (!isError(reply)) connection.out.raw(reply);
     else if (!(mayBlock && this.#hasLeft)) connection.out.countedError(errorOf(reply));

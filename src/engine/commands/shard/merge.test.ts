@@ -238,6 +238,7 @@ test("the target reports all keys that expire during the freeze, also more than 
     for (const { key, event } of changes) events.push(`${event} ${key}`);
   });
   assert.deepEqual([engine.isDue(now), pair.target.engine.isDue(now)], [false, false]);
+  assert.ok(engine.isDue(now + 1), "a later read waits for a log entry, because a key may have expired");
   assert.equal(pair.target.run("EXISTS", "b"), "0");
   pair.release();
   pair.pass(0);

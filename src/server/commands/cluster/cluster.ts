@@ -24,8 +24,8 @@ export const clusterHandlers: Readonly<Record<string, LocalHandler>> = {
   "cluster|myshardid": withSlotMap(({ out, server }, { own }) => {
     out.bulkText(nodeName(server.parts.clusterId(), `shard ${own.first}`));
   }),
-  "cluster|nodes": withSlotMap(({ out, server }, map) => {
-    server.clusterClients.areKnown = true;
+  "cluster|nodes": withSlotMap(({ out, server, state }, map) => {
+    state.hasSlotMap = true;
     out.verbatim("txt", nodesText(server, map));
   }),
   "cluster|replicas": withSlotMap(writeReplicas),
@@ -89,8 +89,8 @@ function withSlotMap(
  * CLUSTERDOWN if that takes too long.
  */
 function withMasters(write: (out: ReplyWriter, shards: readonly RedisShard[]) => void): LocalHandler {
-  return afterElection(({ out, server }, { shards }) => {
-    server.clusterClients.areKnown = true;
+  return afterElection(({ out, state }, { shards }) => {
+    state.hasSlotMap = true;
     const lacking = shards.find(({ master }) => master === undefined);
     if (lacking === undefined) write(out, shards);
     else out.error(lacking.isUp ? noAddress : noLeader);

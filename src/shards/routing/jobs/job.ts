@@ -59,6 +59,8 @@ export abstract class Job {
   /** The keys that a client with CLIENT TRACKING may cache, and their registration once the job is sent. */
   trackedKeys: string[] | undefined;
   trackedRead: TrackedRead | undefined;
+  /** Called before the reply is written to the client. */
+  beforeReply: ((isOk: boolean) => void) | undefined;
   /** The errors of the parts; undefined if there is none. */
   #errors: string[] | undefined;
   #hasSucceeded = false;
