@@ -91,7 +91,8 @@ export function stepText(operation: ShardOperation): string {
   // The controller retries by itself.
   const error = operation.error.replace(/, try again$/, "");
   if (shard < 0) return error && `waiting: ${error}`;
-  return `${goalText(operation)}: ${phase}${error && ` (waiting: ${error})`}`;
+  const isRemoval = operation.kind === "rebalance" && operation.to === "";
+  return `${goalText(operation)}${isRemoval ? "" : `: ${phase}`}${error && ` (waiting: ${error})`}`;
 }
 
 function goalText({ kind, shard, newShard, first, last, from, to }: ShardOperation): string {
