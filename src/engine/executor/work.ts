@@ -20,7 +20,10 @@ const costlyWrites: ReadonlySet<string> = new Set([
  */
 export const isCostly: readonly boolean[] = commands.map(({ fullName }) => costlyWrites.has(fullName));
 
-/** Like `isCostly`, for a transaction. It replays its reads too, copies a string that it changes, and never blocks. */
+/**
+ * Whether a command, by ID, can be slow to replay inside a transaction. A transaction executes its reads again, copies
+ * a string before it changes it, and executes blocking commands without blocking.
+ */
 export const isCostlyInTransaction: readonly boolean[] = commands.map(
   ({ id, flags, fullName }) =>
     isCostly[id]! ||

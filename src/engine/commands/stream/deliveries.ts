@@ -177,7 +177,7 @@ function servedEntriesMax({ state }: Execution): number {
   return Math.max(servedEntriesMin, Math.ceil(entries / 8 / state.waiters.count));
 }
 
-/** A usual COUNT. Its pending entries take about as much memory as the connection. */
+/** The lowest limit on the entries for a blocked XREADGROUP. It covers a typical COUNT, and takes about 8 KiB. */
 const servedEntriesMin = 100;
 
 /** Counts the new entries of a stream, up to `most`. Returns at least 1 if CLAIM would find a pending entry. */
