@@ -112,8 +112,8 @@ export const introducedIn = {
   backlogReports: 9,
   /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */
   interruptedBatches: 9,
-  /** The work of a write is limited in proportion to its input, and SORT is charged for the field names of its patterns. */
-  proportionalWrites: 9,
+  /** SORT is charged for the field names of its patterns. */
+  countedSortFields: 9,
   /** Members tell the leader how far they have applied the log. */
   appliedReports: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. */

@@ -252,12 +252,6 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "XREADGROUP rejects a long consumer name for many streams",
   },
   {
-    title:
-      "`BITOP`, `SORT` or a command such as `ZUNIONSTORE` whose estimated time exceeds 20 passes over its input by more than 2 s",
-    file: "src/engine/commands/command-limits.slow.test.ts",
-    test: "the work of a write is limited in proportion to its input",
-  },
-  {
     title: "A `CONFIG SET` value over 1 MiB",
     file: "test/extremes/server.slow.test.ts",
     test: "over-long settings and tracking prefixes are refused",

@@ -186,13 +186,6 @@ export const dataLimits = {
    */
   slicedWorkMax: 30_000_000_000,
   /**
-   * A write may take the steps of `inputPassesMax` passes over its input, plus `repeatedWorkMax`, because a restart
-   * executes it again. A merge of the maximum number of distinct sets counts as 17 passes, and real time is up to
-   * twice the counted time. A change requires a new engine version.
-   */
-  inputPassesMax: 20,
-  repeatedWorkMax: 2_000_000_000,
-  /**
    * Maximum bytes that one command creates by multiplying its arguments with stored data: the values that SORT
    * collects through BY and GET, or the copies of a consumer name that XREADGROUP stores in its streams. A
    * short request could otherwise exhaust the memory of every member.

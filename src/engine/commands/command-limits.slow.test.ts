@@ -93,35 +93,16 @@ test("a command that would take too long is refused before it changes anything",
   assert.equal(stateHash(client.engine), before);
 });
 
-test("the work of a write is limited in proportion to its input", () => {
-  const members = Array.from({ length: 200 }, (_, i) => i);
-  const repeating = [
-    ...["SUNIONSTORE to", "SINTERSTORE to", "ZUNIONSTORE to 200", "ZDIFFSTORE to 200"].map(
-      (start) => start + " s0".repeat(200),
-    ),
-    `BITOP ONE to${" b0".repeat(200)}`,
-    `SORT s0 STORE to${" GET b*".repeat(200)}`,
-    `SORT s0 STORE to GET h*->${"f".repeat(100_000)}`,
-  ];
-  const ordinary = [
-    `SUNIONSTORE to s${members.join(" s")}`,
-    `ZINTERSTORE to 200 s${members.join(" s")}`,
-    `BITOP ONE to b${members.join(" b")}`,
-    `SORT s0 STORE to${" GET h*->field".repeat(50)}`,
-    `SUNION${" s0".repeat(200)}`,
-  ];
+test("the field names in SORT patterns count toward the time limit", () => {
   const client = withCollections(introducedIn.generalLimits);
-  for (const i of members) client.transaction(["SADD", `s${i}`, ...members], ["SET", `b${i}`, "bits"]);
-  const run = (line: string): string => client.run(...line.split(" "));
-  withLimits({ repeatedWorkMax: 0 }, () => {
-    for (const line of repeating) assert.match(run(line), /^\d/);
-    client.engine.raiseVersion(introducedIn.proportionalWrites);
-    const before = stateHash(client.engine);
-    for (const line of repeating) assert.match(run(line), /^-TOO_LARGE \w+ would process the same data/);
-    assert.equal(stateHash(client.engine), before);
-    for (const line of ordinary) assert.doesNotMatch(run(line), /^-/);
+  client.run("SADD", "ids", ...Array.from({ length: 200 }, (_, i) => i));
+  const sort = (field: string): string => client.run("SORT", "ids", "GET", `h*->${field}`, "STORE", "to");
+  withLimits({ slicedWorkMax: 10_000_000, atOnceWorkMax: 10_000_000 }, () => {
+    assert.equal(sort("f".repeat(100_000)), "200");
+    client.engine.raiseVersion(introducedIn.countedSortFields);
+    assert.match(sort("f".repeat(100_000)), /^-TOO_LARGE SORT would take longer/);
+    assert.equal(sort("field"), "200");
   });
-  for (const line of repeating) assert.match(run(line), /^\d/);
 });
 
 test("DUMP runs in slices, and returns the value as it was at the start", () => {

@@ -1,6 +1,5 @@
 import { limits } from "../../base/limits.ts";
 import type { Execution } from "./execution.ts";
-import type { Job } from "./long/job.ts";
 import { abortIfOutOfWork, isOutOfWork } from "./work.ts";
 
 /**
@@ -34,20 +33,6 @@ export function refusesWork(
   if (abortIfOutOfWork(x, start)) return true;
   x.out.truncate(start);
   x.out.error(`TOO_LARGE ${wouldTakeLonger(x, workMax)}`);
-  return true;
-}
-
-/**
- * Replies with an error and returns true if a write of `steps` is out of proportion to its input. Scripts and
- * transactions have their own time limit instead.
- */
-export function refusesRepetition(x: Execution, steps: number, input: Pick<Job, "inputWork">): boolean {
-  const excess = steps - limits.repeatedWorkMax;
-  if (excess <= 0 || !x.command.isWrite || !x.maySlice || !x.state.rules.proportionalWrites) return false;
-  if (input.inputWork === undefined || excess <= limits.inputPassesMax * input.inputWork(x)) return false;
-  x.out.error(
-    `TOO_LARGE ${x.command.name.toUpperCase()} would process the same data too many times: use fewer keys or patterns`,
-  );
   return true;
 }
 

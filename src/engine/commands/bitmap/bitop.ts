@@ -2,7 +2,7 @@ import { combineBits, countOccurrences } from "../../../base/bits.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { bitsPerStep } from "../../costs.ts";
-import { refusesRepetition, refusesWork } from "../../executor/command-work.ts";
+import { refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
@@ -65,10 +65,6 @@ function bitop(x: Execution): void {
   let size = 0;
   for (const handle of sources) if (handle !== 0) size = Math.max(size, valueLength(arena, handle));
   if (refusesWork(x, (sources.length * size * 8) / bitsPerStep)) return;
-  const steps = (operation === "one" ? 2 : 1) * stepsToRead(x, sources);
-  if (x.state.rules.proportionalWrites && !x.maySlice && refusesWork(x, steps)) return;
-  // Large values take about twice their counted time.
-  if (refusesRepetition(x, 2 * steps, { inputWork: () => stepsToRead(x, new Set(sources)) })) return;
   if (size === 0) {
     const old = findKey(x, 2);
     if (old !== 0) removeRecord(x, old);
@@ -76,12 +72,6 @@ function bitop(x: Execution): void {
     markRaw(arena, putBytes(x, 2, combine(x, operation, sources, size), 0, size, 0));
   }
   x.out.integer(size);
-}
-
-function stepsToRead({ keyspace: { arena } }: Execution, sources: Iterable<number>): number {
-  let bytes = 0;
-  for (const handle of sources) if (handle !== 0) bytes += valueLength(arena, handle);
-  return (bytes * 8) / bitsPerStep;
 }
 
 /** Applies an operator to the values of the records `sources`. The result has `size` bytes. */

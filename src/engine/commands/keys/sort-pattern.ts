@@ -52,7 +52,7 @@ export class SortPatterns {
     if (star < 0) return 0;
     const before = star - offsets[3 * i]!;
     const keyEnd = offsets[3 * i + 2]!;
-    const end = state.rules.proportionalWrites ? offsets[3 * i + 3]! : keyEnd;
+    const end = state.rules.countedSortFields ? offsets[3 * i + 3]! : keyEnd;
     const after = end - star - 1;
     return stepsPerPatternKey + (before + bytes + after) * (1 + stepsPerHashedByte);
   }

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { parseTextDouble } from "../../../base/math/parse-double.ts";
-import { stepsPerElement, stepsPerPatternKey, stepsPerSortedElement } from "../../costs.ts";
+import { stepsPerElement, stepsPerSortedElement } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
@@ -114,12 +114,6 @@ class SortTask implements RetryJob {
 
   get workingBytes(): number {
     return this.#found.workingBytes + (this.#weights === this.#found ? 0 : this.#weights.bytes);
-  }
-
-  /** Each element may refer to a hash, if there are that many keys. Three lookups per pass allow about 50 fields. */
-  inputWork({ keyspace }: Execution): number {
-    const lookups = 3 * Math.min(this.#count, keyspace.records);
-    return this.#count * stepsPerSortedElement + this.#collection.bytes + lookups * stepsPerPatternKey;
   }
 
   reopen(x: Execution): void {

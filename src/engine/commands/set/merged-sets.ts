@@ -62,14 +62,6 @@ export function stepsToCombine(
   return lookups * stepsPerLookup + bytes + hashedBytes * stepsPerHashedByte;
 }
 
-/** Estimates the steps to read each distinct set in the records `handles` once. */
-export function stepsToRead({ keyspace: { arena } }: Execution, handles: readonly number[]): number {
-  let steps = 0;
-  for (const handle of new Set(handles))
-    if (handle !== 0) steps += countOf(arena, handle) * stepsPerElement + itemBytesOf(arena, handle);
-  return steps;
-}
-
 /**
  * Estimates how many bytes an operation that costs `lookups` reads from the sets in the records `handles`.
  * The handle of a missing key is 0.

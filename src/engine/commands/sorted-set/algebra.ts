@@ -13,7 +13,6 @@ import {
   isQuicker,
   stepsToCombine,
   stepsToLookUp,
-  stepsToRead,
   sumOf,
   walkedByDifference,
   walkedByIntersection,
@@ -166,11 +165,6 @@ class UnionTask implements RetryJob {
 
   get workingBytes(): number {
     return this.result.workingBytes;
-  }
-
-  inputWork(x: Execution): number {
-    const handles = this.sources.map(({ handle }) => handle);
-    return stepsToRead(x, handles);
   }
 
   reopen(x: Execution): void {

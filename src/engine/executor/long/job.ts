@@ -39,8 +39,6 @@ interface BaseJob<Opened> {
   readonly lookups?: number;
   /** Estimated steps of the job. The runner rejects it without starting if they exceed the work limit. */
   readonly work?: number;
-  /** Estimates the steps of one pass over the input, if keys or patterns can multiply `work`. */
-  inputWork?(x: Execution): number;
   /**
    * The open collection that the job reads or modifies. When run in slices, `steps` receives its own cursor
    * on it. A write then modifies copies of the nodes, which replace the originals in the last slice.

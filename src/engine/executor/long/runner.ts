@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerLookup } from "../../costs.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
-import { refusesMemory, refusesRepetition, refusesWork } from "../command-work.ts";
+import { refusesMemory, refusesWork } from "../command-work.ts";
 import { setEvent } from "../events.ts";
 import type { Execution } from "../execution.ts";
 import { abortIfOutOfWork } from "../work.ts";
@@ -20,8 +20,7 @@ export function runJob<Opened extends Collection | undefined = undefined>(
   const isSliced = canSlice(x) && isLargeJob(job);
   // A sliced read does not block other commands, so the lookup limit does not apply to it.
   if (job.lookups !== undefined && (!isSliced || x.command.isWrite) && refusesLookups(x, job.lookups)) return;
-  if (job.work !== undefined && (refusesWork(x, job.work, isSliced) || refusesRepetition(x, job.work, job)))
-    return;
+  if (job.work !== undefined && refusesWork(x, job.work, isSliced)) return;
   if (isSliced) runInSlices(x, job);
   else runToCompletion(x, job);
 }
