@@ -9,6 +9,7 @@ import { liveness } from "./liveness.ts";
 import { membership } from "./membership.ts";
 import { merges } from "./merges.ts";
 import type { Finder, Mutant } from "./mutant.ts";
+import { pairs } from "./pairs.ts";
 import { reads } from "./reads.ts";
 import { replication } from "./replication.ts";
 import { sessions } from "./sessions.ts";
@@ -26,6 +27,7 @@ export const mutants: readonly Mutant[] = [
   ...replication,
   ...storage,
   ...reads,
+  ...pairs,
   ...sessions,
   ...membership,
   ...time,

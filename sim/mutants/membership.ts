@@ -157,8 +157,8 @@ export const membership: readonly Mutant[] = [
     rule: "The commit index is recomputed as soon as the configuration changes.",
     foundBy: ["paper"],
     file: "raft/leader.js",
-    right: "this.#advanceCommit();\n        this.#confirmReads();",
-    wrong: "this.#confirmReads();",
+    right: "this.#advanceCommit();\n        if (this.#raft.log.commitIndex > commitIndex)",
+    wrong: "if (this.#raft.log.commitIndex > commitIndex)",
   },
   {
     name: "removed-leader-does-not-hand-over",

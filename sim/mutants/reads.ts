@@ -122,8 +122,8 @@ export const reads: readonly Mutant[] = [
     rule: "A new configuration may complete a round, so its replies are counted again.",
     foundBy: ["paper"],
     file: "raft/leader.js",
-    right: "this.#advanceCommit();\n        this.#confirmReads();",
-    wrong: "this.#advanceCommit();",
+    right: "this.#confirmReads();\n        this.#answerConfirmedRequests();",
+    wrong: "this.#answerConfirmedRequests();",
   },
   {
     name: "fallen-leader-forgets-reads",

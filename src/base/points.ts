@@ -70,6 +70,7 @@ export const points = {
     "candidate-finds-leader": { of: [5], is: "campaigns in a term that has a leader" },
   },
   "raft/follower.ts": {
+    "committed-by-offer": { of: [11], is: "commits an entry before the leader has announced its commit" },
     "leader-unconfirmed": {
       of: [5, "partition"],
       is: "receives a heartbeat from a leader without a recent quorum",
@@ -118,6 +119,10 @@ export const points = {
     "members-of-snapshot": { of: [25], is: "the membership is restored from a snapshot" },
   },
   "raft/leader.ts": {
+    "read-round-widened": {
+      of: [11],
+      is: "asks all members to confirm a read, because one follower is slow",
+    },
     "leader-without-majority": {
       of: [5, 12, "partition"],
       is: "steps down after not hearing from a majority",

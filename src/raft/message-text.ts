@@ -26,6 +26,7 @@ const labels: Readonly<Record<Message["type"], string>> = {
   timeoutNow: "TIMEOUT_NOW",
   readIndex: "READ_INDEX",
   readIndexReply: "READ_INDEX_RESPONSE",
+  commitOffer: "COMMIT_OFFER",
 };
 
 function detailsOf(message: Message): string[] {
@@ -62,6 +63,8 @@ function detailsOf(message: Message): string[] {
       return [`leader=${message.from}`, `last=${idText(message.snapshot)}`];
     case "timeoutNow":
       return [`leader=${message.from}`];
+    case "commitOffer":
+      return [`index=${message.index}`];
     case "readIndex":
       return [`request=${message.boot}.${message.request}`];
     case "readIndexReply":

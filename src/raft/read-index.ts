@@ -31,7 +31,7 @@ class RoundReads {
 /**
  * Reads waiting for a majority to confirm that this member is still the leader (ReadIndex, Raft thesis 6.4).
  * A heartbeat round covers all waiting reads. Once a majority has acknowledged it, those reads may be served
- * at the commit index from the start of the round. Reads that arrive in the meantime wait for the next round,
+ * at the read index from the start of the round. Reads that arrive in the meantime wait for the next round,
  * because earlier acknowledgments prove nothing for them.
  *
  *     add, ask ──► #waiting ──begin──► #inRound ──confirm──► can be served at #index
@@ -45,6 +45,8 @@ export class LeaderReads {
   /** Number of rounds started in this term. */
   #round = 0;
   #index: LogIndex = 0;
+  /** Requests that need no round, each with its read index, until that index is committed. */
+  readonly confirmed: Map<NodeId, ReadRequest & { readonly index: LogIndex }> = new Map();
 
   /** Sequence number of the latest round; 0 if none has started. */
   get round(): number {
@@ -68,19 +70,29 @@ export class LeaderReads {
     else reached("read-asked-again");
   }
 
-  begin(commitIndex: LogIndex): void {
+  /** Adds a request that needs no round. A repeated request keeps its index, so that writes cannot starve it. */
+  askConfirmed(from: NodeId, { boot, request }: ReadRequest, index: LogIndex): void {
+    const known = this.confirmed.get(from);
+    if (known?.boot !== boot || known.request !== request) this.confirmed.set(from, { boot, request, index });
+  }
+
+  begin(index: LogIndex): void {
     this.#round++;
-    this.#index = commitIndex;
+    this.#index = index;
     this.#inRound = this.#waiting;
     this.#waiting = new RoundReads();
   }
 
   /**
    * Called when a majority has acknowledged `round`. Returns the confirmed reads and their read index, or
-   * undefined if the open round is a later one.
+   * undefined if the open round is a later one or its index is not yet committed.
    */
-  confirm(round: number): { readonly reads: RoundReads; readonly index: LogIndex } | undefined {
+  confirm(
+    round: number,
+    commitIndex: LogIndex,
+  ): { readonly reads: RoundReads; readonly index: LogIndex } | undefined {
     if (!this.isRoundOpen || round < this.#round) return undefined;
+    if (commitIndex < this.#index) return undefined;
     const reads = this.#inRound;
     this.#inRound = new RoundReads();
     return { reads, index: this.#index };

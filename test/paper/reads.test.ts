@@ -89,10 +89,7 @@ test("6.4: reads that wait share one round; one that comes during a round waits 
     cluster.reads.map(({ token }) => token),
     [1, 2],
   );
-  assert.deepEqual(texts(next), [
-    "n2: HEARTBEAT term=1 leader=n1 commit=1 confirmed round=2",
-    "n3: HEARTBEAT term=1 leader=n1 commit=1 confirmed round=2",
-  ]);
+  assert.deepEqual(texts(next), ["n2: HEARTBEAT term=1 leader=n1 commit=1 confirmed round=2"]);
   cluster.hand(say("n3", "n1", 1).heartbeatReply(1));
   assert.equal(cluster.reads.length, 2, "a late answer to the first round");
   cluster.hand(say("n3", "n1", 1).heartbeatReply(2));
@@ -208,12 +205,13 @@ test("6.4: a request that is lost is made again with the next heartbeat, and ans
 });
 
 test("6.4: a leader that is asked the same again and again keeps and answers it once", () => {
-  const cluster = led(3);
+  const cluster = led(5);
   cluster.act("n1", (node) => {
     for (let i = 0; i < 100; i++) node.step(say("n2", "n1", 1).readIndex(1, 1));
   });
   cluster.lose();
   assert.deepEqual(cluster.hand(say("n2", "n1", 1).readIndex(1, 1)), [], "also while its round is open");
+  cluster.hand(say("n4", "n1", 1).heartbeatReply(1));
   const answered = cluster.hand(say("n3", "n1", 1).heartbeatReply(1));
   assert.deepEqual(texts(answered), ["n2: READ_INDEX_RESPONSE term=1 request=1.1 index=1"]);
 });

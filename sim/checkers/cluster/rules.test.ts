@@ -50,11 +50,26 @@ test("a leader tells where to read by a round that began after the question, and
   ]);
 });
 
+test("a request counts from its first sending only if leader and follower are a majority", () => {
+  const checker = new ReadRounds();
+  const [leader, follower] = [{}, {}];
+  const question = { from: "n2", boot: 1, request: 1 };
+  const answer = { ...question, node: "n1", term: 3, index: 7, commitTerm: 3, isMajority: true };
+  for (const committed of [7, 8]) checker.asks(follower, question, 3, committed);
+  checker.asked(leader, 3, question, 9);
+  for (const change of [{}, { index: 6 }, { isMajority: false }])
+    checker.answers(leader, { ...answer, ...change });
+  assert.deepEqual(textsOf(checker), [
+    "n1, which leads term 3, gave n2 read index 6, and 7 was committed before it was asked.",
+    "n1, which leads term 3, gave n2 read index 7, and 9 was committed before it was asked.",
+  ]);
+});
+
 test("a member asks its next question when it has the answer to the one before", () => {
   const checker = new ReadRounds();
   const process = {};
   const asks = (request: number, term = 3): void =>
-    checker.asks(process, { from: "n2", boot: 1, request }, term);
+    checker.asks(process, { from: "n2", boot: 1, request }, term, 0);
   asks(1);
   asks(1);
   checker.answered(process, 1);

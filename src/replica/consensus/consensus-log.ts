@@ -57,6 +57,7 @@ const frequentMessageTypes: ReadonlySet<Message["type"]> = new Set([
   "appendReply",
   "readIndex",
   "readIndexReply",
+  "commitOffer",
 ]);
 
 const electionTexts = {

@@ -44,7 +44,7 @@ function votersOf({ members }: Configuration): NodeId[] {
  * guarantee that the host relies on, is violated.
  */
 export class Checker implements Witness {
-  /** The highest index that any leader has committed. */
+  /** The highest index that any member has committed. */
   committedIndex: LogIndex = 0;
   elections = 0;
   readonly #members: ReadonlyMap<NodeId, Member>;
@@ -58,6 +58,8 @@ export class Checker implements Witness {
   readonly #commitIndexes: Map<NodeId, LogIndex> = new Map();
   /** The pending reads, each with the index that was committed when it was requested. */
   readonly #reads: Map<string, LogIndex> = new Map();
+  /** The highest index that each member was offered in each term. */
+  readonly #offers: Map<string, LogIndex> = new Map();
   readsAnswered = 0;
   #configuration: Configuration;
 
@@ -130,6 +132,12 @@ export class Checker implements Witness {
     // A leader that transfers leadership may commit and step down in the same step.
     const leads = role === "leader" || this.#leaders.get(term) === member.id;
     if (leads && commitIndex > this.committedIndex) this.#commit(member, term, configuration);
+    // A follower's commit by an offer must meet the same conditions, among the voters at the time of the offer.
+    else if (
+      commitIndex > this.committedIndex &&
+      commitIndex <= (this.#offers.get(`${member.id} ${term}`) ?? 0)
+    )
+      this.#commit(member, term, this.#configuration);
     assert.ok(commitIndex <= this.committedIndex, `${member.id} holds ${commitIndex} for committed`);
   }
 
@@ -176,6 +184,7 @@ export class Checker implements Witness {
   #leaving(member: Member, message: Message): void {
     const { hardState } = member.disk;
     const { id } = member;
+    if (message.type === "commitOffer") this.#offers.set(`${message.to} ${message.term}`, message.index);
     if (message.type === "requestVote" || (message.type === "voteReply" && message.isGranted)) {
       const vote = message.type === "requestVote" ? id : message.to;
       assert.deepEqual(hardState, { term: message.term, vote }, `${id} speaks of a vote that is not durable`);

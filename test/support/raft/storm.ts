@@ -279,6 +279,9 @@ export class RaftStorm {
   #propose({ node }: Member): void {
     const size = this.#chance.below(this.#chance.pick([1, 30]));
     const answer = node.propose(COMMANDS, Buffer.from(`${++this.#proposals}${"x".repeat(size)}`));
+    // The members take turns as the origin of an entry.
+    const { members } = node.configuration;
+    if (typeof answer === "number") node.reportAwaited(members[answer % members.length]!.id, answer);
     this.#note(`${node.status().id} proposes: ${answer}`);
   }
 
