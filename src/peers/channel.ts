@@ -23,3 +23,14 @@ export function channelOf(message: PeerMessage): Channel {
       return "urgent";
   }
 }
+
+/**
+ * For a frequent reply, returns the channel of its request. If both use one connection, each carries the TCP
+ * acknowledgment of the other, which halves the number of packets.
+ */
+export function requestChannelOf(message: PeerMessage): Channel | undefined {
+  if (message.type !== "consensus") return undefined;
+  const { type } = message.message;
+  if (type === "appendReply") return "bulk";
+  return type === "heartbeatReply" || type === "readIndexReply" ? "urgent" : undefined;
+}

@@ -52,12 +52,12 @@ export class PeerDecoder {
     return this.#body !== undefined;
   }
 
-  /** Feeds received bytes to the decoder. Returns false if the stream is corrupt; `damage` has the reason. */
-  push(bytes: Buffer): boolean {
+  /** Feeds bytes[0, end) to the decoder. Returns false if the stream is corrupt; `damage` has the reason. */
+  push(bytes: Buffer, end: number = bytes.length): boolean {
     if (this.damage !== undefined) return false;
     try {
-      for (let at = 0; at < bytes.length || this.#isEmptyFrame(); )
-        at = this.#kind === undefined ? this.#pushHead(bytes, at) : this.#pushBody(bytes, at);
+      for (let at = 0; at < end || this.#isEmptyFrame(); )
+        at = this.#kind === undefined ? this.#pushHead(bytes, at, end) : this.#pushBody(bytes, at, end);
     } catch (error) {
       if (!(error instanceof CorruptFrameError)) throw error;
       reached("damaged-frame");
@@ -73,13 +73,13 @@ export class PeerDecoder {
   }
 
   /** Consumes header bytes. Returns the offset of the first unconsumed byte. */
-  #pushHead(bytes: Buffer, at: number): number {
+  #pushHead(bytes: Buffer, at: number, end: number): number {
     const headBytes = this.#head.length;
-    if (this.#headLength === 0 && bytes.length - at >= headBytes) {
+    if (this.#headLength === 0 && end - at >= headBytes) {
       this.#readHead(bytes, at);
       return at + headBytes;
     }
-    const count = Math.min(headBytes - this.#headLength, bytes.length - at);
+    const count = Math.min(headBytes - this.#headLength, end - at);
     bytes.copy(this.#head, this.#headLength, at, at + count);
     this.#headLength += count;
     if (this.#headLength === headBytes) {
@@ -105,15 +105,15 @@ export class PeerDecoder {
   }
 
   /** Consumes body bytes. Returns the offset of the first unconsumed byte. */
-  #pushBody(bytes: Buffer, at: number): number {
+  #pushBody(bytes: Buffer, at: number, end: number): number {
     const { hasPayload, name } = this.#kind!;
-    if (this.#body === undefined && !hasPayload && bytes.length - at >= this.#length) {
+    if (this.#body === undefined && !hasPayload && end - at >= this.#length) {
       this.#decode(bytes, at);
       return at + this.#length;
     }
     this.#body ??=
       name === "appendEntries" ? this.#entryBlocks.allocate(this.#length) : allocatePooled(this.#length);
-    const count = Math.min(this.#length - this.#bodyLength, bytes.length - at);
+    const count = Math.min(this.#length - this.#bodyLength, end - at);
     bytes.copy(this.#body, this.#bodyLength, at, at + count);
     this.#bodyLength += count;
     if (this.#bodyLength === this.#length) this.#decode(this.#body, 0);

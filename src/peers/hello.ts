@@ -77,6 +77,8 @@ export interface Hello {
   readonly liveness?: true;
   /** Set if the node, as a dialer, accepts proofs of two cluster secrets and needs only one to match. */
   readonly twoProofs?: true;
+  /** Set if the node, as a dialer, accepts replies on the connection that carried the request. */
+  readonly duplex?: true;
   /** A random value unique to this connection, so that an authentication proof cannot be replayed. */
   readonly nonce: string;
 }
@@ -132,6 +134,7 @@ function isHello(value: Record<string, unknown>): value is Record<string, unknow
     (relay === undefined || (Number.isSafeInteger(relay) && (relay as number) > 0)) &&
     (liveness === undefined || liveness === true) &&
     (twoProofs === undefined || twoProofs === true) &&
+    (value.duplex === undefined || value.duplex === true) &&
     isHex(nonce, 32)
   );
 }

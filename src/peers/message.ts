@@ -116,6 +116,8 @@ export interface LogEnd extends Envelope {
 export interface Applied extends Envelope {
   readonly type: "applied";
   readonly index: LogIndex;
+  /** Whether the sender has clients that would notice if it applied entries later. */
+  readonly hasObservers: boolean;
 }
 
 /**

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { until } from "../../test/support/until.ts";
 import type { Address } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
@@ -13,6 +13,8 @@ import { systemRandom } from "../platform/random.ts";
 import { encodeAbout } from "./about.ts";
 import { aliveFrames } from "./codec.ts";
 import type { Hello } from "./hello.ts";
+import { Incoming } from "./incoming.ts";
+import { PeerLane } from "./lane.ts";
 import type { Forward, PeerMessage } from "./message.ts";
 import { PeerNetwork } from "./network.ts";
 import { idleMsMax, stalledMs } from "./request-pool.ts";
@@ -42,6 +44,55 @@ test("messages up to the maximum size go both ways, and urgent ones do not queue
   assert.ok(types.indexOf("snapshotProgress") < two.received.indexOf(large()!), types.join(" "));
   assert.ok((large() as { payload: Buffer }).payload.equals(payload));
   assert.deepEqual(one.received, [progress("n2", "n1", 4)]);
+});
+
+/** Connects two members. `reply` sends a heartbeat reply from the second, and `tick` runs its keepalive timer. */
+async function startPair(t: TestContext) {
+  let tick = (): void => {};
+  const every: Clock["every"] = (_ms, task) => {
+    tick = task;
+    return { cancel() {} };
+  };
+  const one = await Peer.start("n1");
+  const two = await Peer.start("n2", { clock: { ...systemClock, every } });
+  t.after(() => Promise.all([one.network.close(), two.network.close()]));
+  one.knows(two);
+  two.knows(one);
+  await until(
+    () => one.network.isUp("n2") && two.network.isUp("n1") && two.says(/urgent channel from n1 is open/),
+  );
+  const ends = { from: "n2", to: "n1" };
+  const message: PeerMessage = {
+    type: "consensus",
+    ...ends,
+    timeMs: 1,
+    wallMs: 2,
+    message: { type: "heartbeatReply", ...ends, term: 1, round: 1 },
+  };
+  return { one, two, tick, message, reply: () => two.network.send(message) };
+}
+
+test("replies use the request's connection only while the requester can be reached", async (t) => {
+  const { one, two, tick, message, reply } = await startPair(t);
+  const mocks = [t.mock.method(Incoming.prototype, "send"), t.mock.method(PeerLane.prototype, "send")];
+  const counts = (): number[] => mocks.map(({ mock }) => mock.callCount());
+  reply();
+  assert.deepEqual(counts(), [1, 0]);
+  for (let i = 0; i < 3; i++) tick();
+  reply();
+  assert.deepEqual(counts(), [1, 1]);
+  await until(() => one.received.length === 2);
+  assert.deepEqual(one.received, [message, message]);
+  while (two.network.isUp("n1")) tick();
+  reply();
+  assert.deepEqual(counts(), [1, 1]);
+});
+
+test("replies that the requester does not read are dropped and reported", async (t) => {
+  const { two, reply } = await startPair(t);
+  // The loop is synchronous, so nothing is read.
+  for (let i = 0; i < 1_000_000 && two.unreachable.length === 0; i++) reply();
+  assert.deepEqual(two.unreachable, ["n1"]);
 });
 
 test("a node that has just joined accepts a member that was replaced after its snapshot", async () => {

@@ -29,6 +29,7 @@ export class EngineStore implements Store {
   readonly settings: Store["settings"];
   readonly functions: Store["functions"];
   isFull = false;
+  hasSubscribers = (): boolean => false;
   readonly #engine: Engine;
   readonly #removeExpired: () => void;
 

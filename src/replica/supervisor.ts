@@ -87,6 +87,7 @@ export class Supervisor implements SnapshotInstaller {
         settings: settingsOf(options),
         consensus: this.#consensusParts(recovered),
         pacer,
+        hasSubscribers: () => store.hasSubscribers(),
         onMessage: (message) =>
           message.type === "backlogReport" ? this.#catchUp.reported(message) : this.guard.received(message),
         onFrozen: () => this.#leaveIfFounder(),

@@ -3,6 +3,7 @@ import { limits } from "../base/limits.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Span } from "../engine/storage/trees/item.ts";
 import type { Clock } from "../platform/clock.ts";
+import { scheduleOutput } from "../platform/output-tasks.ts";
 import type { ChangeBatch, KeyRange, PartEncoder, Watch, WatchEnd, Watcher, Watches } from "./contract.ts";
 import { isWithin, nameOf, RangeIndex } from "./range-index.ts";
 import { WatchGroup } from "./watch-group.ts";
@@ -91,17 +92,19 @@ export class WatchHub implements Watches {
   #runSoon(): void {
     if (this.#isRunScheduled || this.#feeds.size === 0) return;
     this.#isRunScheduled = true;
-    this.#parts.clock.nextTurn(() => {
-      this.#isRunScheduled = false;
-      if (this.#parts.isLoading()) return;
-      let hasBacklog = false;
-      for (const [db, feed] of this.#feeds) {
-        if (feed.watches.size === 0) this.#feeds.delete(db);
-        else if (feed.deliverNext()) hasBacklog = true;
-      }
-      if (hasBacklog) this.#runSoon();
-    });
+    scheduleOutput(this.#parts.clock, this.#run);
   }
+
+  readonly #run = (): void => {
+    this.#isRunScheduled = false;
+    if (this.#parts.isLoading()) return;
+    let hasBacklog = false;
+    for (const [db, feed] of this.#feeds) {
+      if (feed.watches.size === 0) this.#feeds.delete(db);
+      else if (feed.deliverNext()) hasBacklog = true;
+    }
+    if (hasBacklog) this.#runSoon();
+  };
 }
 
 type Group = WatchGroup<ActiveWatch>;

@@ -44,6 +44,34 @@ test("a follower applies the last write without the help of a heartbeat, and get
   equal(count("forwardReply"), count("forward") - 10);
 });
 
+test("a follower tells the leader whether it has subscribers, listeners, blocked clients or readers", async (t) => {
+  const { cluster, leader, follower } = await start(t);
+  const followerId = [...cluster.nodes].find(([, node]) => node === follower)![0];
+  const { mock } = t.mock.method(leader.durable.member.consensus.notices, "setObservers");
+  const writer = leader.client();
+  const reported = (expected: boolean): Promise<unknown> =>
+    until(async () => {
+      await writer.call("INCR", "n");
+      return mock.calls.findLast((call) => call.arguments[0] === followerId)?.arguments[1] === expected;
+    });
+  const { store } = follower.durable.member;
+  for (const hasSubscribers of [false, true, false]) {
+    store.hasSubscribers = () => hasSubscribers;
+    await reported(hasSubscribers);
+  }
+  const stopListening = store.events.listen(() => {});
+  await reported(true);
+  stopListening();
+  await reported(false);
+  const popped = follower.client().call("BLPOP", "list", "0");
+  await reported(true);
+  await writer.call("LPUSH", "list", "a");
+  await popped;
+  await reported(false);
+  await follower.client().call("GET", "n");
+  await reported(true);
+});
+
 test("a write wakes a sleeping member only if it leaves a deadline", async (t) => {
   const { leader } = await start(t);
   const { pauses } = leader.durable.member.consensus;

@@ -100,7 +100,7 @@ const host: {
     hash: fc.constantFrom("", "0badf00d"),
   }),
   backlogReport: record({ index: u48, spentMs: u48 }),
-  applied: record({ index: u48 }),
+  applied: record({ index: u48, hasObservers: fc.boolean() }),
   repairRequest: record({ index: u48 }),
   relayed: record({ payload: bytes }),
   held: record({ ageMs: u48, payload: bytes }),

@@ -72,7 +72,6 @@ systemClock.every(limits.peerAliveMs, () => {
 function connect(to: NodeId, address: string, hello: Hello, secret: string): void {
   const lane = new PeerLane({
     channel: "liveness",
-    ends: { from: hello.id, to },
     secrets: new ClusterSecrets(secret),
     dialer: tlsDialer ?? systemDialer,
     clock: systemClock,

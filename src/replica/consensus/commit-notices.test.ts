@@ -38,6 +38,18 @@ test("occasional writes, a lone client's writes and short bursts are announced i
   assert.equal(leader.write(1), true);
 });
 
+test("a lone client's steady writes are announced later only to members without observers", () => {
+  const leader = new Leader();
+  leader.notices.setObservers("n2", false);
+  for (let i = 0; i < 100; i++) assert.equal(leader.write(noticeDelayMs + 1, false), false);
+  for (let i = 1; i < busyScoreMin; i++) assert.equal(leader.write(1, false), false);
+  assert.deepEqual([leader.write(1, false), leader.defers("n3")], [true, false]);
+  leader.notices.setObservers("n2", true);
+  assert.equal(leader.defers("n2"), false);
+  leader.notices.setObservers("n2", false);
+  assert.deepEqual([leader.write(1, false), leader.write(1_000, false)], [true, false]);
+});
+
 test("a deferred notice becomes due if no entry follows", () => {
   const leader = Leader.busy();
   leader.clock.move(noticeDelayMs - 1);

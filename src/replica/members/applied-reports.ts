@@ -10,18 +10,28 @@ export interface AppliedReportsParts {
   readonly clock: Clock;
   readonly consensus: Consensus;
   readonly progress: ApplyProgress;
+  /** Whether a client is blocked, or is notified of changes. */
+  readonly hasListeners: () => boolean;
 }
 
 /** The shortest interval between two reports, which makes their cost independent of the write rate. */
 const intervalMs = 50;
 /** An unchanged index is reported again after this time, because a message may be lost. */
 const repeatMs = 3_000;
+/** More reads are expected for this long after one, which covers clients that poll every few seconds. */
+const readsExpectedMs = 10_000;
 
-/** Tells the leader how far this member has applied the log. Raft itself only tracks what is stored. */
+/**
+ * Tells the leader how far this member has applied the log, and whether its clients would notice a delay. Raft
+ * itself only tracks what is stored.
+ */
 export class AppliedReports {
+  /** Must be set for each read. A flag is cheaper than reading the clock. */
+  hasNewReads = false;
   readonly #parts: AppliedReportsParts;
   readonly #received = new Map<NodeId, LogIndex>();
-  #sent = { term: 0, index: 0, atMs: 0 };
+  #sent = { term: 0, index: 0, atMs: 0, hasObservers: false };
+  #lastReadMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: AppliedReportsParts) {
     this.#parts = parts;
@@ -34,13 +44,18 @@ export class AppliedReports {
     if (to === undefined || to === id) return;
     const { index } = progress.applied;
     const [sent, atMs] = [this.#sent, clock.monotonicMs()];
-    if (term === sent.term && atMs - sent.atMs < (index === sent.index ? repeatMs : intervalMs)) return;
+    if (this.hasNewReads) this.#lastReadMs = atMs;
+    this.hasNewReads = false;
+    const hasObservers = atMs - this.#lastReadMs < readsExpectedMs || this.#parts.hasListeners();
+    const isUrgent = term !== sent.term || (hasObservers && !sent.hasObservers);
+    if (!isUrgent && atMs - sent.atMs < (index === sent.index ? repeatMs : intervalMs)) return;
     if (!this.#isSupportedBy(to)) return;
-    this.#sent = { term, index, atMs };
-    consensus.send({ type: "applied", from: id, to, index });
+    this.#sent = { term, index, atMs, hasObservers };
+    consensus.send({ type: "applied", from: id, to, index, hasObservers });
   }
 
-  received({ from, index }: Applied): void {
+  received({ from, index, hasObservers }: Applied): void {
+    this.#parts.consensus.notices.setObservers(from, hasObservers);
     this.#received.set(from, index);
   }
 
