@@ -26,6 +26,8 @@ export interface PortRules {
   readonly ignoresIdleTimeout?: boolean;
   /** Whether WATCH replies with the revisions of its keys, instead of storing them. */
   readonly returnsWatchedRevisions?: boolean;
+  /** Whether PUBLISH and SPUBLISH are skipped with an error, because the member that forwarded them executes them. */
+  readonly skipsMessages?: boolean;
   /** Encodes the error of a command that was not executed. Returns undefined for an ordinary error reply. */
   encodeRefusal?(error: string): Buffer | undefined;
 }
@@ -157,8 +159,10 @@ export class Transaction {
   db: number;
   /** Cluster slot of the first key in the queued commands; -1 if they name no key. */
   slot = -1;
-  /** Whether any queued command, such as SELECT, is executed by the connection and may change its state. */
+  /** Whether any queued command, such as SELECT or PUBLISH, is executed by the connection. */
   hasLocalCommands = false;
+  /** Whether one of those may read or change the connection's state. Later commands then wait for the reply to EXEC. */
+  usesConnectionState = false;
   /** Whether any queued command may write. If so, CLIENT PAUSE WRITE delays EXEC. */
   mayWrite = false;
   /** Whether any queued command has the denyoom flag. If so, EXEC is rejected above maxmemory. */
@@ -186,7 +190,9 @@ export class Transaction {
     if (this.slot < 0) this.slot = slotOf(command, args);
     if (command.denyOom) this.denyOom = true;
     if (mayWrite) this.mayWrite = true;
-    if (command.route === "local" || command.route === "transaction") this.hasLocalCommands = true;
+    if (command.route !== "local" && command.route !== "transaction") return;
+    this.hasLocalCommands = true;
+    this.usesConnectionState ||= command.sharding.scope !== "any" || command.insideMulti === "select";
   }
 
   /**

@@ -27,7 +27,11 @@ export class LocalCommands {
    * earlier writes (PUBLISH), or once the data is ready to be read (WATCH).
    */
   perform(command: Command, args: Arguments): void {
-    const { out, server } = this.#connection;
+    const { out, server, state } = this.#connection;
+    if (state.port.skipsMessages && command.publishes !== undefined) {
+      out.raw(skippedMessage);
+      return;
+    }
     // Local replies within a transaction have a total size limit. Commands such as PING and SELECT are
     // exempt, since their replies are no longer than the request. INFO or COMMAND may return far more.
     const isLong = command.route === "local" && !server.isPrompt(command);
@@ -74,4 +78,5 @@ export class LocalCommands {
   }
 }
 
+const skippedMessage: Buffer = Buffer.from("-ERR the sender of the transaction publishes this message\r\n");
 const repliesTooLarge: string = `TOO_LARGE INFO, COMMAND and their like may answer ${limits.transactionOwnReplyBytesMax} bytes in a transaction: ask outside of it`;

@@ -5,7 +5,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { isSummedByClients, maySpread } from "../../protocol/commands/sharding.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ownerOf } from "../../protocol/shard-map.ts";
-import { ADMIT, HOLD } from "../../server/admission.ts";
+import { ADMIT, type Decision, HOLD } from "../../server/admission.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import { EXECUTE, type Routing, type RoutingVerdict, TAKEN, WAIT } from "../../server/connection/routing.ts";
 import { discardAsChanged } from "../../server/connection/transactions.ts";
@@ -17,6 +17,7 @@ import { BlockingJob } from "./jobs/blocking.ts";
 import { WaitJob } from "./jobs/broadcast.ts";
 import { bytesOf, createJob, describe } from "./jobs/create.ts";
 import type { Job } from "./jobs/job.ts";
+import { PublishJob } from "./jobs/publish.ts";
 import type { Slots } from "./jobs/single.ts";
 import { boundCommandOf } from "./jobs/transaction.ts";
 import { isRetryable } from "./link-protocol.ts";
@@ -197,7 +198,9 @@ export class ClientRouter implements Routing {
 
   /** WAIT concerns the shards that the client has written to. All other commands without keys are executed here. */
   #routeKeyless(command: Command, args: Arguments): RoutingVerdict {
-    const { own } = this.#parts;
+    const { own, server } = this.#parts;
+    if (this.forwarding?.isBusy && server.mayQueue(command))
+      return this.#submit(command, args, () => new PublishJob(this.#connection, command, args.copy()));
     const written = command.sharding.scope === "written" ? this.forwarding?.writtenShards : undefined;
     if (written === undefined || written.size === 0) return this.#direct(command, args);
     return this.#submit(command, args, () =>
@@ -227,13 +230,13 @@ export class ClientRouter implements Routing {
     // The replica writes its replies directly, so they must all be written before the first forwarded one.
     if (this.#connection.isWaiting && !forwarder.isBusy) return WAIT;
     if (forwarder.isFull) forwarder.hold();
-    const decision = forwarder.isFull
-      ? HOLD
-      : this.#parts.server.admission.decideForwarded(this.#connection, command, args);
+    const decision = forwarder.isFull ? HOLD : this.#admit(command, args);
     if (decision === HOLD) this.#connection.waitForDrain();
     if (decision !== ADMIT) return decision === HOLD ? WAIT : decision;
     const job = create();
     if (job.isExclusive && this.#connection.isWaiting) return WAIT;
+    // A script publishes at its shard, so its messages would overtake those that wait here.
+    if (job.runsScript && forwarder.publishing > 0) return WAIT;
     if (job.trackedKeys !== undefined && !this.#track(job, job.trackedKeys)) return WAIT;
     const { tracker } = this.#connection.state;
     if (tracker?.awaitsAllFlushes && (command.fullName === "flushall" || command.fullName === "flushdb"))
@@ -242,6 +245,14 @@ export class ClientRouter implements Routing {
     forwarder.add(job);
     if (job.isExclusive) this.#connection.waitForReplies();
     return TAKEN;
+  }
+
+  #admit(command: Command, args: Arguments): Decision {
+    const { server } = this.#parts;
+    const connection = this.#connection;
+    return server.mayQueue(command)
+      ? server.admission.decide(connection, command, args, connection)
+      : server.admission.decideForwarded(connection, command, args);
   }
 
   /** Registers a read for CLIENT TRACKING. Returns false if it must wait until the changes of other shards arrive. */

@@ -35,6 +35,8 @@ const pipelineGapMs = 200;
 export class Forwarder implements Forwarding, LaneOwner {
   /** The other shards that the client has written to, for WAIT. */
   readonly writtenShards: Set<number> = new Set();
+  /** The number of outstanding commands whose messages this member has yet to publish. */
+  publishing = 0;
   readonly #parts: ShardParts;
   readonly #links: Links;
   readonly #connection: Connection;
@@ -197,6 +199,7 @@ export class Forwarder implements Forwarding, LaneOwner {
     if (this.#held !== undefined && nowMs - this.#held.failedMs > pipelineGapMs) this.#held = undefined;
     job.startMs = this.#held?.sinceMs ?? nowMs;
     this.#jobs.push(job);
+    if (job.publishes) this.publishing++;
     this.#requestBytes += job.requestBytes;
   }
 
@@ -230,7 +233,9 @@ export class Forwarder implements Forwarding, LaneOwner {
       this.#retries = 0;
       if (this.#held !== undefined && isUnavailable(job.reply))
         this.#held.failedMs = this.#parts.server.coarseMs;
-      if (!connection.isGone) this.#answer(job, job.mayBlock ? this.#redirected(job, job.reply) : job.reply);
+      if (job.publishes) this.publishing--;
+      const reply = job.complete(job.reply);
+      if (!connection.isGone) this.#answer(job, job.mayBlock ? this.#redirected(job, reply) : reply);
     }
     if (!this.isFull) connection.drain();
   }

@@ -70,6 +70,7 @@ class LinkPort implements Port, Routing {
   readonly ignoresIdleTimeout = true;
   readonly returnsWatchedRevisions = true;
   readonly isActive = true;
+  skipsMessages = false;
   readonly connection: Connection;
   readonly #parts: ShardParts;
   readonly #gate: Gate;
@@ -276,6 +277,7 @@ class LinkPort implements Port, Routing {
       this.#wasUnfit = false;
     } else if (args.is(1, "multi")) {
       this.#transactionSlot = Number(args.text(2));
+      this.skipsMessages = args.count > 3;
       connection.state.transaction = new Transaction(connection.state.db);
       refreshFastPath(connection);
     } else if (args.is(1, "watched")) {

@@ -62,6 +62,7 @@ export function describe(job: Job, client: Connection, place: Placement): Job {
     !job.mayBlock &&
     !isShardWide &&
     command.firstKey > 0;
+  job.runsScript ||= command.script !== undefined;
   job.protocol = client.out.protocol;
   job.isWrite = isLogged || command.reaches === "joinsLockQueue";
   job.canBeNumbered = !isNumbered && (isLogged || readsKeys);

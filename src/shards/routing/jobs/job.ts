@@ -56,6 +56,10 @@ export abstract class Job {
   isExclusive = false;
   /** Whether the command may change the client state of a link. */
   changesSettings = false;
+  /** Whether `complete` may publish messages. */
+  publishes = false;
+  /** Whether the command is a script, or a transaction that contains one. */
+  runsScript = false;
   /** The keys that a client with CLIENT TRACKING may cache, and their registration once the job is sent. */
   trackedKeys: string[] | undefined;
   trackedRead: TrackedRead | undefined;
@@ -78,6 +82,14 @@ export abstract class Job {
 
   /** Makes a blocked XREAD read after these IDs when it is sent again. */
   continueAfter(_ids: string): void {}
+
+  /**
+   * Executes this member's share of the command, and returns the output for the client. Called in command order,
+   * also after the client has disconnected.
+   */
+  complete(reply: Buffer): Buffer {
+    return reply;
+  }
 
   take(part: Part, reply: Buffer, last: number): void {
     if (isError(reply)) this.fail(errorOf(reply));

@@ -6,7 +6,7 @@ import type { ClientState, Transaction } from "../../../server/connection/client
 import type { Connection } from "../../../server/connection/connection.ts";
 import { multiRequest, watchedRequest } from "../link-protocol.ts";
 import { forEachCommand } from "../placement.ts";
-import { arrayReply, elementsOf, errorReply, isError, numberOf } from "../reply-frames.ts";
+import { arrayReply, elementsOf, errorOf, errorReply, isError, numberOf } from "../reply-frames.ts";
 import { BroadcastJob } from "./broadcast.ts";
 import type { Part } from "./job.ts";
 import { SingleJob, type Slots } from "./single.ts";
@@ -40,15 +40,20 @@ export class TransactionJob extends SingleJob {
   readonly #client: Connection;
   /** The transaction, if it contains SELECT or another local command. */
   readonly #withLocal: Transaction | undefined;
+  /** Whether WATCH or IF decides which commands are executed. */
+  readonly #isConditional: boolean;
   /** The commands that all shards repeat after EXEC, with their positions in the transaction. */
   #repeats: { readonly at: number; readonly job: BroadcastJob }[];
 
   constructor(slots: Slots, exec: Arguments, client: Connection, transaction: Transaction, random: Random) {
     const requests = [...client.state.watched.all.map(watchedRequest), multiRequest(slots.max)];
     const repeats: { at: number; job: BroadcastJob }[] = [];
+    let [publishes, runsScript] = [false, false];
     const firstAt = requests.length;
     forEachCommand(transaction, (command, { bytes, from, to }) => {
       const request = bytes.subarray(from, to);
+      publishes ||= command.publishes !== undefined;
+      runsScript ||= command.script !== undefined;
       if (command.sharding.repeatsAfterExec)
         repeats.push({
           at: requests.length - firstAt,
@@ -62,14 +67,16 @@ export class TransactionJob extends SingleJob {
     this.#withLocal = transaction.hasLocalCommands ? transaction : undefined;
     this.skipped = transaction.count;
     this.#repeats = repeats;
-    this.isExclusive = transaction.hasLocalCommands || repeats.length > 0;
-    this.changesSettings = transaction.hasLocalCommands;
+    this.isExclusive = transaction.usesConnectionState || repeats.length > 0;
+    this.changesSettings = transaction.usesConnectionState;
+    this.publishes = publishes;
+    this.runsScript = runsScript;
+    this.requestBytes += this.#withLocal?.heldBytes ?? 0;
+    this.#isConditional = firstAt > 1 || transaction.branch !== "";
   }
 
   override accept(reply: Buffer): void {
-    super.accept(
-      this.#withLocal && numberOf(reply) >= 0 ? this.#performLocal(this.#withLocal, reply) : reply,
-    );
+    super.accept(reply);
     if (this.#repeats.length === 0) return;
     // Only commands that have succeeded are repeated. One that IF has skipped has a null reply.
     const replies = elementsOf(reply);
@@ -78,36 +85,46 @@ export class TransactionJob extends SingleJob {
     );
   }
 
-  /**
-   * Executes commands such as PING and PUBLISH, for which the reply of a numbered transaction has errors. No member
-   * of the shard can execute them exactly once, because any may fail.
-   */
-  #performLocal(transaction: Transaction, reply: Buffer): Buffer {
-    const { out, state } = this.#client;
-    const replies = elementsOf(reply);
-    let at = 0;
-    out.ownReplyBytes = 0;
-    forEachCommand(transaction, (command, args) => {
-      const isSkipped =
-        (command.route === "local" || command.route === "transaction") && isError(replies[at]!);
-      if (isSkipped) replies[at] = this.#replyTo(command, args) ?? replies[at]!;
-      at++;
-    });
-    state.db = transaction.db;
-    return arrayReply(replies);
+  override complete(reply: Buffer): Buffer {
+    const transaction = this.#withLocal;
+    if (transaction === undefined) return reply;
+    const result = super.result();
+    const isExecuted =
+      result === undefined
+        ? !this.#isConditional && errorOf(reply).startsWith("UNDER_REPLICATED ")
+        : numberOf(result) >= 0;
+    if (!isExecuted) return reply;
+    const replies = result === undefined ? [] : elementsOf(result);
+    const pushes = this.#performLocal(transaction, replies);
+    if (!isError(reply)) return Buffer.concat([arrayReply(replies), pushes]);
+    this.#client.out.raw(pushes);
+    return reply;
   }
 
-  /** Returns undefined if the client gets no replies. */
-  #replyTo(command: Command, args: Arguments): Buffer | undefined {
-    const { out } = this.#client;
-    const before = out.length;
-    this.#client.perform(command, args);
-    if (out.muted) return undefined;
-    const written = out.cut(before);
-    const [reply] = elementsOf(arrayReply([written]));
-    // A client that subscribes to the channel has also received its own message.
-    out.raw(written.subarray(reply?.length));
-    return reply;
+  /**
+   * Executes commands such as PING and PUBLISH, which the shard has skipped with an error, and replaces their replies.
+   * No member of the shard can execute them exactly once, because any may fail. Returns the messages that the client
+   * has published to itself.
+   */
+  #performLocal(transaction: Transaction, replies: Buffer[]): Buffer {
+    const { out, state } = this.#client;
+    const pushes: Buffer[] = [];
+    let at = -1;
+    out.ownReplyBytes = 0;
+    forEachCommand(transaction, (command, args) => {
+      const given = replies[++at];
+      if ((command.route !== "local" && command.route !== "transaction") || (given && !isError(given)))
+        return;
+      const before = out.length;
+      this.#client.perform(command, args);
+      if (out.muted || out.length === before) return;
+      const written = out.cut(before);
+      const [reply = written] = elementsOf(arrayReply([written]));
+      replies[at] = reply;
+      pushes.push(written.subarray(reply.length));
+    });
+    if (transaction.usesConnectionState) state.db = transaction.db;
+    return Buffer.concat(pushes);
   }
 
   override plan(map: readonly ShardInfo[]): Part[] {
