@@ -31,7 +31,7 @@ class Schedule {
   constructor(replica: Replica, files: readonly string[] = []) {
     this.#disk = SimDisk.fromFiles(new Map(files.map((name) => [`/backups/${name}`, Buffer.alloc(1)])));
     const disk = new Proxy(this.#disk, {
-      get: (target, name: keyof Disk) => {
+      get: (target, name: keyof Disk & keyof SimDisk) => {
         if (name === this.failing) return () => Promise.reject(new Error("no access"));
         const call = target[name].bind(target) as (...args: unknown[]) => unknown;
         const { slow } = this;

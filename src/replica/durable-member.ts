@@ -151,7 +151,7 @@ export class DurableMember implements Persistence, FailureHandler {
     const { directory } = this.#parts;
     this.#loader.isAborted = true;
     this.#abortStart();
-    directory.limitRetries();
+    directory.beginShutdown();
     await this.#started.catch(() => {});
     // The member may leave for a new shard while it closes. Its successor is then closed too.
     for (let closed: Supervisor | undefined; closed !== this.#supervisor; await this.#forked) {

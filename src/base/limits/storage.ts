@@ -115,6 +115,14 @@ export const storageLimits = {
    * writes.
    */
   snapshotSyncBytes: 4_194_304, // 4 MiB
+  /** An old snapshot or log segment is freed in steps of this size, each of which delays log writes only briefly. */
+  trashStepBytes: 2_097_152, // 2 MiB
+  /** The interval of those steps. The resulting 250 MiB/s exceed the rate at which the log and a snapshot grow. */
+  trashStepMs: 8,
+  /** A smaller file is freed at once, because that costs less than moving it to the trash. */
+  trashFileBytesMin: 8_388_608, // 8 MiB
+  /** With less free disk space, files are freed at once. This leaves room for several log segments. */
+  trashFreeBytesMin: 268_435_456, // 256 MiB
   /** Maximum bytes per read or write of a snapshot file. Checksumming this much takes under 1 ms. */
   snapshotReadBytes: 1_048_576, // 1 MiB
   /**

@@ -57,7 +57,7 @@ export class DataDirectory {
   readonly #lock: DiskLock;
   /**
    * Disk used for the log, term and vote. The node cannot work without them, so transient errors are retried
-   * without a time limit until `limitRetries` is called.
+   * without a time limit until `beginShutdown` is called.
    */
   readonly #logDisk: RetryingDisk;
 
@@ -102,6 +102,7 @@ export class DataDirectory {
         `${directory} is not locked against nodes in other containers: ${lock.weakness}; never start two on it`,
       );
     try {
+      const trash = given.disk.openTrash && (await given.disk.openTrash(directory, clock));
       const opened = await retryOnNoSpace(disk, directory, () =>
         openIdentity(disk, directory, parts.nodeId, parts.random, parts.cluster),
       );
@@ -111,6 +112,7 @@ export class DataDirectory {
         join(directory, "snapshots"),
         parts.clock,
         parts.logger,
+        trash,
       );
       refuseForeign(directory, identity, snapshots);
       const hardState = (await readHardState(disk, directory)) ?? "none";
@@ -166,6 +168,7 @@ export class DataDirectory {
       Wal.open({
         ...options,
         disk,
+        trash: this.snapshots.trash,
         directory,
         clusterId: Buffer.from(this.identity.clusterId, "hex"),
         hardState,
@@ -205,8 +208,9 @@ export class DataDirectory {
     this.#hardState = state;
   }
 
-  /** Puts a time limit on disk retries, because the node is shutting down. */
-  limitRetries(): void {
+  /** Puts a time limit on disk retries, and frees removed files at once. */
+  beginShutdown(): void {
+    void this.snapshots.trash.close();
     this.#logDisk.limitRetries();
   }
 
@@ -223,8 +227,9 @@ export class DataDirectory {
     return this.#parts.random;
   }
 
-  close(): Promise<void> {
-    return this.#lock.release();
+  async close(): Promise<void> {
+    await this.snapshots.trash.close();
+    await this.#lock.release();
   }
 }
 

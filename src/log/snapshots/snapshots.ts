@@ -3,6 +3,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { type Disk, DiskError, type DiskFile } from "../../platform/disk/disk.ts";
+import { noTrash, type Trash } from "../../platform/disk/trash.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { EntryId } from "../../raft/types.ts";
 import { readSmallFile, replaceSmallFile } from "../directory/small-file.ts";
@@ -37,6 +38,8 @@ interface ManifestEntry {
  */
 export class SnapshotStore {
   readonly directory: string;
+  /** Frees the space of removed snapshots and log segments. */
+  readonly trash: Trash;
   readonly #disk: Disk;
   readonly #clock: Clock;
   /** The snapshots listed in the manifest, newest first. */
@@ -50,7 +53,14 @@ export class SnapshotStore {
   /** Tail of the promise chain that serializes changes to the directory and the manifest. */
   #pendingChanges: Promise<unknown> = Promise.resolve();
 
-  private constructor(disk: Disk, directory: string, clock: Clock, kept: readonly ManifestEntry[]) {
+  private constructor(
+    disk: Disk,
+    directory: string,
+    clock: Clock,
+    kept: readonly ManifestEntry[],
+    trash: Trash,
+  ) {
+    this.trash = trash;
     this.#disk = disk;
     this.directory = directory;
     this.#clock = clock;
@@ -61,7 +71,13 @@ export class SnapshotStore {
    * Opens the snapshot directory and removes files left by a crash. Rejects with KvorumError if a snapshot is
    * missing or corrupt and there is no other to fall back to, or if one was written by a newer release.
    */
-  static async open(disk: Disk, directory: string, clock: Clock, logger: Logger): Promise<SnapshotStore> {
+  static async open(
+    disk: Disk,
+    directory: string,
+    clock: Clock,
+    logger: Logger,
+    trash: Trash = noTrash,
+  ): Promise<SnapshotStore> {
     await disk.makeDirectory(directory);
     const names = await snapshotNames(disk, directory);
     const kept: ManifestEntry[] = [];
@@ -75,7 +91,7 @@ export class SnapshotStore {
         logger.error(`${message}; there is another one`);
       }
     }
-    const store = new SnapshotStore(disk, directory, clock, kept);
+    const store = new SnapshotStore(disk, directory, clock, kept, trash);
     await store.#removeOthers();
     return store;
   }
@@ -116,6 +132,8 @@ export class SnapshotStore {
    */
   async receive(): Promise<ReceivedSnapshot> {
     this.#checkNotFailed();
+    // The file may grow faster than the trash shrinks.
+    void this.trash.flush();
     const file = await this.#beginFile(received);
     const finalizer = this.#finalizerOf(received, (path, meta) => this.#keepReceived(path, meta));
     return new ReceivedSnapshot(file, finalizer, this.#disk);
@@ -215,7 +233,7 @@ export class SnapshotStore {
       // Remove just this file, unless it is still in the manifest or has been pinned again.
       await this.#serialize(async () => {
         if (this.#kept.some((kept) => kept.file === file) || this.#pins.has(file)) return;
-        await removeIfExists(this.#disk, join(this.directory, file));
+        await this.#discard(file);
       });
     };
   }
@@ -263,6 +281,7 @@ export class SnapshotStore {
   async #commitFile(path: string, file: string, kept: readonly ManifestEntry[]): Promise<void> {
     await this.#changeDirectory(async () => {
       await this.#disk.rename(path, join(this.directory, file));
+      await this.trash.renamed(join(this.directory, file));
       await this.#disk.syncDirectory(this.directory);
       await this.#write(kept);
     });
@@ -308,8 +327,14 @@ export class SnapshotStore {
       // Check each file just before removing it, because a new snapshot may have started in the meantime.
       const isWanted =
         name === manifest || this.#pins.has(name) || this.#kept.some(({ file }) => file === name);
-      if (!isWanted) await removeIfExists(this.#disk, join(this.directory, name));
+      if (!isWanted) await this.#discard(name);
     }
+  }
+
+  /** Removes a file that the manifest does not list. If a crash undoes that, startup removes it without reading it. */
+  #discard(name: string): Promise<void> {
+    const path = join(this.directory, name);
+    return this.trash.discard(path, () => removeIfExists(this.#disk, path));
   }
 }
 

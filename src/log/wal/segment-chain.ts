@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { limits } from "../../base/limits.ts";
 import type { Disk, DiskError, DiskFile } from "../../platform/disk/disk.ts";
+import { noTrash, type Trash } from "../../platform/disk/trash.ts";
 import type { Random } from "../../platform/random.ts";
 import { isOutOfSpace, removeIfExists, syncFile, withFile, writeTo } from "../file-helpers.ts";
 import { ensureLink, link, rewrite, Segment } from "./segment.ts";
@@ -8,6 +9,7 @@ import { encodeSegmentHeader, segmentHeaderBytes, segmentName } from "./segment-
 
 export interface SegmentChainOptions {
   readonly disk: Disk;
+  readonly trash?: Trash;
   readonly random: Random;
   /** Directory that contains the segment files. */
   readonly directory: string;
@@ -115,13 +117,15 @@ export class SegmentChain {
    * later sync may not cover it.
    */
   async dropBefore(sequence: number, onDrop: (firstSequence: number) => void): Promise<void> {
-    const { disk } = this.#options;
+    const { disk, trash = noTrash } = this.#options;
     while (this.segments.length > 1 && this.segments[0]!.lastSequence < sequence) {
       const segment = this.segments.shift()!;
       onDrop(this.segments[0]!.firstSequence);
       try {
-        await removeIfExists(disk, segment.path);
-        await this.#syncDirectory();
+        await trash.discard(segment.path, async () => {
+          await removeIfExists(disk, segment.path);
+          await this.#syncDirectory();
+        });
       } catch (error) {
         // The file may still exist, and later segments must not be removed before it.
         this.segments.unshift(segment);

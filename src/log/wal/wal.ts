@@ -4,6 +4,7 @@ import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Disk, DiskError } from "../../platform/disk/disk.ts";
+import type { Trash } from "../../platform/disk/trash.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
 import type { Entry, EntryId } from "../../raft/types.ts";
@@ -20,6 +21,7 @@ import { Writer } from "./writer.ts";
 
 export interface WalOptions {
   readonly disk: Disk;
+  readonly trash?: Trash;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

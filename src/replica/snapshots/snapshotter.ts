@@ -71,6 +71,7 @@ export class Snapshotter {
 
   set isShort(isShort: boolean) {
     this.#isLowOnSpace = isShort;
+    this.#parts.store.trash.setLowOnSpace(isShort);
     // Allow an immediate retry after a failed snapshot: it can now borrow the log's reserved disk space and
     // may succeed.
     if (isShort) this.failedMs = Number.NEGATIVE_INFINITY;
@@ -213,7 +214,7 @@ export class Snapshotter {
 
   /** Writes all records. Resolves with the time that serializing them took. */
   async #fill(image: SnapshotImage, writer: SnapshotWriter): Promise<number> {
-    const { member, clock, pendingBytesMax, pacer } = this.#parts;
+    const { member, clock, pendingBytesMax, pacer, store } = this.#parts;
     let serializeMs = 0;
     // A longer step means that the process was paused.
     const elapsedMs = (sinceMs: number): number =>
@@ -231,6 +232,8 @@ export class Snapshotter {
         member.hold(isBehind);
         // Only this member's clients can be delayed. Writes from the other members continue to add records.
         writer.isUnthrottled = this.#isUnthrottled || isBehind || pacer.isUrgent;
+        // The file may then grow faster than the trash shrinks.
+        if (writer.isUnthrottled) void store.trash.flush();
         const written = writer.write(chunk);
         serializeMs += elapsedMs(startMs);
         await written;
