@@ -53,6 +53,8 @@ function writeText({ isDurable }: ClusterInfo, { voters, writes }: Quorums): str
 const readTexts = {
   linearizable:
     "Reads are linearizable: on any member, a read sees every write acknowledged before it started.",
+  lease:
+    "A read uses its member's lease, and sees every write acknowledged before it started unless a clock stops.",
   quorum: "A read consults R voters and sees every write acknowledged before it started.",
   stale: "A read is served locally by one member and may miss other clients' latest writes.",
 } as const;

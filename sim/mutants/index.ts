@@ -10,6 +10,7 @@ import { membership } from "./membership.ts";
 import { merges } from "./merges.ts";
 import type { Finder, Mutant } from "./mutant.ts";
 import { pairs } from "./pairs.ts";
+import { readLeases } from "./read-leases.ts";
 import { reads } from "./reads.ts";
 import { replication } from "./replication.ts";
 import { sessions } from "./sessions.ts";
@@ -28,6 +29,7 @@ export const mutants: readonly Mutant[] = [
   ...storage,
   ...reads,
   ...pairs,
+  ...readLeases,
   ...sessions,
   ...membership,
   ...time,
@@ -44,8 +46,3 @@ export const mutants: readonly Mutant[] = [
 export function mutantsFoundBy(finder: Finder): readonly Mutant[] {
   return mutants.filter(({ foundBy }) => foundBy.includes(finder));
 }
-
-/** Points of the checklist for which no bug can be planted, with the reason. */
-export const notPlanted: ReadonlyMap<number, string> = new Map([
-  [12, "there are no leases: nothing answers a read without a round"],
-]);

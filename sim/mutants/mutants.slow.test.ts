@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { testSize } from "../../test/support/test-size.ts";
 import type { RunOptions } from "../run/options.ts";
 import { hunt } from "./hunt.ts";
-import { mutants, mutantsFoundBy, notPlanted } from "./index.ts";
+import { mutants, mutantsFoundBy } from "./index.ts";
 import { Planted } from "./plant.ts";
 
 /**
@@ -29,10 +29,10 @@ test("there is one place for each bug, and what comes out is a module", async (c
   }
 });
 
-test("there are bugs for all points of the checklist, but for those that have a reason", () => {
+test("there are bugs for all points of the checklist", () => {
   for (let point = 1; point <= points; point++) {
     const isPlanted = mutantsFoundBy("simulator").some((mutant) => mutant.point === point);
-    assert.notEqual(isPlanted, notPlanted.has(point), `point ${point}`);
+    assert.ok(isPlanted, `point ${point}`);
   }
   assert.equal(new Set(mutants.map(({ name }) => name)).size, mutants.length);
 });

@@ -59,7 +59,7 @@ export const reads: readonly Mutant[] = [
     point: 11,
     foundBy: ["simulator"],
     file: "replica/read/reads.js",
-    right: "if (origin.isWaiting || !(this.isAtOnce || isStale))",
+    right: "if (origin.isWaiting || !(isCurrent || isStale))",
     wrong: "if (origin.isWaiting)",
   },
   {

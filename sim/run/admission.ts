@@ -38,7 +38,7 @@ function names(
 }
 
 const replies: ReadonlySet<string> = new Set([
-  ...["voteReply", "preVoteReply", "appendReply", "heartbeatReply", "readIndexReply"],
+  ...["voteReply", "preVoteReply", "appendReply", "heartbeatReply", "readIndexReply", "leaseReply"],
   ...["logEnd", "forwardReply", "snapshotProgress"],
 ]);
 

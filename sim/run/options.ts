@@ -44,6 +44,7 @@ export function limited(
   { knobs, workload }: Drawn,
   { seconds = usualSeconds, voters, learners, clients, faults, isCalm }: RunOptions,
 ): Drawn & { readonly seconds: number } {
+  const stopsClocks = (faults ?? knobs.faults).some((fault) => fault === "suspend" || fault === "sleep");
   return {
     seconds,
     knobs: {
@@ -55,7 +56,11 @@ export function limited(
       faults: faults ?? knobs.faults,
       network: isCalm ? calmNetwork : knobs.network,
     },
-    workload: { ...workload, clients: clients ?? workload.clients },
+    workload: {
+      ...workload,
+      clients: clients ?? workload.clients,
+      usesLeases: workload.usesLeases === true && !stopsClocks,
+    },
   };
 }
 

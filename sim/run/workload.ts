@@ -26,6 +26,8 @@ export interface WorkloadOptions {
   readonly flushChance: number;
   readonly readShare: number;
   readonly modes: readonly ReadMode[];
+  /** Whether most linearizable reads use read leases. The checkers treat them like the others. */
+  readonly usesLeases?: boolean;
   /** Per-write values of W, the write quorum. 0 uses the cluster's setting. */
   readonly writeQuorums: readonly number[];
   readonly ttlsMs: readonly number[];
@@ -57,6 +59,7 @@ export function drawWorkload(random: Prng, voters: number): WorkloadOptions {
       [300, 3_600_000],
     ]),
     elementBytes: random.pick([10, 10, 90]),
+    usesLeases: random.chance(0.6),
   };
 }
 

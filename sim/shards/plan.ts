@@ -50,7 +50,7 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
     flags: {
       redirect: random.pick(["forward", "forward", "moved"]),
       "notify-keyspace-events": "Ex",
-      "read-mode": random.pick(["linearizable", "linearizable", "quorum"]),
+      "read-mode": random.pick(["linearizable", "lease", "quorum"]),
       "election-timeout": random.pick(["200", "500"]),
       "write-timeout": random.pick(["1000", "5000"]),
       ...(isTimed && { redirect: "forward", "write-timeout": "5000" }),

@@ -12,6 +12,7 @@ import { Connection } from "../shards/clients/connection.ts";
 import { ShardNode } from "../shards/node.ts";
 import { isSettled } from "../shards/observer.ts";
 import { drawMachines, lowerLimits } from "../shards/plan.ts";
+import type { Knobs } from "../world/knobs.ts";
 import { SimWorld } from "../world/world.ts";
 
 const runMsMax = 600_000;
@@ -26,9 +27,9 @@ export class TimedCluster {
   readonly #process: SimProcess;
   readonly #failures: string[] = [];
 
-  constructor(seed: number) {
+  constructor(seed: number, knobs: Partial<Knobs> = {}) {
     const random = new Prng(seed);
-    const world = new SimWorld(random, { ...drawMachines(random, {}), skewMsMax: 0, driftMax: 0 });
+    const world = new SimWorld(random, { ...drawMachines(random, {}), skewMsMax: 0, driftMax: 0, ...knobs });
     const sockets = new SimSockets(world.scheduler, world.fork(), { deadPeerMs: 10_000 });
     sockets.isCalm = true;
     const failed = (text: string): void => void this.#failures.push(text);
@@ -91,6 +92,17 @@ export class TimedCluster {
     for (const index of machines) this.nodes[index]!.machine.time.jumpWall(byMs);
   }
 
+  /** Cuts a node off from the others, but not from clients. */
+  isolate(node: ShardNode): Cut[] {
+    const others = this.nodes.filter((other) => other !== node);
+    const cuts = others.flatMap(({ id }): Cut[] => [
+      [id, node.id],
+      [node.id, id],
+    ]);
+    this.#sockets.cut(cuts);
+    return cuts;
+  }
+
   async crashLeader(downMs: number): Promise<void> {
     await this.#restart([this.#leader!], downMs);
     await this.settled();
@@ -105,11 +117,7 @@ export class TimedCluster {
   async crashMajority(downMs: number): Promise<void> {
     const survivor = this.nodes.find((node) => node !== this.#leader)!;
     const others = this.nodes.filter((node) => node !== survivor);
-    const cuts = others.flatMap(({ id }): Cut[] => [
-      [id, survivor.id],
-      [survivor.id, id],
-    ]);
-    this.#sockets.cut(cuts);
+    const cuts = this.isolate(survivor);
     await this.#restart(others, downMs);
     await this.pause(5_000);
     this.#sockets.heal(cuts);

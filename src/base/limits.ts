@@ -119,3 +119,7 @@ assert(
   limits.snapshotReadBytes <= limits.snapshotPieceBytesMax,
   "one snapshot read must fit into one message",
 );
+assert(
+  limits.readLeaseMs / 0.9 < limits.readLeasePromiseMs / 1.1,
+  "a read lease on a slow clock must end before its promises on fast clocks",
+);

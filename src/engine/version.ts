@@ -118,6 +118,8 @@ export const introducedIn = {
   appliedReports: 9,
   /** A follower understands commit offers. */
   commitOffers: 9,
+  /** Members answer requests for read leases. */
+  readLeases: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. */
   confirmedDelivery: 9,
   /** Commands from another shard are numbered in the session of their link, so that each is applied once. */

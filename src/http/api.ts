@@ -39,7 +39,7 @@ export interface ClusterInfo {
   readonly leader?: string;
   /** The number of voters that must have a write on disk before it is acknowledged. */
   readonly writeQuorum: number;
-  readonly readMode: "linearizable" | "quorum" | "stale";
+  readonly readMode: "linearizable" | "lease" | "quorum" | "stale";
   /** The number of voters that a read consults in "quorum" mode. */
   readonly readQuorum: number;
   /** False if the data is kept in memory only. */

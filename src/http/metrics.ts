@@ -57,6 +57,15 @@ function aboutProcess(text: MetricsText, server: ServerContext): void {
     )
     .counter("kvorum_pause_seconds_total", "Total duration of those pauses.", [
       (replica.pauses?.longMs ?? 0) / 1000,
+    ])
+    .gauge("kvorum_read_lease_held", "Whether the node holds a read lease.", [
+      Number(replica.readLease?.isHeld ?? false),
+    ])
+    .counter("kvorum_read_lease_hits_total", "Reads in lease mode that found a valid lease.", [
+      replica.readLease?.hits ?? 0,
+    ])
+    .counter("kvorum_read_lease_misses_total", "Reads in lease mode that fell back to ReadIndex.", [
+      replica.readLease?.misses ?? 0,
     ]);
 }
 

@@ -27,6 +27,8 @@ const labels: Readonly<Record<Message["type"], string>> = {
   readIndex: "READ_INDEX",
   readIndexReply: "READ_INDEX_RESPONSE",
   commitOffer: "COMMIT_OFFER",
+  leaseRequest: "LEASE_REQUEST",
+  leaseReply: "LEASE_RESPONSE",
 };
 
 function detailsOf(message: Message): string[] {
@@ -63,6 +65,10 @@ function detailsOf(message: Message): string[] {
       return [`leader=${message.from}`, `last=${idText(message.snapshot)}`];
     case "timeoutNow":
       return [`leader=${message.from}`];
+    case "leaseRequest":
+      return [`request=${message.boot}.${message.sentMs}`, ...flag("probe", message.isProbe)];
+    case "leaseReply":
+      return [`request=${message.boot}.${message.sentMs}`, `index=${message.index}`];
     case "commitOffer":
       return [`index=${message.index}`];
     case "readIndex":

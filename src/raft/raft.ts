@@ -9,6 +9,7 @@ import { Log } from "./log.ts";
 import type { Message, PreVote, RequestVote } from "./message.ts";
 import { Outbox } from "./outbox.ts";
 import { ForwardedReads } from "./read-index.ts";
+import { ReadLease } from "./read-lease.ts";
 import type {
   EntryId,
   LogIndex,
@@ -20,6 +21,7 @@ import type {
   Role,
   Term,
 } from "./types.ts";
+import { VotePromise } from "./vote-promise.ts";
 
 /** The role-specific behavior of a member, implemented by Follower, Candidate and Leader. */
 export interface RoleState {
@@ -61,6 +63,9 @@ export class Raft {
   readonly outbox: Outbox = new Outbox();
   readonly timer: ElectionTimer;
   readonly forwardedReads: ForwardedReads = new ForwardedReads();
+  readonly lease: ReadLease = new ReadLease(this);
+  readonly promise: VotePromise;
+  readonly leaseClock: () => number;
   /** The logical clock: the number of ticks since this object was created. */
   now = 0;
   /** Confirmed reads, to be returned in the next Ready along with `failedReads` and `loads`. */
@@ -95,6 +100,9 @@ export class Raft {
     this.config = checkedConfig(config);
     this.log = new Log(restored);
     this.timer = new ElectionTimer(config);
+    this.leaseClock = config.leaseClock ?? (() => 0);
+    this.promise = new VotePromise(this.leaseClock);
+    if (config.leaseClock !== undefined && !restored.isNewCluster) this.promise.restore(this.log);
     const { term, vote } = restored.hardState;
     const lastTerm = this.log.lastTerm;
     this.lostEntries = restored.hardState.lostEntries;
@@ -166,6 +174,8 @@ export class Raft {
     if (message.type === "preVote") this.#answerPreVote(message);
     else if (!this.#checkTerm(message)) this.#rejectByTerm(message);
     else if (message.type === "requestVote") this.#answerVote(message);
+    else if (message.type === "leaseRequest") this.lease.requested(message);
+    else if (message.type === "leaseReply") this.lease.answered(message);
     else this.#state.step(message);
   }
 
@@ -192,7 +202,7 @@ export class Raft {
     this.#diskSeenAt = this.now;
     const messages = this.outbox.written(write, this.#term);
     this.log.written(write);
-    for (const message of messages) this.#dispatch(message);
+    for (const message of messages) this.dispatch(message);
     this.#state.stabilized();
   }
 
@@ -275,7 +285,11 @@ export class Raft {
   }
 
   flush(): void {
+    const vote = this.promise.release();
+    if (vote?.term === this.#term) this.dispatch(vote);
+    this.leader?.expireLeases();
     this.#state.flush();
+    this.lease.flush();
   }
 
   // Output
@@ -289,7 +303,7 @@ export class Raft {
    * Sends a message once the current state is durable, because a vote or acknowledgment must survive a crash.
    */
   sendWhenDurable(message: Message): void {
-    if (!this.outbox.hold(message, this.#isDirty())) this.#dispatch(message);
+    if (!this.outbox.hold(message, this.#isDirty())) this.dispatch(message);
   }
 
   /** Includes term and vote in the next write, although they have not changed. */
@@ -321,7 +335,9 @@ export class Raft {
     return { number: this.outbox.nextWrite(), isHardStateNew };
   }
 
-  #dispatch(message: Message): void {
+  /** Sends a message that may be for this member itself. */
+  dispatch(message: Message): void {
+    if (this.promise.holds(message)) return;
     if (message.to === this.id) this.step(message);
     else this.send(message);
   }
@@ -401,6 +417,7 @@ export class Raft {
     this.#leaderId = id;
     this.#confirmedAt = Number.NEGATIVE_INFINITY;
     this.failedReads.push(...this.forwardedReads.abandon());
+    this.lease.abandon();
   }
 
   /**

@@ -15,7 +15,7 @@ export type CallTarget = Pick<Replica, "submit"> & Partial<Pick<Replica, "unavai
 
 /**
  * Options of an internal command. The defaults are database 0, linearizable reads and the configured write
- * quorum.
+ * quorum. Internal reads never use a read lease.
  */
 export type CallOptions = Partial<
   Pick<Request, "db" | "readMode" | "readQuorum" | "readLagMs" | "writeQuorum">
@@ -76,7 +76,14 @@ export class Call implements Origin {
    * its reply.
    */
   constructor(target: CallTarget, args: Arguments, options: CallOptions, onReply: (reply: Reply) => void) {
-    const { db = 0, readMode = "linearizable", readQuorum = 0, readLagMs = 0, writeQuorum = 0 } = options;
+    const {
+      db = 0,
+      readMode: wanted = "linearizable",
+      readQuorum = 0,
+      readLagMs = 0,
+      writeQuorum = 0,
+    } = options;
+    const readMode = wanted === "lease" ? "linearizable" : wanted;
     const command = commandOf(args);
     this.#target = target;
     this.#request = { command, args, db, origin: this, readMode, readQuorum, readLagMs, writeQuorum };

@@ -133,7 +133,8 @@ export class DurableMember implements Persistence, FailureHandler {
     this.#condition.reloads();
     this.replica.detach();
     await Promise.all([member.consensus.settled, snapshotter.abort(snapshotter.refusal!)]);
-    const supervisor = new Supervisor(this.#parts, await this.#loader.fork(fork, state));
+    const recovered = await this.#loader.fork(fork, state);
+    const supervisor = new Supervisor(this.#parts, { ...recovered, isForked: true });
     this.#supervisor = supervisor;
     this.replica.attach(supervisor.member);
     if (this.#isShortOfSpace) supervisor.maintenance.beginShort();

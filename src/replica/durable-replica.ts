@@ -9,6 +9,7 @@ import {
   type HeldClient,
   type PauseStats,
   type Persistence,
+  type ReadLeaseStats,
   type Replica,
   type Request,
   type Stall,
@@ -103,6 +104,10 @@ export class DurableReplica implements Replica {
 
   get pauses(): PauseStats | undefined {
     return this.member?.pauses;
+  }
+
+  get readLease(): ReadLeaseStats | undefined {
+    return this.member?.readLease;
   }
 
   get leads(): boolean {

@@ -34,6 +34,8 @@ import {
 
 /** The result of recovery, from which a `Member` is built. */
 export interface Recovered {
+  /** Set if the member has just left its shard to found a new one. */
+  readonly isForked?: boolean;
   readonly log: Wal;
   readonly hardState: StoredHardState;
   /** The initial cluster membership, used until the log or a snapshot contains a configuration. */

@@ -131,7 +131,14 @@ export class Supervisor implements SnapshotInstaller {
     this.#timer = clock.every(maintenanceMs, () => this.tick());
   }
 
-  #consensusParts({ log, hardState, first, configurations, state }: Recovered): ConsensusParts {
+  #consensusParts({
+    log,
+    hardState,
+    first,
+    configurations,
+    state,
+    isForked = false,
+  }: Recovered): ConsensusParts {
     const { engine, directory, clock, logger, failures } = this.#parts;
     const { cluster } = this.#parts.options;
     const { nodeId: id, boot } = directory.identity;
@@ -149,6 +156,7 @@ export class Supervisor implements SnapshotInstaller {
         configurations,
         commitIndex: state.index,
         appliedIndex: state.index,
+        isNewCluster: isForked,
       },
       first,
       directory,

@@ -60,6 +60,8 @@ const raft: { readonly [T in Message["type"]]: fc.Arbitrary<Fields<Extract<Messa
   installSnapshot: record({ snapshot }),
   timeoutNow: fc.constant({}),
   readIndex: record({ boot: u48, request: u48 }),
+  leaseRequest: record({ boot: u48, sentMs: u48, isProbe: fc.boolean() }),
+  leaseReply: record({ boot: u48, sentMs: u48, index: u48 }),
   commitOffer: record({ index: u48 }),
   readIndexReply: record({ boot: u48, request: u48, index: u48 }),
 };

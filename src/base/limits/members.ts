@@ -43,6 +43,20 @@ export const memberLimits = {
   stateHashHeldBytes: 8_388_608, // 8 MiB
 
   /**
+   * How long a voter delays its vote, and a leader its commits, for a read lease. An election takes about as
+   * long anyway. Members of different releases rely on each other's value, so it must never be lowered.
+   */
+  readLeasePromiseMs: 30,
+  /** How long a read lease is valid. It ends before the promises even if each clock is 10% fast or slow. */
+  readLeaseMs: 24,
+  /** Interval between renewals of a read lease. The rest of the lease is left for the round trip. */
+  readLeaseRenewalMs: 10,
+  /** How long renewals continue after the last leased read. Rarer reads cost less with ReadIndex. */
+  readLeaseIdleMs: 250,
+  /** How much later than a majority a lease holder may acknowledge entries. It covers jitter of disks and GC. */
+  readLeaseLagMsMax: 5,
+
+  /**
    * Maximum bytes of entries in one Raft append message, unless a single entry is larger. Sending this much
    * takes far less than a heartbeat interval on any network.
    */

@@ -5,10 +5,11 @@ export interface ConsistencyOptions {
   /**
    * The read consistency level:
    * - "linearizable": sees every write that was acknowledged before the read began.
+   * - "lease": the same guarantee without a round trip between members, as long as no member's clock stops.
    * - "quorum": the same guarantee, but without asking the leader.
    * - "stale": sees one node's local data, which includes at least all of this client's writes.
    */
-  readonly consistency?: "linearizable" | "quorum" | "stale";
+  readonly consistency?: "linearizable" | "lease" | "quorum" | "stale";
   /** The number of voters that a "quorum" read consults: from a majority (the default) to all of them. */
   readonly r?: number;
   /** The maximum staleness of a "stale" read, in milliseconds. */

@@ -151,8 +151,9 @@ export interface NodeSettings {
    */
   readonly redirect?: OptionValue<"redirect">;
   /**
-   * `read-mode MODE`: default read mode; linearizable: sees every acknowledged write; quorum: the same,
-   * without the leader; stale: reads this node's data
+   * `read-mode MODE`: default read mode; linearizable: sees every acknowledged write; lease: the same,
+   * without a round trip, if no clock stops; quorum: the same, without the leader; stale: reads this node's
+   * data
    */
   readonly readMode?: OptionValue<"readMode">;
   /**

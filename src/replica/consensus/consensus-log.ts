@@ -58,6 +58,8 @@ const frequentMessageTypes: ReadonlySet<Message["type"]> = new Set([
   "readIndex",
   "readIndexReply",
   "commitOffer",
+  "leaseRequest",
+  "leaseReply",
 ]);
 
 const electionTexts = {

@@ -3,7 +3,7 @@ import type { Configuration } from "../../raft/configuration.ts";
 import type { LogIndex, NodeId, ReadToken } from "../../raft/types.ts";
 import type { ApplyProgress } from "../apply/progress.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import type { Batch } from "../write/batch.ts";
+import { type Batch, isLinearizable } from "../write/batch.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
 import { type OwnState, QuorumRounds } from "./quorum-rounds.ts";
 import { ReadRounds } from "./read-rounds.ts";
@@ -34,13 +34,13 @@ export class Quorums {
   constructor(parts: QuorumsParts) {
     this.#parts = parts;
     const send = (message: PeerMessage): void => parts.consensus.send(message);
-    this.#reads = new ReadRounds((token) => parts.consensus.read(token));
+    this.#reads = new ReadRounds((token, mayUseLease) => parts.consensus.read(token, mayUseLease));
     this.#rounds = new QuorumRounds(() => this.#ownState(), send);
   }
 
   /** Requests the read index of a read-only batch. */
   ask(batch: Batch): void {
-    if (batch.readMode === "linearizable") this.#reads.begin(batch);
+    if (isLinearizable(batch.readMode)) this.#reads.begin(batch);
     else if (batch.readMode === "stale") batch.readIndex = 0;
     else {
       this.#rounds.want(batch);

@@ -6,19 +6,19 @@ import type { Batch } from "../write/batch.ts";
  * there is no leader, or if the leader has changed.
  */
 export class ReadRounds {
-  readonly #ask: (token: ReadToken) => void;
+  readonly #ask: (token: ReadToken, mayUseLease: boolean) => void;
   readonly #asked = new Map<ReadToken, Batch>();
   #failed: Batch[] = [];
   #lastToken = 0;
 
-  constructor(ask: (token: ReadToken) => void) {
+  constructor(ask: (token: ReadToken, mayUseLease: boolean) => void) {
     this.#ask = ask;
   }
 
   begin(batch: Batch): void {
     const token = ++this.#lastToken;
     this.#asked.set(token, batch);
-    this.#ask(token);
+    this.#ask(token, batch.readMode === "lease");
   }
 
   confirmed(token: ReadToken, index: LogIndex): void {

@@ -60,6 +60,8 @@ export class ClientState {
   lastCommand = "NULL";
   /** Whether the client has sent READONLY, as Redis Cluster clients do on connections to replicas. */
   isReadonly = false;
+  /** Whether the client has chosen a read mode. Otherwise it follows the setting `read-mode`. */
+  hasOwnReadMode = false;
   /** Whether the client has sent a command that only Redis Cluster clients use, such as CLUSTER SLOTS. */
   isClusterAware = false;
   /** Whether the client has sent CLUSTER NODES, SLOTS or SHARDS. */

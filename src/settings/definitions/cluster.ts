@@ -75,12 +75,12 @@ export class ClusterSettings {
     scope: "start",
     help: "how a follower handles commands that need the leader; forward: send them to the leader; moved: reply with the leader's address",
   };
-  readonly readMode: Definition<"linearizable" | "quorum" | "stale"> = {
+  readonly readMode: Definition<"linearizable" | "lease" | "quorum" | "stale"> = {
     name: "read-mode",
-    type: types.oneOf(["linearizable", "quorum", "stale"]),
+    type: types.oneOf(["linearizable", "lease", "quorum", "stale"]),
     default: "linearizable",
-    scope: "start",
-    help: "default read mode; linearizable: sees every acknowledged write; quorum: the same, without the leader; stale: reads this node's data",
+    scope: "node",
+    help: "default read mode; linearizable: sees every acknowledged write; lease: the same, without a round trip, if no clock stops; quorum: the same, without the leader; stale: reads this node's data",
   };
   readonly readQuorum: Definition<number> = {
     name: "read-quorum",

@@ -319,7 +319,8 @@ class LinkPort implements Port, Routing {
     state.user = this.#user;
     out.protocol = Number(args.text(3));
     state.db = Number(args.text(4));
-    request.readMode = args.is(5, "quorum") ? "quorum" : "linearizable";
+    state.hasOwnReadMode = true;
+    request.readMode = args.is(5, "quorum") ? "quorum" : args.is(5, "lease") ? "lease" : "linearizable";
     request.readQuorum = Number(args.text(6));
     request.writeQuorum = Number(args.text(7));
     state.noTouch = args.is(8, "1");

@@ -50,6 +50,8 @@ export interface Scene {
   /** The initial term and vote of each member. The default is the term of its last entry, and no vote. */
   readonly hardStates?: Readonly<Record<NodeId, HardState>>;
   readonly config?: Partial<Config>;
+  /** Returns the settings that differ between members. */
+  readonly configOf?: (id: NodeId) => Partial<Config>;
   /** Called with every `Ready` of every member. */
   readonly onReady?: (id: NodeId, ready: Ready) => void;
 }
@@ -85,7 +87,11 @@ export class Cluster {
     for (let i = 1; i <= nonMembers; i++) this.#add(`n${voters + learners + i}`, emptyConfiguration, scene);
   }
 
-  #add(id: NodeId, configuration: Configuration, { logs, hardStates, config, onReady }: Scene): void {
+  #add(
+    id: NodeId,
+    configuration: Configuration,
+    { logs, hardStates, config, configOf, onReady }: Scene,
+  ): void {
     const disk = new MemoryDisk(configuration);
     const terms = logs?.[id] ?? [];
     disk.plant(
@@ -96,7 +102,7 @@ export class Cluster {
     const place = this.#members.size;
     const random = (below: number) => Math.min(place, below - 1);
     this.applied.set(id, []);
-    const member = new Member(core, { ...quickConfig, random, ...config, id }, disk, {
+    const member = new Member(core, { ...quickConfig, random, ...config, ...configOf?.(id), id }, disk, {
       ready: (_, ready) => {
         this.network.push(...ready.messages);
         for (const { token, index } of ready.reads) this.reads.push({ id, token, index });

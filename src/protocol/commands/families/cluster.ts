@@ -216,7 +216,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         changesConnection: true,
         summary:
           "Sets the read mode, the number of voters for a quorum read, or the maximum lag of a stale read",
-        syntax: "<LINEARIZABLE | QUORUM [R voters] | STALE [MAXLAG milliseconds]>",
+        syntax: "<LINEARIZABLE | LEASE | QUORUM [R voters] | STALE [MAXLAG milliseconds]>",
       },
       {
         ...own,

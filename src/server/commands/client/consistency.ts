@@ -10,6 +10,7 @@ import { notAnInteger, syntaxError, timeoutProblem } from "../parsing.ts";
 export const consistencyHandlers: Readonly<Record<string, LocalHandler>> = {
   readonly: requiringCluster(({ out, request, state }) => {
     state.isReadonly = true;
+    state.hasOwnReadMode = true;
     request.readMode = "stale";
     request.readLagMs = 0;
     out.ok();
@@ -32,13 +33,14 @@ export function resetConsistency(connection: ClientContext): void {
 
 function resetReads({ request, server, state }: ClientContext): void {
   state.isReadonly = false;
+  state.hasOwnReadMode = false;
   request.readMode = server.settings.readMode;
   request.readQuorum = server.settings.readQuorum;
   request.readLagMs = 0;
 }
 
-/** CONSISTENCY READ LINEARIZABLE | QUORUM [R voters] | STALE [MAXLAG ms] */
-function read({ out, request, server }: ClientContext, args: Arguments): void {
+/** CONSISTENCY READ LINEARIZABLE | LEASE | QUORUM [R voters] | STALE [MAXLAG ms] */
+function read({ out, request, server, state }: ClientContext, args: Arguments): void {
   const mode = modes.find((one) => args.is(2, one));
   const hasQuorum = mode === "quorum" && args.count === 5 && args.is(3, "r");
   const hasLag = mode === "stale" && args.count === 5 && args.is(3, "maxlag");
@@ -53,6 +55,7 @@ function read({ out, request, server }: ClientContext, args: Arguments): void {
     out.error(problem);
     return;
   }
+  state.hasOwnReadMode = true;
   request.readMode = mode;
   request.readQuorum = Number(quorum);
   request.readLagMs = Number(lagMs);
@@ -94,7 +97,7 @@ function awaitRevision(connection: ClientContext, args: Arguments): void {
  */
 const pollMs = 5;
 
-const modes = ["linearizable", "quorum", "stale"] as const;
+const modes = ["linearizable", "lease", "quorum", "stale"] as const;
 
 /**
  * CONSISTENCY WRITE voters: sets how many voters must have a write before it is acknowledged; 0 means as
@@ -118,7 +121,12 @@ function write({ out, request, server }: ClientContext, args: Arguments): void {
 function show({ out, request, server }: ClientContext): void {
   const voters = votersOf(server);
   const majority = majorityOf(voters);
-  const votersByMode = { linearizable: majority, quorum: Math.max(request.readQuorum, majority), stale: 1 };
+  const votersByMode = {
+    linearizable: majority,
+    lease: majority,
+    quorum: Math.max(request.readQuorum, majority),
+    stale: 1,
+  };
   out.map(4);
   out.bulkText("voters");
   out.integer(voters);

@@ -1,0 +1,98 @@
+import type { Mutant } from "./mutant.ts";
+
+const noElection = { rule: "No leader is elected while a read lease is valid.", point: 12 };
+const coversCommits = { rule: "The read index of a lease covers every commit.", point: 12 };
+
+/** Bugs that let a member answer a leased read with outdated data, or let a lease slow down writes. */
+export const readLeases: readonly Mutant[] = [
+  {
+    name: "vote-not-delayed",
+    bug: "A voter votes although it has just confirmed a lease.",
+    ...noElection,
+    foundBy: ["paper"],
+    file: "raft/read-lease.js",
+    right: "raft.promise.renew();",
+    wrong: ";",
+  },
+  {
+    name: "restart-forgets-promise",
+    bug: "A restarted voter votes immediately.",
+    ...noElection,
+    foundBy: ["paper"],
+    file: "raft/vote-promise.js",
+    right: "members.length > 1 || !isSettled",
+    wrong: "false",
+  },
+  {
+    name: "refusal-ends-promise",
+    bug: "A voter votes immediately after the leader's address has refused a connection.",
+    ...noElection,
+    foundBy: ["paper"],
+    file: "raft/raft.js",
+    right: "this.timer.shorten();",
+    wrong: "this.timer.shorten(); this.promise = new VotePromise(this.leaseClock);",
+  },
+  {
+    name: "lease-without-majority",
+    bug: "The leader's grant alone makes a lease valid.",
+    ...noElection,
+    foundBy: ["paper"],
+    file: "raft/read-lease.js",
+    right: "Math.min(this.#grantedMs, majorityMs)",
+    wrong: "this.#grantedMs",
+  },
+  {
+    name: "lease-ignores-drift",
+    bug: "A lease lasts as long as its promises.",
+    ...noElection,
+    foundBy: ["paper"],
+    file: "raft/read-lease.js",
+    right: "majorityMs) + limits.readLeaseMs",
+    wrong: "majorityMs) + limits.readLeasePromiseMs",
+  },
+  {
+    name: "commit-without-holder",
+    bug: "The leader commits entries that a lease holder has not acknowledged.",
+    ...coversCommits,
+    foundBy: ["paper", "simulator"],
+    file: "raft/lease-holders.js",
+    right: "allowed = Math.min(allowed, match);",
+    wrong: "",
+  },
+  {
+    name: "offer-without-holder",
+    bug: "The leader offers the commit of an entry that a lease holder has not acknowledged.",
+    ...coversCommits,
+    foundBy: ["paper"],
+    file: "raft/peers.js",
+    right: "this.holders.limit(awaitedIndex, id) < awaitedIndex",
+    wrong: "false",
+  },
+  {
+    name: "grant-below-offer",
+    bug: "A new lease begins at the leader's commit index, although a follower may have committed more.",
+    ...coversCommits,
+    foundBy: ["paper"],
+    file: "raft/leader.js",
+    right: "Math.max(peers.readIndex,",
+    wrong: "Math.max(this.#raft.log.commitIndex,",
+  },
+  {
+    name: "leased-read-before-apply",
+    bug: "A lease holder reads without waiting for the entries that it has acknowledged.",
+    ...coversCommits,
+    foundBy: ["simulator"],
+    file: "replica/read/leased-reads.js",
+    right: " && index <= progress.applied.index",
+    wrong: "",
+  },
+  {
+    name: "lagging-holder-keeps-lease",
+    bug: "The leader renews the lease of a member that delays its commits.",
+    rule: "A slow minority does not slow down writes.",
+    foundBy: ["paper"],
+    file: "raft/lease-holders.js",
+    right: "holder.isLagging(nowMs)",
+    wrong: "false",
+  },
+];
