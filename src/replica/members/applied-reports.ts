@@ -18,8 +18,8 @@ export interface AppliedReportsParts {
 const intervalMs = 50;
 /** An unchanged index is reported again after this time, because a message may be lost. */
 const repeatMs = 3_000;
-/** More reads are expected for this long after one, which covers clients that poll every few seconds. */
-const readsExpectedMs = 10_000;
+/** More reads are expected for this long after one. Rarer readers cannot notice a delay of 5 ms. */
+const readsExpectedMs = 250;
 
 /**
  * Tells the leader how far this member has applied the log, and whether its clients would notice a delay. Raft
