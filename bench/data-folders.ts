@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import "../test/support/managed-process.ts";
 import { format } from "./format.ts";
 
 /**
@@ -14,8 +15,8 @@ const inMemoryTypes: readonly number[] = [0x01021994, 0x858458f6];
 /** The root folders that currently exist. */
 const present = new Set<string>();
 
-// Runs after the handler in programs.ts that kills the servers. They may still be exiting, so removal is
-// retried.
+// Runs after the handler that kills the servers, which the import of managed-process.ts registers. They may
+// still be exiting, so removal is retried.
 process.once("exit", () => {
   for (const root of present) remove(root);
 });

@@ -5,9 +5,9 @@ import { describeMachine } from "./measure/machine.ts";
 import { type Options, readOptions, UsageError, usage } from "./options.ts";
 import { installReleases, type Product } from "./peers/releases.ts";
 import { leaveServerCore, whyImpossible } from "./programs.ts";
-import { markdownTable } from "./report/markdown.ts";
+import { metricLines } from "./report/markdown.ts";
 import { page } from "./report/page.ts";
-import { ratioChart } from "./report/ratio-chart.ts";
+import { publish } from "./report/publish.ts";
 import { table, warnings } from "./report/terminal.ts";
 import type { Results, RowResult } from "./results.ts";
 import type { Row } from "./row.ts";
@@ -26,7 +26,7 @@ try {
     rows.map((row) => row.name),
   );
   if (options.help) console.log(usage);
-  else if (options.from !== undefined) remakePage(options.from);
+  else if (options.from !== undefined) remakePage(options.from, options.publish);
   else await measure(options);
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
@@ -45,9 +45,11 @@ async function measure(options: Options): Promise<void> {
   const startedAt = new Date().toISOString();
   const folder = join(resultsFolder, startedAt.slice(0, 19).replaceAll(":", "-"));
   const subject = options.bare && `bare Node.js (${options.bare})`;
-  const head = { machine: describeMachine(), isQuick: options.isQuick, subject, startedAt };
+  const customPeer = options.against ?? options.baseline;
+  const hasCustomServers = (customPeer ?? options.ours ?? options.bare) !== undefined;
+  const head = { machine: describeMachine(), isQuick: options.isQuick, subject, hasCustomServers, startedAt };
   const done: RowResult[] = [];
-  const hasValkey = head.machine.versions.Valkey !== undefined && options.against === undefined;
+  const hasValkey = head.machine.versions.Valkey !== undefined && customPeer === undefined;
   for (const row of wanted) {
     const products: Product[] = row.includesValkey && hasValkey ? ["Redis", "Valkey"] : ["Redis"];
     for (const product of products)
@@ -60,12 +62,16 @@ async function measure(options: Options): Promise<void> {
 }
 
 /** Returns the selected rows, without those that cannot measure the server that the options name. */
-function wantedRows({ only, ours, against, bare }: Options): Row[] {
+function wantedRows({ only, ours, against, baseline, bare }: Options): Row[] {
   const isPossible = (row: Row): boolean =>
-    (bare === undefined || row.supportsBare === true) && !(row.isCluster && (ours ?? against));
+    (bare === undefined || row.supportsBare === true) &&
+    (baseline === undefined || (row.supportsBaseline ?? !row.isCluster)) &&
+    !(row.isCluster && (ours ?? against));
   const impossible = rows.find((row) => only.includes(row.name) && !isPossible(row));
   if (impossible !== undefined)
-    throw new UsageError(`${impossible.name} cannot run with this use of --bare, --ours or --against`);
+    throw new UsageError(
+      `${impossible.name} cannot run with this use of --bare, --baseline, --ours or --against`,
+    );
   return rows.filter((row) => (only.length === 0 ? isPossible(row) : only.includes(row.name)));
 }
 
@@ -75,8 +81,9 @@ function endOnSignals(): void {
   process.once("SIGTERM", () => process.exit(143));
 }
 
-function remakePage(path: string): void {
+function remakePage(path: string, publishes: boolean): void {
   const results = JSON.parse(readFileSync(path, "utf8")) as Results;
+  if (publishes) publish(results);
   writeReports(results, dirname(path));
   show(results);
   console.log(`\n${join(dirname(path), "report.html")}`);
@@ -92,9 +99,7 @@ function save(results: Results, folder: string, alsoTo: string | undefined): voi
 
 function writeReports(results: Results, folder: string): void {
   writeFileSync(join(folder, "report.html"), page(results));
-  if (results.subject !== undefined) return;
-  writeFileSync(join(folder, "table.md"), markdownTable(results));
-  writeFileSync(join(folder, "benchmarks.svg"), ratioChart(results));
+  writeFileSync(join(folder, "table.md"), metricLines(results));
 }
 
 function show(results: Results): void {

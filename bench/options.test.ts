@@ -38,5 +38,8 @@ test("a mistake is told in one sentence", () => {
   refuses(["--against", "redis-server"], /--against: .* must say PORT/);
   refuses(["--pairs", "0"], /--pairs: give a number/);
   refuses(["--bare", "tree"], /--bare: give none or map/);
+  refuses(["--baseline", import.meta.dirname], /is not a built checkout/);
+  refuses(["--baseline", ".", "--against", "other PORT"], /use only one/);
+  refuses(["--publish"], /with --from FILE/);
   refuses(["--fast"], /--fast/);
 });

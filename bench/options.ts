@@ -1,3 +1,5 @@
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { type StoreName, stores } from "./peers/bare/store.ts";
 
@@ -17,6 +19,10 @@ export interface Options {
   readonly ours: readonly string[] | undefined;
   /** The command of a server to compare with instead of Redis. */
   readonly against: readonly string[] | undefined;
+  /** The executable of another built checkout to compare with instead of Redis or etcd. */
+  readonly baseline: string | undefined;
+  /** Whether to write the results in `from` to the manual. */
+  readonly publish: boolean;
   /** The store of the bare Node.js servers to measure instead of this checkout. */
   readonly bare: StoreName | undefined;
   readonly help: boolean;
@@ -32,6 +38,8 @@ export const usage = `npm run bench -- [options]
   --pairs N            number of pairs of runs (default: 3)
   --json FILE          also write the results to FILE
   --from FILE          render the report from existing results
+  --publish            with --from: update the measured rows in the manual's tables and chart
+  --baseline FOLDER    compare with this built checkout of kvorum instead of Redis or etcd
   --against "COMMAND"  compare with this server instead of Redis; PORT stands for its port,
                        as in "node ../other/bin/kvorum.js start --memory --listen 127.0.0.1:PORT",
                        and DATA for its folder, which rows that write to the disk need
@@ -47,6 +55,10 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
   if (unknown.length > 0) {
     throw new UsageError(`no row is called ${unknown.join(" or ")}: there are ${rowNames.join(", ")}`);
   }
+  if (values.publish && values.from === undefined)
+    throw new UsageError("--publish: name the results with --from FILE");
+  if (values.baseline !== undefined && values.against !== undefined)
+    throw new UsageError("--baseline and --against both replace the peer: use only one");
   return {
     only,
     isQuick: values.quick ?? false,
@@ -55,6 +67,8 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
     from: values.from,
     ours: commandOf("--ours", values.ours),
     against: commandOf("--against", values.against),
+    baseline: programIn(values.baseline),
+    publish: values.publish ?? false,
     bare: storeOf(values.bare),
     help: values.help ?? false,
   };
@@ -65,6 +79,13 @@ function pairsOf(text: string | undefined): number | undefined {
   if (!/^[1-9]\d{0,2}$/.test(text))
     throw new UsageError(`--pairs: give a number from 1 to 999, not "${text}"`);
   return Number(text);
+}
+
+function programIn(checkout: string | undefined): string | undefined {
+  if (checkout === undefined) return undefined;
+  const program = resolve(checkout, "bin/kvorum.js");
+  if (existsSync(program) && existsSync(resolve(checkout, "dist"))) return program;
+  throw new UsageError(`--baseline: ${checkout} is not a built checkout: clone kvorum there and run npm ci`);
 }
 
 function storeOf(text: string | undefined): StoreName | undefined {
@@ -87,6 +108,8 @@ interface Values {
   readonly from?: string;
   readonly ours?: string;
   readonly against?: string;
+  readonly baseline?: string;
+  readonly publish?: boolean;
   readonly bare?: string;
   readonly help?: boolean;
 }
@@ -103,6 +126,8 @@ function parse(args: readonly string[]): Values {
         from: { type: "string" },
         ours: { type: "string" },
         against: { type: "string" },
+        baseline: { type: "string" },
+        publish: { type: "boolean" },
         bare: { type: "string" },
         help: { type: "boolean", short: "h" },
       },

@@ -88,6 +88,8 @@ export interface Results {
   readonly isQuick: boolean;
   /** The name of the measured server, if it is not kvorum. */
   readonly subject?: string | undefined;
+  /** Whether an option replaced kvorum or its peer. */
+  readonly hasCustomServers?: boolean;
   /** ISO 8601. */
   readonly startedAt: string;
   readonly rows: readonly RowResult[];

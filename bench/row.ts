@@ -22,6 +22,8 @@ export interface Row {
   readonly isCluster?: boolean;
   /** Whether the row can measure bare Node.js servers instead of kvorum. */
   readonly supportsBare?: boolean;
+  /** Whether --baseline can replace the peer. Defaults to true for a single node, and false for a cluster. */
+  readonly supportsBaseline?: boolean;
   run(bench: Bench): Promise<Findings>;
 }
 
@@ -42,6 +44,8 @@ export interface Bench {
   readonly canStore: boolean;
   /** Set if bare Node.js servers with this store are measured instead of kvorum. */
   readonly bare: StoreName | undefined;
+  /** The executable of the checkout that replaces the peer, if any. */
+  readonly baseline: string | undefined;
   readonly startKvorum: Start;
   readonly startPeer: Start;
   /** Creates a folder on disk that is removed when the row ends. */

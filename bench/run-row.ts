@@ -17,8 +17,9 @@ export interface RunOptions {
   readonly pairs: number | undefined;
   readonly ours: readonly string[] | undefined;
   readonly against: readonly string[] | undefined;
+  readonly baseline: string | undefined;
   readonly bare: StoreName | undefined;
-  /** The peer of a single node, unless `against` is set. */
+  /** The peer of a single node, unless `against` or `baseline` is set. */
   readonly product: Product;
   readonly note: (text: string) => void;
 }
@@ -33,7 +34,8 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
   const startedAt = performance.now();
   const disturbance = watchDisturbance();
   const findings = await row.run(benchOf(row, options, commands, folders));
-  const { against, product } = options;
+  const { baseline, product } = options;
+  const against = baseline === undefined ? options.against : [baseline];
   return {
     name: product === "Redis" ? row.name : `${row.name}-valkey`,
     work: row.work,
@@ -46,8 +48,10 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
 }
 
 function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: DataFolders): Bench {
-  const { isQuick, ours, against, bare, product, note } = options;
+  const { isQuick, ours, against, baseline, bare, product, note } = options;
   const startOwn = bare === undefined ? startKvorum : () => startBare(bare);
+  const startOther: Start = (storage) =>
+    baseline === undefined ? startRedis(storage, programOf(product)) : startKvorum(storage, baseline);
   const say = (text: string): void => note(`${row.name}: ${text}`);
   const noted = (start: Start): Start => {
     return async (storage) => {
@@ -60,15 +64,12 @@ function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: 
   return {
     isQuick,
     pairs: pairsOfRow,
-    peerName: against === undefined ? product : "the peer",
+    peerName: (against ?? baseline) === undefined ? product : "the peer",
     canStore: [ours, against].every((command) => command === undefined || saysData(command)),
     bare,
+    baseline,
     startKvorum: noted(ours === undefined ? startOwn : startOf("--ours", ours, folders)),
-    startPeer: noted(
-      against === undefined
-        ? (storage) => startRedis(storage, programOf(product))
-        : startOf("--against", against, folders),
-    ),
+    startPeer: noted(against === undefined ? startOther : startOf("--against", against, folders)),
     dataFolder: () => folders.make(),
     inPairs: (what, runOurs, runPeer, count = pairsOfRow) => {
       const announced = <T>(run: PairRun<T>, side: string): PairRun<T> => {

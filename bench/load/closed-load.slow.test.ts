@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requireProgram } from "../../test/support/programs.ts";
 import { DataFolders } from "../data-folders.ts";
+import { ask } from "../peers/ask.ts";
 import { Cluster } from "../peers/cluster.ts";
 import { etcdCall, etcdVoters } from "../peers/etcd-cluster.ts";
 import { kvorumForEtcd, kvorumVoters } from "../peers/kvorum-cluster.ts";
@@ -47,6 +48,20 @@ test("so does kvorum, for reads from all its members", async () => {
   assert.ok(opsPerSecond > 0);
   const beyond = closedLoad(target, { ...load, command: "get", keys: 1_000_000 });
   await assert.rejects(beyond, /GET was answered with \$-1/);
+
+  // In sequence, the mix writes every tenth key, which removes its TTL.
+  const { port } = await cluster.leader();
+  for (const index of [8, 9, 10, 19]) await ask(port, "EXPIRE", keyOf(index), "1000");
+  const mix = await closedLoad(target, {
+    ...load,
+    command: "get",
+    keys: 300,
+    writeEvery: 10,
+    inSequence: true,
+  });
+  assert.ok(mix.writeP50Ms! > 0);
+  const hadTtl = await Promise.all([8, 9, 10, 19].map((index) => ask(port, "PERSIST", keyOf(index))));
+  assert.deepEqual(hadTtl, [1, 0, 1, 0]);
 });
 
 test("each watch tells each change", async () => {

@@ -14,6 +14,8 @@ export interface ClosedLoad {
   readonly requests: number;
   /** Whether to use each key once, in sequence, instead of random keys. */
   readonly inSequence?: boolean;
+  /** Replaces one in this many GETs with a SET. Only for the Redis protocol. */
+  readonly writeEvery?: number;
 }
 
 /** The servers of a load. Connections are distributed over the ports round-robin. */
@@ -25,7 +27,7 @@ export interface ClosedTarget {
 const program = join(import.meta.dirname, "programs/closed-load.js");
 
 /**
- * Runs a closed-loop load once. It is the equivalent of `redisBenchmark` for etcd and for reads from several
+ * Runs a closed-loop load once. It is the equivalent of `redisBenchmark` for etcd, for mixes and for reads from several
  * members.
  */
 export function closedLoad({ ports, pids }: ClosedTarget, load: ClosedLoad): Promise<Measured> {
@@ -34,10 +36,11 @@ export function closedLoad({ ports, pids }: ClosedTarget, load: ClosedLoad): Pro
 }
 
 export function closedLoadCommand(ports: string, load: ClosedLoad): string[] {
-  const { protocol, command, connections, keys, requests, inSequence = false } = load;
+  const { protocol, command, connections, keys, requests, writeEvery, inSequence = false } = load;
   return [
     ...[process.execPath, program, "--protocol", protocol, "--ports", ports, "--command", command],
     ...["--connections", String(connections), "--keys", String(keys), "--requests", String(requests)],
+    ...(writeEvery === undefined ? [] : ["--write-every", String(writeEvery)]),
     ...(inSequence ? ["--in-sequence"] : []),
   ];
 }

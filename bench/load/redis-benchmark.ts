@@ -33,6 +33,8 @@ export interface LatencyMs {
 export interface Measured {
   readonly opsPerSecond: number;
   readonly latencyMs: LatencyMs;
+  /** The median latency of the writes in a mix of reads and writes. */
+  readonly writeP50Ms?: number;
   /** CPU time of the server per operation, including all its threads and child processes. */
   readonly cpuMicrosPerOp: number;
   /** CPU utilization of the server and of the generator. A value near 1 identifies the bottleneck. */

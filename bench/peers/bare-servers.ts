@@ -5,17 +5,10 @@ import { kvorumVoters } from "./kvorum-cluster.ts";
 import { type Server, startServer } from "./server.ts";
 
 const program = join(import.meta.dirname, "bare/main.js");
-const tlsProgram = join(import.meta.dirname, "bare/main-tls.js");
 
 /** Starts one bare server in memory. */
 export function startBare(store: StoreName): Promise<Server> {
   return startServer("bare Node.js", [process.execPath, program, store, "PORT"], undefined);
-}
-
-/** Starts one bare server in memory that also accepts TLS on `tlsPort`, with the certificate in `folder`. */
-export function startBareWithTls(store: StoreName, tlsPort: number, folder: string): Promise<Server> {
-  const command = [process.execPath, tlsProgram, store, "PORT", String(tlsPort), folder];
-  return startServer("bare Node.js", command, undefined);
 }
 
 /** Three bare servers. The first one leads. */

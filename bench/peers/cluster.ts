@@ -68,6 +68,10 @@ export class Cluster implements AsyncDisposable {
     return [...this.#programs.values()].map(({ pid }) => pid);
   }
 
+  pidOf(spec: MemberSpec): number {
+    return this.#programs.get(spec)!.pid;
+  }
+
   start(spec: MemberSpec): void {
     this.#programs.set(spec, new Program(sharedCores, this.#kind.command(spec, this.specs)));
   }

@@ -46,6 +46,20 @@ export const kvorumLearners: ClusterKind = {
   ],
 };
 
+/** Returns `kind` with more command-line options for each member. */
+export function withOptions(kind: ClusterKind, options: readonly string[]): ClusterKind {
+  return { ...kind, command: (spec, specs) => [...kind.command(spec, specs), ...options] };
+}
+
+/** Returns `kind` with the executable of another checkout. */
+export function withProgram(kind: ClusterKind, program: string): ClusterKind {
+  return {
+    ...kind,
+    command: (spec, specs) =>
+      kind.command(spec, specs).map((word) => (word === kvorumProgram ? program : word)),
+  };
+}
+
 function kvorumMember({ id, port, peerPort, folder }: MemberSpec, fsync: "always" | "interval"): string[] {
   return [
     ...[process.execPath, kvorumProgram, "start", "--id", id, "--data", folder, "--fsync", fsync],

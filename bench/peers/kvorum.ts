@@ -5,11 +5,11 @@ import type { Storage } from "./storage.ts";
 /** The path of this checkout's executable. */
 export const kvorumProgram: string = join(import.meta.dirname, "../../../bin/kvorum.js");
 
-/** Starts one node from this checkout, in memory if no storage is given. */
-export function startKvorum(storage?: Storage): Promise<Server> {
+/** Starts one node from `program`, in memory if no storage is given. */
+export function startKvorum(storage?: Storage, program: string = kvorumProgram): Promise<Server> {
   const command = [
     process.execPath,
-    kvorumProgram,
+    program,
     "start",
     ...(storage === undefined ? ["--memory"] : storing(storage)),
     "--loglevel",

@@ -19,14 +19,20 @@ export const durableRedis: ClusterKind = {
   command: (spec, specs) => redisServer(spec, specs, "always"),
 };
 
+/** Redis without persistence, on the same cores that a cluster gets. */
+export const inMemoryRedis: ClusterKind = {
+  ...redisReplicas,
+  command: (spec, specs) => redisServer(spec, specs, undefined),
+};
+
 function redisServer(
   { port, folder }: MemberSpec,
   [first]: readonly MemberSpec[],
-  appendfsync: "always" | "everysec",
+  appendfsync: "always" | "everysec" | undefined,
 ): string[] {
   return [
     ...[programOf("Redis"), "--bind", "127.0.0.1", "--port", String(port), "--save", "", "--dir", folder],
-    ...["--appendonly", "yes", "--appendfsync", appendfsync],
+    ...(appendfsync === undefined ? [] : ["--appendonly", "yes", "--appendfsync", appendfsync]),
     ...(port === first!.port ? [] : ["--replicaof", "127.0.0.1", String(first!.port)]),
   ];
 }

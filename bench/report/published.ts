@@ -1,25 +1,7 @@
-import { type Comparison, comparisonsOf } from "../comparison.ts";
-import type { Results } from "../results.ts";
-
 type Selection = readonly [row: string, metric: string, label: string, peerName: string];
 
-/** One table of the manual's benchmark page. */
-export interface Section {
-  readonly title: string;
-  readonly lines: readonly PublishedLine[];
-}
-
-export interface PublishedLine {
-  readonly label: string;
-  readonly peerName: string;
-  readonly comparison: Comparison;
-  /** The CPU time and the p99 latency that belong to a throughput. */
-  readonly cpu: Comparison | undefined;
-  readonly p99: Comparison | undefined;
-}
-
 /** The metrics that the manual shows, by table. */
-const selections: Readonly<Record<string, readonly Selection[]>> = {
+export const selections: Readonly<Record<string, readonly Selection[]>> = {
   "One node": [
     ["memory-p1", "SET throughput", "SET", "Redis"],
     ["memory-p1", "GET throughput", "GET", "Redis"],
@@ -33,11 +15,29 @@ const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["publish", "to 1 throughput", "PUBLISH to one subscriber", "Redis"],
     ["rate-limiter", "P1 throughput", "Rate limiter script", "Redis"],
     ["durable", "c50 P1 throughput", "Durable SET", "durable Redis"],
-    ["encrypted", "SET, pipelines of 1 throughput", "SET with TLS and ACLs", "plain kvorum"],
+    ["encrypted", "SET, pipelines of 1 throughput", "SET with TLS and ACLs", "Redis"],
     ["history", "same database throughput", "SET with a history, pipelined", "plain kvorum"],
   ],
   "Three durable nodes": [
-    ["same-guarantee", "c50 throughput", "SET", "replicated Redis"],
+    ["reads", "default GET, leader, c50 throughput", "GET at the leader", "Redis"],
+    ["reads", "default GET, follower, c50 throughput", "GET at a follower", "Redis"],
+    ["reads", "default GET, follower, c1 throughput", "GET at a follower, one client", "Redis"],
+    ["reads", "leased GET, leader, c50 throughput", "Leased GET at the leader", "Redis"],
+    ["reads", "leased GET, follower, c50 throughput", "Leased GET at a follower", "Redis"],
+    ["reads", "leased GET, follower, c1 throughput", "Leased GET at a follower, one client", "Redis"],
+    ["mixed", "default mix, all members, c50 throughput", "GET with 10 % SET", "Redis"],
+    ["mixed", "leased mix, all members, c50 throughput", "Leased GET with 10 % SET", "Redis"],
+    ["reads-1ms", "default GET, follower, c50 throughput", "GET at a follower, 1 ms network", "Redis"],
+    ["reads-1ms", "leased GET, follower, c50 throughput", "Leased GET at a follower, 1 ms network", "Redis"],
+    ["mixed-1ms", "default mix, all members, c50 throughput", "GET with 10 % SET, 1 ms network", "Redis"],
+    [
+      "mixed-1ms",
+      "leased mix, all members, c50 throughput",
+      "Leased GET with 10 % SET, 1 ms network",
+      "Redis",
+    ],
+    ["same-guarantee", "warm c50 throughput", "SET", "replicated Redis"],
+    ["same-guarantee", "cold c50 throughput", "SET, just after startup", "replicated Redis"],
     ["quorum-p16", "c50 P16 throughput", "SET, pipelined", "durable Redis"],
     ["jobs", "jobs throughput", "BullMQ jobs", "durable Redis"],
     ["quorum", "c50 throughput", "SET", "etcd"],
@@ -47,7 +47,12 @@ const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["kubernetes", "create throughput", "Creating Kubernetes ConfigMaps", "etcd"],
   ],
   "Latency and failover": [
-    ["same-guarantee", "c1 p50", "Replicated SET, one client, median", "replicated Redis"],
+    ["same-guarantee", "warm c1 p50", "Replicated SET, one client, median", "replicated Redis"],
+    ["same-guarantee", "cold c1 p50", "The same, just after startup", "replicated Redis"],
+    ["reads-1ms", "round trip", "Measured round trip of the 1 ms network, median", ""],
+    ["reads-1ms", "default GET, follower, c1 p50", "GET at a follower, 1 ms network, median", "Redis"],
+    ["reads-1ms", "leased GET, follower, c1 p50", "Leased GET at a follower, 1 ms network, median", "Redis"],
+    ["reads-1ms", "default SET, follower, c1 p50", "SET at a follower, 1 ms network, median", "Redis"],
     ["pause", "p99.9 saving", "Request during a snapshot, p99.9", "Redis"],
     ["etcd-watch", "to 100 p50", "Delivery to 100 watches, median", "etcd"],
     ["failover-kill", "p50", "Pause after the leader is killed, median", "etcd"],
@@ -60,23 +65,3 @@ const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["idle", "CPU", "CPU use of an idle member", "etcd"],
   ],
 };
-
-/** Returns the selected metrics that `results` contains. */
-export function sectionsOf({ rows }: Results): Section[] {
-  const all = comparisonsOf(rows);
-  return Object.entries(selections)
-    .map(([title, selected]) => ({ title, lines: selected.flatMap((each) => lineOf(each, all) ?? []) }))
-    .filter(({ lines }) => lines.length > 0);
-}
-
-function lineOf(
-  [row, metric, label, peerName]: Selection,
-  all: readonly Comparison[],
-): PublishedLine | undefined {
-  const find = (name: string): Comparison | undefined =>
-    all.find((each) => each.row === row && each.figure.name === name);
-  const related = (name: string): Comparison | undefined =>
-    metric.endsWith("throughput") ? find(metric.replace("throughput", name)) : undefined;
-  const comparison = find(metric);
-  return comparison && { label, peerName, comparison, cpu: related("CPU"), p99: related("p99") };
-}

@@ -1,20 +1,21 @@
-import type { Results } from "../results.ts";
 import { type Html, html } from "./html.ts";
-import { type PublishedLine, sectionsOf } from "./published.ts";
 
 const width = 820;
 const lineHeight = 20;
 const top = 72;
 /** The horizontal positions of the line labels and of the plot. */
 const [labelEnd, plotStart, plotEnd] = [400, 420, 790];
-const ticks = [0.25, 0.5, 1, 2, 4, 8];
+const ticks = [0.0625, 0.125, 0.25, 0.5, 1, 2, 4, 8];
+/** Captures the label, the peer, and the median, minimum and maximum ratio of a table line. */
+const throughputLine = /^\| (.+) \(`.+ op\/s \| (.+): .+ \| ([\d.]+)x \(([\d.]+)–([\d.]+)\)/gm;
 
-/** Draws the main throughput ratios as an SVG image: bars that start at 1, on a logarithmic scale. */
-export function ratioChart(results: Results): string {
-  const lines = sectionsOf(results).flatMap(({ title, lines }) =>
-    lines
-      .filter(({ comparison }) => comparison.ratio !== undefined && comparison.figure.unit === "op/s")
-      .map((line, i) => ({ line, title: i === 0 ? title : undefined })),
+/** Draws the throughput ratios in the manual's tables as an SVG image: bars that start at 1, on a logarithmic scale. */
+export function ratioChart(manual: string): string {
+  const lines = manual.split(/^### /m).flatMap((section) =>
+    [...section.matchAll(throughputLine)].map((line, i) => ({
+      line,
+      title: i === 0 ? section.split("\n")[0] : undefined,
+    })),
   );
   const bottom = top + lines.length * lineHeight;
   const grid = ticks.map(
@@ -33,8 +34,12 @@ ${grid}${lines.map(({ line, title }, i) => bar(line, title, top + (i + 0.5) * li
 `.text;
 }
 
-function bar({ label, peerName, comparison }: PublishedLine, title: string | undefined, y: number): Html {
-  const { median, min, max } = comparison.ratio!;
+function bar(
+  [, label = "", peerName = "", ...ratios]: readonly string[],
+  title: string | undefined,
+  y: number,
+): Html {
+  const [median, min, max] = ratios.map(Number) as [number, number, number];
   return html`${title === undefined ? [] : html`<text x="12" y="${y + 4}" font-weight="600">${title}</text>`}
 <text x="${labelEnd}" y="${y + 4}" text-anchor="end">${label} <tspan fill="#57606a">vs. ${peerName}</tspan></text>
 <rect x="${Math.min(x(1), x(median))}" y="${y - 6}" width="${Math.abs(x(median) - x(1))}" height="12" fill="${median < 1 ? "#e8a15c" : "#5aa9e6"}"/>

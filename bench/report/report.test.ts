@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Results, RowResult } from "../results.ts";
-import { markdownTable } from "./markdown.ts";
+import { metricLines, updateTables } from "./markdown.ts";
 import { page } from "./page.ts";
+import { publish } from "./publish.ts";
 import { ratioChart } from "./ratio-chart.ts";
 import { table, warnings } from "./terminal.ts";
 
@@ -66,19 +67,39 @@ test("the table has a line for each figure, with its ratio and which direction i
   assert.match(line("delay"), / 3\.50 ms .* lower/);
 });
 
-test("the manual's table shows the selected metrics, and marks disturbed rows", () => {
+const manualLines = [
+  "### One node",
+  "| Workload | kvorum | Peer | Ratio (min–max) | CPU | p99 |",
+  "| --- | --- | --- | --- | --- | --- |",
+  "| SET (`memory-p1`) | 1 op/s | Redis: 2 op/s | 0.50x (0.40–0.60) | | |",
+  "| SET, pipelined (`memory-p16`) | 3 op/s | Redis: 3 op/s | 1.00x (0.90–1.10) | | |",
+  "| SET, pipelined (`memory-p16`) | 4 op/s | Valkey: 2 op/s | 2.00x (1.90–2.10) | | |",
+  "",
+  "A remark.",
+];
+const manual = manualLines.join("\n");
+
+test("quick runs and runs with other servers cannot be published", () => {
+  for (const flags of [{ isQuick: true }, { hasCustomServers: true }])
+    assert.throws(() => publish({ ...results, rows: [], ...flags }), /measure again/);
+});
+
+test("publishing replaces only the measured lines, and marks disturbed rows", () => {
   const disturbance = { othersCores: 0.4, stolenCores: 0 };
   const cpu = { name: "SET CPU", unit: "µs/op", better: "lower", ours: [3, 3], peer: [2, 2] } as const;
-  const text = markdownTable({ ...results, rows: [{ ...row, disturbance, figures: [...row.figures, cpu] }] });
-  assert.match(text, /Node\.js 20\.20\.2, Redis 7\.0\.15/);
-  assert.deepEqual(text.trimEnd().split("\n").slice(-2), [
-    "| --- | --- | --- | --- | --- | --- |",
-    "| SET (`memory-p1`, disturbed) | 90.5 k op/s | Redis: 100 k op/s | 0.91x (0.90–0.91) | 1.50 | |",
+  const measured = { ...results, rows: [{ ...row, disturbance, figures: [...row.figures, cpu] }] };
+  const line =
+    "| SET (`memory-p1`, disturbed) | 90.5 k op/s | Redis: 100 k op/s | 0.91x (0.90–0.91) | 1.50 | |";
+  assert.equal(updateTables(manual, measured), manual.replace(manualLines[3]!, line));
+  assert.deepEqual(metricLines(measured).split("\n").slice(1, -1), [
+    "| SET | 90.5 k op/s | 100 k op/s | 0.91x (0.90–0.91) | 1.50 | |",
+    "| SET p50 | 0.200 ms | 0.300 ms | 0.67x (0.67–0.67) | | |",
+    "| delay | 3.50 ms | | | | |",
   ]);
 });
 
 test("the manual's chart draws a ratio below 1 to the left of the peer", () => {
-  const svg = ratioChart(results);
+  const svg = ratioChart(manual);
   const peerX = Number(/<text x="(\d+)"[^>]*>1×/.exec(svg)?.[1]);
   const [, x, width] = /<rect x="(\d+)" y="\d+" width="(\d+)"/.exec(svg)!.map(Number);
   assert.ok(width! > 0);

@@ -26,6 +26,7 @@ export const client: Row = {
   work: `SET and GET of ${valueBytes} B by 1 and 100 callers in one Node.js process; one node in memory on one core, then three durable nodes that share both cores with the client`,
   peer: "ioredis on kvorum and on Redis; node-redis; a new connection for each request",
   writesData: true,
+  supportsBaseline: false,
   run: measure,
 };
 

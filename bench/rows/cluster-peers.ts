@@ -3,7 +3,7 @@ import type { Target } from "../load/redis-benchmark.ts";
 import { bareMembers } from "../peers/bare-servers.ts";
 import { Cluster, type ClusterKind } from "../peers/cluster.ts";
 import { etcdVoters } from "../peers/etcd-cluster.ts";
-import { kvorumForEtcd, kvorumLearners, kvorumVoters } from "../peers/kvorum-cluster.ts";
+import { kvorumForEtcd, kvorumLearners, kvorumVoters, withProgram } from "../peers/kvorum-cluster.ts";
 import { redisReplicas } from "../peers/redis-replicas.ts";
 import { isInstalled } from "../programs.ts";
 import type { Bench } from "../row.ts";
@@ -13,21 +13,29 @@ const members = 3;
 
 /** Starts three voters from this checkout. */
 export async function startVoters(bench: Bench): Promise<Cluster> {
-  return noted(bench, await Cluster.start(unlessBare(bench, kvorumVoters), members, bench.dataFolder));
+  return startCluster(bench, unlessBare(bench, kvorumVoters));
 }
 
 /** Starts three kvorum voters that also serve etcd clients. */
 export async function startVotersForEtcd(bench: Bench): Promise<Cluster> {
-  return noted(bench, await Cluster.start(unlessBare(bench, kvorumForEtcd), members, bench.dataFolder));
+  return startCluster(bench, unlessBare(bench, kvorumForEtcd));
 }
 
 /** Starts one voter and two learners from this checkout, the counterpart of Redis with two replicas. */
 export async function startLearners(bench: Bench): Promise<Cluster> {
-  return noted(bench, await Cluster.start(kvorumLearners, members, bench.dataFolder));
+  return startCluster(bench, kvorumLearners);
+}
+
+/** Starts three members from the checkout that --baseline names. Returns undefined without that option. */
+export async function startBaseline(
+  bench: Bench,
+  kind: ClusterKind = kvorumVoters,
+): Promise<Cluster | undefined> {
+  return bench.baseline === undefined ? undefined : startCluster(bench, withProgram(kind, bench.baseline));
 }
 
 export async function startReplicas(bench: Bench): Promise<Cluster> {
-  return noted(bench, await Cluster.start(redisReplicas, members, bench.dataFolder));
+  return startCluster(bench, redisReplicas);
 }
 
 /**
@@ -39,7 +47,7 @@ export async function startEtcd(bench: Bench): Promise<Cluster | undefined> {
     bench.note(etcdMissing);
     return undefined;
   }
-  return noted(bench, await Cluster.start(etcdVoters, members, bench.dataFolder));
+  return startCluster(bench, etcdVoters);
 }
 
 const etcdMissing = "etcd is not installed (Debian: apt-get install etcd-server): kvorum was measured alone.";
@@ -63,7 +71,13 @@ function unlessBare({ bare }: Bench, kind: ClusterKind): ClusterKind {
   return bare === undefined ? kind : bareMembers(bare);
 }
 
-function noted(bench: Bench, cluster: Cluster): Cluster {
+/** Starts a cluster and records its commands for the report. */
+export async function startCluster(
+  bench: Bench,
+  kind: ClusterKind,
+  size: number = members,
+): Promise<Cluster> {
+  const cluster = await Cluster.start(kind, size, bench.dataFolder);
   for (const command of cluster.commands) bench.started(command);
   return cluster;
 }

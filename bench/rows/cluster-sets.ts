@@ -30,5 +30,5 @@ export async function measureSets(
     await on(peer)();
     cases.push({ label, runs: await bench.inPairs(label, on(ours), on(peer)) });
   }
-  return findingsOf(cases, [sharedCoresRemark(cases, "Redis")]);
+  return findingsOf(cases, [sharedCoresRemark(cases, bench.peerName)]);
 }

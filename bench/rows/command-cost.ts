@@ -11,6 +11,7 @@ export const commandCost: Row = {
   name: "command-cost",
   work: `Transactions of every command family on ${dataSize.toLocaleString("en")} keys or elements, and Lua scripts, executed by the engine in this process: counted time relative to real time`,
   peer: "none",
+  supportsBaseline: false,
   run: measure,
 };
 

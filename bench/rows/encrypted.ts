@@ -1,12 +1,11 @@
-import { join } from "node:path";
 import { fill } from "../load/fill.ts";
 import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { run } from "../load/run.ts";
 import { valueBytes } from "../load/set-batch.ts";
 import { ask } from "../peers/ask.ts";
-import { startBareWithTls } from "../peers/bare-servers.ts";
 import { kvorumProgram } from "../peers/kvorum.ts";
 import { lastingPort } from "../peers/program.ts";
+import { programOf } from "../peers/releases.ts";
 import { startServer } from "../peers/server.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
@@ -23,47 +22,62 @@ interface Batches {
 }
 
 const batches: readonly Batches[] = [
-  { pipeline: 1, requests: 50_000 },
-  { pipeline: 16, requests: 400_000 },
+  { pipeline: 1, requests: 100_000 },
+  { pipeline: 16, requests: 1_000_000 },
 ];
 
 export const encrypted: Row = {
   name: "encrypted",
   work: `SET and GET of ${valueBytes} B over 100 k random keys, ${connections} connections, over TLS and as a user with permissions for some keys; one node in memory on one core`,
-  peer: "the same node, without TLS or authentication",
-  supportsBare: true,
+  peer: "Redis without persistence, with the same certificate and user",
   run: measure,
 };
 
 async function measure(bench: Bench): Promise<Findings> {
   const folder = bench.dataFolder();
   await run([process.execPath, kvorumProgram, "cert", folder]);
-  const files = ["--tls-cert-file", join(folder, "node.crt"), "--tls-key-file", join(folder, "node.key")];
-  const command = [process.execPath, kvorumProgram, "start", "--memory", "--loglevel", "error", ...files];
-  const bareTlsPort = await lastingPort();
-  await using server = await (bench.bare === undefined
-    ? startServer("kvorum", [...command, "--listen", "127.0.0.1:PORT"], undefined)
-    : startBareWithTls(bench.bare, bareTlsPort, folder));
-  const withTls = bench.bare === undefined ? server : { pids: server.pids, port: bareTlsPort };
-  await ask(server.port, "ACL", "SETUSER", user, "on", `>${password}`, "~key:*", "~memtier*", "+@all");
-  await fill(server, { from: 0, to: keys });
+  const files = ["--tls-cert-file", "DATA/node.crt", "--tls-key-file", "DATA/node.key"];
+  const kvorum = (program: string): string[] => [
+    ...[process.execPath, program, "start", "--memory", "--loglevel", "error"],
+    ...["--listen", "127.0.0.1:PORT", ...files],
+  ];
+  // Redis needs a second port for TLS.
+  const tlsPort = await lastingPort();
+  const redis = [
+    ...[programOf("Redis"), "--bind", "127.0.0.1", "--port", "PORT", "--save", ""],
+    ...["--tls-port", String(tlsPort), "--tls-auth-clients", "no", ...files],
+  ];
+  const { baseline } = bench;
+  await using ours = await startServer("kvorum", kvorum(kvorumProgram), folder);
+  await using peer = await startServer(
+    bench.peerName,
+    baseline === undefined ? redis : kvorum(baseline),
+    folder,
+  );
+  const peerWithTls = baseline === undefined ? { pids: peer.pids, port: tlsPort } : peer;
+  for (const server of [ours, peer]) {
+    bench.started(server.command);
+    await ask(server.port, "ACL", "SETUSER", user, "on", `>${password}`, "~key:*", "~memtier*", "+@all");
+    await fill(server, { from: 0, to: keys });
+  }
   const cases: Case[] = [];
   for (const { pipeline, requests } of batches) {
-    for (const word of ["set", "get"] as const) {
-      const plain: Load = {
-        ...{ command: word, connections, pipeline, keys, valueBytes },
-        requests: bench.isQuick ? requests / 4 : requests,
+    for (const command of ["set", "get"] as const) {
+      const load: Load = {
+        ...{ command, connections, pipeline, keys, valueBytes },
+        requests: bench.isQuick ? requests / 10 : requests,
+        login: ["--tls", "--insecure", "--user", user, "-a", password],
       };
-      const secured = { ...plain, login: ["--tls", "--insecure", "--user", user, "-a", password] };
-      const label = `${word.toUpperCase()}, pipelines of ${pipeline}`;
-      bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", secured))));
+      const label = `${command.toUpperCase()}, pipelines of ${pipeline}`;
+      bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
+      for (const server of [ours, peerWithTls]) await redisBenchmark(server, load);
       const runs = await bench.inPairs(
         label,
-        () => redisBenchmark(withTls, secured),
-        () => redisBenchmark(server, plain),
+        () => redisBenchmark(ours, load),
+        () => redisBenchmark(peerWithTls, load),
       );
       cases.push({ label, runs });
     }
   }
-  return findingsOf(cases, [busyRemark(cases, "the node without TLS")]);
+  return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
 }

@@ -1,10 +1,11 @@
 import { closedLoad } from "../load/closed-load.ts";
 import { type WatchLoad, watchLoad, watchLoadCommand } from "../load/watch-load.ts";
 import type { Cluster } from "../peers/cluster.ts";
+import { kvorumForEtcd } from "../peers/kvorum-cluster.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
-import { missingRemarks, startEtcd, startVotersForEtcd } from "./cluster-peers.ts";
+import { missingRemarks, startBaseline, startEtcd, startVotersForEtcd } from "./cluster-peers.ts";
 import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
 /** The number of watchers and of changes per run. A run takes a few seconds. */
@@ -25,28 +26,37 @@ export const etcdWatch: Row = {
   peer: "etcd, three nodes; then by the npm package etcd3",
   writesData: true,
   isCluster: true,
+  supportsBaseline: true,
   run: measure,
 };
 
 async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVotersForEtcd(bench);
-  await using peer = await startEtcd(bench);
-  const etcdPorts = ours.specs.map(({ etcdPort }) => etcdPort);
+  await using peer = (await startBaseline(bench, kvorumForEtcd)) ?? (await startEtcd(bench));
+  const hasBaseline = bench.baseline !== undefined;
   const requests = Math.ceil(warmUp.requests / (bench.isQuick ? quickDivisor : 1));
-  await closedLoad({ pids: ours.pids, ports: etcdPorts }, { ...warmUp, requests });
+  for (const { pids, specs } of hasBaseline ? [ours, peer!] : [ours])
+    await closedLoad({ pids, ports: specs.map(({ etcdPort }) => etcdPort) }, { ...warmUp, requests });
   const cases: Case[] = [];
   for (const level of levels) {
     const load = { ...level, changes: Math.ceil(level.changes / (bench.isQuick ? quickDivisor : 1)) };
     bench.started(shown(pinned(sharedCores, watchLoadCommand("PORT,PORT,PORT", load))));
     const isByClient = load.client !== undefined;
-    const runOurs = runner(ours, isByClient ? "port" : "etcdPort", load);
-    const runPeer = peer && runner(peer, "port", isByClient ? { ...load, client: "etcd3" } : load);
+    const port = isByClient ? "port" : "etcdPort";
+    const runOurs = runner(ours, port, load);
+    const runPeer = hasBaseline
+      ? runner(peer!, port, load)
+      : peer && runner(peer, "port", isByClient ? { ...load, client: "etcd3" } : load);
     await runOurs();
+    if (hasBaseline) await runPeer!();
     const label = `${isByClient ? "KvClient " : ""}to ${load.watchers}`;
     const runs = await bench.inPairs(label, runOurs, runPeer);
     cases.push({ label, runs });
   }
-  return findingsOf(cases, [sharedCoresRemark(cases, "etcd"), ...missingRemarks(peer)]);
+  return findingsOf(cases, [
+    sharedCoresRemark(cases, hasBaseline ? bench.peerName : "etcd"),
+    ...missingRemarks(peer),
+  ]);
 }
 
 function runner(

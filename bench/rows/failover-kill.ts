@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
-import { missingRemarks, startEtcd, startVoters } from "./cluster-peers.ts";
+import { missingRemarks, startBaseline, startEtcd, startVoters } from "./cluster-peers.ts";
 import { chartsOf, type Fault, figuresOf, seenRemark, writesInWords, writesUnder } from "./writes-under.ts";
 
 const kills = { ours: 30, peer: 5 } as const;
@@ -18,6 +18,7 @@ export const failoverKill: Row = {
   peer: "etcd, three nodes, default settings",
   writesData: true,
   isCluster: true,
+  supportsBaseline: true,
   run: measure,
 };
 
@@ -26,15 +27,17 @@ async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVoters(bench);
   const seen = { ours: [await writesUnder(bench, "redis", ours, killing(ourKills))] };
   await ours[Symbol.asyncDispose]();
-  await using peer = await startEtcd(bench);
+  await using peer = (await startBaseline(bench)) ?? (await startEtcd(bench));
+  const isEtcd = bench.baseline === undefined;
+  const fault = killing(isEtcd ? peerKills : ourKills);
   const both = {
     ...seen,
-    peer: peer === undefined ? [] : [await writesUnder(bench, "etcd", peer, killing(peerKills))],
+    peer: peer === undefined ? [] : [await writesUnder(bench, isEtcd ? "etcd" : "redis", peer, fault)],
   };
   return {
     figures: figuresOf(both),
     charts: chartsOf(both),
-    remarks: [seenRemark(both, "etcd"), ...missingRemarks(peer)],
+    remarks: [seenRemark(both, isEtcd ? "etcd" : bench.peerName), ...missingRemarks(peer)],
   };
 }
 

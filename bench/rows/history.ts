@@ -20,6 +20,7 @@ export const history: Row = {
   name: "history",
   work: `SET of ${valueBytes} B over 100 k random keys of database 0, 50 connections, pipelines of 16, on a node that has served a watch, a range and a lease: in another database, and in the same one`,
   peer: "a node that has served none of them",
+  supportsBaseline: false,
   run: measure,
 };
 

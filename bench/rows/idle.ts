@@ -1,15 +1,14 @@
 import { setTimeout } from "node:timers/promises";
-import { cpuMicros } from "../measure/cpu.ts";
+import { preciseCpuMicros } from "../measure/cpu.ts";
 import { memoryOf } from "../measure/memory.ts";
 import { pick } from "../pairs.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
-import { missingRemarks, startEtcd, startVoters } from "./cluster-peers.ts";
+import { missingRemarks, startBaseline, startEtcd, startVoters } from "./cluster-peers.ts";
 
 /** The time in which Node.js compiles the periodic tasks, and releases the memory that it needed to start. */
 const settleMs = 30_000;
-/** Long enough to resolve 0.1 %, since /proc counts CPU time in units of 10 ms. */
 const sampleMs = 5_000;
 const samplesMax = 3;
 const quickDivisor = 4;
@@ -26,13 +25,14 @@ export const idle: Row = {
   peer: "etcd, three nodes",
   writesData: true,
   isCluster: true,
+  supportsBaseline: true,
   supportsBare: true,
   run: measure,
 };
 
 async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVoters(bench);
-  await using peer = await startEtcd(bench);
+  await using peer = (await startBaseline(bench)) ?? (await startEtcd(bench));
   const divisor = bench.isQuick ? quickDivisor : 1;
   await setTimeout(settleMs / divisor);
   const on = (cluster: Cluster) => () => usageOf(cluster, sampleMs / divisor);
@@ -54,9 +54,9 @@ async function measure(bench: Bench): Promise<Findings> {
 
 async function usageOf({ pids }: Cluster, ms: number): Promise<Usage> {
   const startMs = performance.now();
-  const startMicros = cpuMicros(pids);
+  const startMicros = preciseCpuMicros(pids);
   await setTimeout(ms);
-  const cores = (cpuMicros(pids) - startMicros) / 1_000 / (performance.now() - startMs);
+  const cores = (preciseCpuMicros(pids) - startMicros) / 1_000 / (performance.now() - startMs);
   const residentBytes = pids.reduce((sum, pid) => sum + memoryOf(pid).residentBytes, 0);
   return { cpuPercent: (100 * cores) / pids.length, residentMiB: residentBytes / 2 ** 20 / pids.length };
 }

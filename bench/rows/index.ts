@@ -29,7 +29,8 @@ import { queues } from "./queues.ts";
 import { quorum } from "./quorum.ts";
 import { quorumP16 } from "./quorum-p16.ts";
 import { rateLimiter } from "./rate-limiter.ts";
-import { readLinearizable, readStale } from "./reads.ts";
+import { readRows } from "./reads.ts";
+import { readLinearizable, readStale } from "./reads-vs-etcd.ts";
 import { recovery } from "./recovery.ts";
 import { sameGuarantee } from "./same-guarantee.ts";
 import { shardMerge, shards } from "./shards.ts";
@@ -66,6 +67,7 @@ export const rows: readonly Row[] = [
   jobs,
   bulkQuorum,
   asynchronous,
+  ...readRows,
   readLinearizable,
   readStale,
   etcdApi,

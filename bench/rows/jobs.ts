@@ -1,10 +1,10 @@
 import { jobsOf, queueLoad } from "../load/queue-load.ts";
-import { Cluster } from "../peers/cluster.ts";
+import type { Cluster } from "../peers/cluster.ts";
 import { durableRedis } from "../peers/redis-replicas.ts";
 import { pinned, shown } from "../programs.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
-import { leaderOf, startVoters } from "./cluster-peers.ts";
+import { leaderOf, startBaseline, startCluster, startVoters } from "./cluster-peers.ts";
 import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
 /** Jobs per run. A run takes a few seconds. */
@@ -18,13 +18,13 @@ export const jobs: Row = {
   peer: "Redis with appendfsync always, one node",
   writesData: true,
   isCluster: true,
+  supportsBaseline: true,
   run: measure,
 };
 
 async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVoters(bench);
-  await using peer = await Cluster.start(durableRedis, 1, bench.dataFolder);
-  for (const command of peer.commands) bench.started(command);
+  await using peer = (await startBaseline(bench)) ?? (await startCluster(bench, durableRedis, 1));
   const load = jobsOf(bench.isQuick ? jobCount / quickDivisor : jobCount);
   bench.started(shown(pinned(load.cores, load.command("PORT"))));
   bench.note("warming up");
@@ -36,28 +36,23 @@ async function measure(bench: Bench): Promise<Findings> {
     async () => queueLoad(await leaderOf(peer), load),
   );
   // A follower confirms its blocked worker before each wakeup.
-  const atFollower = await bench.inPairs(
-    "worker at a follower",
-    async () => {
-      const leader = await leaderOf(ours);
-      return queueLoad(
-        leader,
-        jobsOf(load.elements, ours.specs.find(({ port }) => port !== leader.port)!.port),
-      );
-    },
-    async () => queueLoad(await leaderOf(peer), load),
-  );
+  const onFollower = (cluster: Cluster) => async () => {
+    const leader = await leaderOf(cluster);
+    const follower = cluster.specs.find(({ port }) => port !== leader.port);
+    return queueLoad(leader, jobsOf(load.elements, follower?.port));
+  };
+  const atFollower = await bench.inPairs("worker at a follower", onFollower(ours), onFollower(peer));
   const cases: Case[] = [
     { label: "jobs", runs },
     { label: "worker at a follower", runs: atFollower },
   ];
-  const findings = findingsOf(cases, [sharedCoresRemark(cases, "Redis")]);
+  const findings = findingsOf(cases, [sharedCoresRemark(cases, bench.peerName)]);
   const memberCpu: Figure = {
     name: "jobs CPU of one node",
     unit: "µs/op",
     better: "lower",
     ours: runs.ours.map((run) => run.cpuMicrosPerOp / ours.specs.length),
-    peer: runs.peer.map((run) => run.cpuMicrosPerOp),
+    peer: runs.peer.map((run) => run.cpuMicrosPerOp / peer.specs.length),
   };
   return { ...findings, figures: [...findings.figures, memberCpu] };
 }

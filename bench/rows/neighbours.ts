@@ -43,6 +43,7 @@ export const neighbours: Row = {
   name: "neighbours",
   work: `GET and SET by 20 connections at a fixed rate, while another client runs a script that never ends, or one that fills the memory, twice a second with a time limit of ${scriptLimitMs} ms, while ${subscribers} subscribers do not read, and during a storm of connections, giant pipelines, one byte a second, oversized requests and slow readers; one node in memory on one core`,
   peer: "the same load alone",
+  supportsBaseline: false,
   run: measure,
 };
 

@@ -1,9 +1,8 @@
 import type { Load } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
-import { Cluster } from "../peers/cluster.ts";
 import { durableRedis } from "../peers/redis-replicas.ts";
 import type { Row } from "../row.ts";
-import { leaderOf, startVoters } from "./cluster-peers.ts";
+import { leaderOf, startBaseline, startCluster, startVoters } from "./cluster-peers.ts";
 import { measureSets } from "./cluster-sets.ts";
 
 const loads: readonly Load[] = [50, 200].map((connections) => {
@@ -16,11 +15,11 @@ export const quorumP16: Row = {
   peer: "Redis with appendfsync always, one node",
   writesData: true,
   isCluster: true,
+  supportsBaseline: true,
   supportsBare: true,
   run: async (bench) => {
     await using ours = await startVoters(bench);
-    await using peer = await Cluster.start(durableRedis, 1, bench.dataFolder);
-    for (const command of peer.commands) bench.started(command);
+    await using peer = (await startBaseline(bench)) ?? (await startCluster(bench, durableRedis, 1));
     const sides = { ours: () => leaderOf(ours), peer: () => leaderOf(peer) };
     return await measureSets(bench, sides, loads);
   },

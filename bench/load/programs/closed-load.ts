@@ -7,7 +7,7 @@ import { readsOver } from "../reads-over.ts";
 import { type Protocol, writesOver } from "../write-lane.ts";
 
 /**
- * The equivalent of redis-benchmark for etcd and for reads from several members. Each connection sends its
+ * The equivalent of redis-benchmark for etcd, for mixes and for reads from several members. Each connection sends its
  * next request when the previous one has completed.
  *
  *     node dist/bench/load/programs/closed-load.js --protocol etcd --ports 2379 --command put --connections 50 --keys 100000 --requests 20000
@@ -22,6 +22,7 @@ const { values: options } = parseArgs({
     connections: { type: "string" },
     keys: { type: "string" },
     requests: { type: "string" },
+    "write-every": { type: "string", default: "Infinity" },
     "in-sequence": { type: "boolean", default: false },
   },
 });
@@ -29,10 +30,12 @@ const ports = options.ports.split(",").map(Number);
 const command = options.command as EtcdCommand;
 const keys = Number(options.keys);
 const requests = Number(options.requests);
+const writeEvery = Number(options["write-every"]);
 const isInSequence = options["in-sequence"];
 
 const readBuffer = Buffer.alloc(65_536);
 const latency = createHistogram();
+const writeLatency = createHistogram();
 let sent = 0;
 let answered = 0;
 
@@ -51,22 +54,20 @@ async function connect(port: number): Promise<() => void> {
     callback: (length) => socket.emit("data", readBuffer.subarray(0, length)),
   };
   const isGrpc = options.protocol === "etcd";
-  const socket: net.Socket = net.connect({
-    port,
-    host: "127.0.0.1",
-    noDelay: true,
-    ...(isGrpc && { onread }),
-  });
+  const socket: net.Socket = net.connect({ port, host: "127.0.0.1", noDelay: true, onread });
   await once(socket, "connect");
   let sentMs = 0;
+  let isWrite = false;
   const onAnswer = (error: string | undefined): void => {
     if (error !== undefined) throw new Error(error);
-    latency.record(Math.max(1, Math.round((performance.now() - sentMs) * 1_000)));
+    const micros = Math.max(1, Math.round((performance.now() - sentMs) * 1_000));
+    latency.record(micros);
+    if (isWrite) writeLatency.record(micros);
     if (++answered === requests) finish();
     else send();
   };
   const isStale = command === "stale-get";
-  const call = isGrpc
+  const call: (index: number, isWrite: boolean) => void = isGrpc
     ? etcdCalls(command, socket, onAnswer)
     : command === "put"
       ? writesOver(options.protocol as Protocol, socket, onAnswer)
@@ -74,9 +75,9 @@ async function connect(port: number): Promise<() => void> {
   const send = (): void => {
     if (sent === requests) return;
     const index = isInSequence ? sent % keys : Math.floor(Math.random() * keys);
-    sent++;
+    isWrite = ++sent % writeEvery === 0;
     sentMs = performance.now();
-    call(index);
+    call(index, isWrite);
   };
   return send;
 }
@@ -87,6 +88,7 @@ function finish(): void {
   const result = {
     opsPerSecond: requests / seconds,
     latencyMs: { p50: ms(50), p95: ms(95), p99: ms(99), max: latency.max / 1_000 },
+    ...(writeLatency.count > 0 && { writeP50Ms: writeLatency.percentile(50) / 1_000 }),
   };
   process.stdout.write(JSON.stringify(result), () => process.exit());
 }

@@ -1,8 +1,6 @@
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import net from "node:net";
 import { setTimeout } from "node:timers/promises";
-import tls from "node:tls";
 
 /** Consumes the complete messages in `bytes` before `end`, and returns the offset of the first other byte. */
 export type Reader = (bytes: Buffer, end: number) => number;
@@ -20,19 +18,6 @@ export function listen(port: number, readerOf: (socket: net.Socket) => Reader): 
     const read = readerOf(socket);
   });
   server.listen({ port, host, backlog: 4_096 });
-}
-
-/** Like `listen`, with TLS. `folder` has the files of `kvorum cert`. */
-export function listenTls(port: number, folder: string, readerOf: (socket: net.Socket) => Reader): void {
-  const [cert, key] = ["node.crt", "node.key"].map((name) => readFileSync(`${folder}/${name}`));
-  const secureContext = tls.createSecureContext({ cert, key });
-  const server = net.createServer({ noDelay: true }, (accepted) => {
-    const socket = new tls.TLSSocket(accepted, { isServer: true, secureContext }).on("error", () => {});
-    const { callback } = readsInto(readerOf(socket));
-    // A TLS record has 16 KiB at most, so it fits into the shared buffer.
-    socket.on("data", (bytes: Buffer) => callback(bytes.copy(received), received));
-  });
-  server.listen({ port, host });
 }
 
 /** Connects to `port` as soon as it listens. */
