@@ -131,6 +131,8 @@ export const introducedIn = {
   isolatedLimits: 9,
   /** A shard can be merged into its lower neighbor. */
   shardMerges: 9,
+  /** An idle leader may skip every second heartbeat. */
+  idleHeartbeats: 9,
   /** A forced split may begin while database 0 has a history, and discards it once the slots have moved. */
   splitDiscardsHistory: 9,
   /** Shards record when libraries change, and copy the changes that one has missed. */

@@ -7,6 +7,7 @@ import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { HealthView, ServerContext } from "../server/context.ts";
+import { IdleThrottle } from "../server/idle-throttle.ts";
 import { LocalAlarms } from "./alarms.ts";
 
 const checkMs = 200;
@@ -53,8 +54,12 @@ export class HealthMonitor implements HealthView {
   start(server: ServerContext, network: PeerNetwork | undefined): void {
     this.#local = new LocalAlarms(server, network);
     this.#network = network;
+    const throttle = new IdleThrottle(1_000 / checkMs);
+    let alarms: readonly Alarm[] = [];
     this.#timer = this.#clock.every(checkMs, () => {
-      const alarms = this.alarmsOf(this.#id);
+      const isHealthy = alarms.length === 0 && server.replica.stall === undefined;
+      if (!throttle.isDue(isHealthy ? server.activityCount : undefined)) return;
+      alarms = this.alarmsOf(this.#id);
       const { status } = server.replica;
       this.#leaderId = status?.leaderId;
       for (const { id } of status?.configuration.members ?? []) void this.#send(id, alarms);

@@ -130,6 +130,8 @@ export interface ServerContext {
   readonly clients: ReadonlyMap<number, ClientContext>;
   /** A cached monotonic time in ms, refreshed every 100 ms. */
   readonly coarseMs: number;
+  /** Changes with each applied entry and with traffic on the client ports. Undefined unless the node serves normally. */
+  readonly activityCount: number | undefined;
   /** HOST:PORT where clients reach this node. */
   readonly address: string;
   readonly host: string;

@@ -19,6 +19,8 @@ export interface ShardParts {
 export interface ShardTask {
   /** Set if `tick` can be skipped for a moment while clients wait for the slots of a split. */
   readonly canWait?: boolean;
+  /** Set while the task needs every tick even on an idle member without shards, which otherwise ticks once a second. */
+  readonly isActive?: boolean;
   /** Called every 100 ms, and soon after the replicated state of the shard has changed. */
   tick?(): void;
   close?(): void;

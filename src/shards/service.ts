@@ -1,5 +1,6 @@
 import type { Address } from "../base/address.ts";
 import type { Timer } from "../platform/clock.ts";
+import { IdleThrottle } from "../server/idle-throttle.ts";
 import { controlTasks } from "./control/tasks.ts";
 import { Directory } from "./directory.ts";
 import { MergeSource } from "./merge-source.ts";
@@ -57,7 +58,13 @@ export class ShardService {
       ...sharedTasks(parts),
       ...controlTasks(parts),
     ];
-    this.#timer = clock.every(tickMs, () => this.#tick());
+    const mayBeActive = this.#tasks.filter((task) => "isActive" in task);
+    const throttle = new IdleThrottle(1_000 / tickMs);
+    this.#timer = clock.every(tickMs, () => {
+      const isActive =
+        own.state.isActive || own.state.ownership.lastTicket > 0 || mayBeActive.some((task) => task.isActive);
+      if (throttle.isDue(isActive ? undefined : server.activityCount)) this.#tick();
+    });
     own.state.listen(() => {
       const { split } = own.state.ownership;
       if (own.state.phase === "frozen" && split!.ticket !== this.#frozenTicket) {

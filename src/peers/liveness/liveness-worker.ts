@@ -61,9 +61,10 @@ function takeSample(detector: BusyDetector): void {
   }
 }
 
-systemClock.every(limits.peerAliveMs, () => {
+// No command blocks this thread, so it needs fewer keepalives than the main thread to keep its connections.
+systemClock.every(2 * limits.peerAliveMs, () => {
   for (const { lane } of lanes.values()) {
-    // The other member sends no keepalives while it is busy. The main thread decides when it is unreachable.
+    // The other member sends no keepalives on this channel. The main thread decides when it is unreachable.
     lane.resetSilence();
     lane.tick();
   }

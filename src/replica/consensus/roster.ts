@@ -1,6 +1,7 @@
-import { engineVersionMax } from "../../engine/version.ts";
+import { engineVersionMax, rulesAt } from "../../engine/version.ts";
 import type { Peers } from "../../peers/contract.ts";
 import type { Config } from "../../raft/config.ts";
+import type { Member } from "../../raft/configuration.ts";
 import type { NodeStatus, RawNode } from "../../raft/raw-node.ts";
 import type { Status } from "../../raft/ready.ts";
 import type { NodeId } from "../../raft/types.ts";
@@ -99,6 +100,9 @@ export class Roster {
 
   /** How long this leader has not heard from a majority of the voters; 0 for up to three heartbeat intervals. */
   get quorumSilentMs(): number {
+    const toleranceMs = 3 * this.#config.heartbeatTicks * tickMs;
+    const isRecent = ({ id }: Member): boolean => id === this.#config.id || this.silentMs(id) <= toleranceMs;
+    if (this.#node.configuration.members.every(isRecent)) return 0;
     const silences = this.#node.configuration.members
       .filter(({ isVoter }) => isVoter)
       .map(({ id }) =>
@@ -106,7 +110,7 @@ export class Roster {
       )
       .sort((a, b) => a - b);
     const silentMs = silences[silences.length >> 1] ?? 0;
-    return silentMs > 3 * this.#config.heartbeatTicks * tickMs ? silentMs : 0;
+    return silentMs > toleranceMs ? silentMs : 0;
   }
 
   /** The other voters that have replied to this leader within the shortest election timeout. */
@@ -124,6 +128,13 @@ export class Roster {
   /** Whether a member has reported that it runs with `fsync interval`, so that a crash may lose its last second of writes. */
   syncsLate(id: NodeId): boolean {
     return this.#peers.syncsLate?.(id) ?? false;
+  }
+
+  /** Whether all members expect an idle leader to delay its heartbeats. Earlier releases take that for a stall. */
+  get allowsIdleHeartbeats(): boolean {
+    return this.#node.configuration.members.every(
+      ({ id }) => rulesAt(this.engineVersionOf(id)).idleHeartbeats,
+    );
   }
 
   /** The highest engine version that a member supports; undefined until it has reported one. */

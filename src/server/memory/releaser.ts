@@ -14,6 +14,7 @@ export class Releaser {
   #dueMs: number;
   /** Whether MEMORY PURGE has found deleted collections that are still being freed. */
   #isPurging = false;
+  #isDefragmenting = false;
 
   constructor(replica: Replica, clock: Clock, heap: Heap | undefined) {
     this.#replica = replica;
@@ -29,14 +30,21 @@ export class Releaser {
     if (this.#release()) this.#heap?.collect();
   }
 
+  /** Whether the next tick has work to continue. */
+  get isBusy(): boolean {
+    return this.#isPurging || this.#isDefragmenting;
+  }
+
   tick(): void {
     if (this.#replica.unavailability?.everything !== undefined) return;
     releaseScratch();
     const { eviction } = this.#replica.store;
     const nowMs = this.#clock.monotonicMs();
     // Defragmentation is paced by writes, and would take minutes without them.
-    for (let steps = 0; steps < tidyStepsMax && eviction.tidy(); steps++)
-      if (this.#clock.monotonicMs() - nowMs >= tidyMsMax) break;
+    for (let steps = 0; steps < tidyStepsMax; steps++) {
+      this.#isDefragmenting = eviction.tidy();
+      if (!this.#isDefragmenting || this.#clock.monotonicMs() - nowMs >= tidyMsMax) break;
+    }
     if (nowMs < this.#dueMs && (!this.#isPurging || eviction.hasGarbage)) return;
     this.#dueMs = nowMs + intervalMs;
     this.#isPurging = false;

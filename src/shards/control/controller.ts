@@ -102,6 +102,10 @@ export class Controller {
     requests.onLeaderAction("cancel-operation", ({ id }) => this.#cancel(Number(id)));
   }
 
+  get isActive(): boolean {
+    return this.#activeMs !== undefined;
+  }
+
   tick(): void {
     this.#machines.tick();
     if (this.#activeMs === undefined || this.#isStepping) return;
