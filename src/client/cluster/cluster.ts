@@ -35,6 +35,8 @@ const internalQueries: Consistency = { key: "questions", isStale: false, setup: 
 
 /** Receives every status report, including those from nodes that turn out to be in another shard. */
 export interface ReportSink {
+  /** Whether a node has offered topology pushes, so that the others probably accept KVORUM STATUS NOTIFY. */
+  hasPushes: boolean;
   reported(report: Report, from: string, receiver: ClientCluster): void;
   /** Called after a refresh that has found no reachable leader. */
   leaderless(): void;
@@ -208,7 +210,23 @@ export class ClientCluster {
     if (!isFirst || this.leader !== undefined) return;
     // A refresh that is already running has not asked these addresses.
     this.#refreshedMs = Math.max(0, this.#refreshedMs);
-    this.#locating = this.#queryAny(this.#all());
+    // With readFrom "nearest", the first refresh is needed to measure the latencies.
+    if (this.#settings.readFrom !== "nearest") this.#scheduleRefresh();
+    this.#locating = this.#queryLocated();
+  }
+
+  /** Asks the leader, which the map lists first, before the others. After a split, all clients do this at once. */
+  async #queryLocated(): Promise<void> {
+    const [first] = this.#located;
+    const asked = Promise.resolve(first !== undefined && this.#queryTopology(this.node(first)));
+    if ((await Promise.race([asked, pause(this.#environment.clock, refreshGapMsMin)])) || this.#isClosed)
+      return;
+    const others = some(
+      this.#all().filter(({ name }) => name !== first),
+      askedMax,
+      this.#random,
+    );
+    await firstTrue([asked, ...others.map((node) => this.#queryTopology(node))]);
   }
 
   /** Whether a report comes from this shard's leader, and not from one that is known to be deposed. */
@@ -229,7 +247,7 @@ export class ClientCluster {
     try {
       if ((await lane.open()) !== undefined) return false;
       const askedMs = clock.monotonicMs();
-      const reply = await ask(lane, ["KVORUM", "STATUS"]);
+      const reply = await this.#statusAt(lane);
       if (this.#isClosed) return false;
       node.answeredIn(clock.monotonicMs() - askedMs);
       const report = lacksStatusCommand(reply)
@@ -237,6 +255,7 @@ export class ClientCluster {
         : reportIn(reply);
       if (report === undefined || this.#isClosed) return false;
       if (report.plainPort !== undefined) return await this.#queryPlainPort(node, report.plainPort);
+      this.#sink.hasPushes ||= report.mayNotify === true;
       // If this fails, the next refresh asks again.
       if (report.mayNotify) ask(lane, ["KVORUM", "STATUS", "NOTIFY"]).catch(() => {});
       if ((report.shard ?? homeShard) === this.#shard) this.learn(report, node.name);
@@ -246,6 +265,16 @@ export class ClientCluster {
       // The node has already recorded the failure, and the caller tries other nodes.
       return false;
     }
+  }
+
+  /** Fetches a node's status, and if possible subscribes to its topology pushes with the same command. */
+  async #statusAt(lane: Lane): Promise<Reply> {
+    if (this.#sink.hasPushes) {
+      const reply = await ask(lane, ["KVORUM", "STATUS", "NOTIFY"]);
+      if (!(reply instanceof ReplyError)) return reply;
+      this.#sink.hasPushes = false;
+    }
+    return ask(lane, ["KVORUM", "STATUS"]);
   }
 
   /** Replaces a seed that is a port for Redis Cluster clients, where commands such as SCAN cover only one shard. */
@@ -299,6 +328,11 @@ export class ClientCluster {
     return [...new Set([...this.nodes, ...others.map((name) => this.node(name))])];
   }
 
+  #scheduleRefresh(): void {
+    const delayMs = this.#settings.refreshMs * (0.75 + this.#random() / 2);
+    this.#nextRefreshMs = this.#environment.clock.monotonicMs() + delayMs;
+  }
+
   async #refresh(): Promise<void> {
     const { clock } = this.#environment;
     const gapMs = this.#refreshGapMs * (0.5 + this.#random());
@@ -306,7 +340,7 @@ export class ClientCluster {
     if (waitMs > 0) await pause(clock, waitMs);
     if (this.#isClosed) return;
     this.#refreshedMs = clock.monotonicMs();
-    this.#nextRefreshMs = this.#refreshedMs + this.#settings.refreshMs * (0.75 + this.#random() / 2);
+    this.#scheduleRefresh();
     const { leader } = this;
     const knows =
       leader !== undefined && this.healthy.includes(leader) && (await this.#queryTopology(leader));
