@@ -33,7 +33,7 @@ import { readRows } from "./reads.ts";
 import { readLinearizable, readStale } from "./reads-vs-etcd.ts";
 import { recovery } from "./recovery.ts";
 import { sameGuarantee } from "./same-guarantee.ts";
-import { shardMerge, shards } from "./shards.ts";
+import { forwarded, shardMerge, shards } from "./shards.ts";
 import { starved } from "./starved.ts";
 import { transfer } from "./transfer.ts";
 
@@ -79,5 +79,6 @@ export const rows: readonly Row[] = [
   starved,
   shards,
   shardMerge,
+  forwarded,
   client,
 ];

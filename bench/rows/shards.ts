@@ -1,10 +1,14 @@
+import { keyInSlot } from "../../src/client/cluster/slots.ts";
+import { redisBenchmark } from "../load/redis-benchmark.ts";
+import { valueBytes } from "../load/set-batch.ts";
 import { type ShardLoad, type ShardMeasured, shardLoad } from "../load/shard-load.ts";
 import { type Pairs, pick } from "../pairs.ts";
 import { versionOf } from "../peers/releases.ts";
 import { type Sharded, startShards, startValkeyCluster } from "../peers/sharded.ts";
+import { sharedCores } from "../programs.ts";
 import type { Chart, Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
-import { median, ratios } from "../statistics.ts";
+import { median } from "../statistics.ts";
 import { callerCount, measureChange, shardKeys } from "./shard-change.ts";
 
 type Load = Omit<ShardLoad, "seconds">;
@@ -17,7 +21,7 @@ const saturating: Load = { batch: 10_000, everyMs: 0 };
 
 export const shards: Row = {
   name: "shards",
-  work: `SET on 1 to 8 shards with the same load on each: 10,000 per second in memory, and 1,000 per second on three durable members. Then as many as one and two shards accept, the same through forwarding, and a split of ${shardKeys / 1_000} k keys under ${callerCount} callers`,
+  work: `SET on 1 to 8 shards with the same load on each: 10,000 per second in memory, and 1,000 per second on three durable members. Then as many as one and two shards accept, and a split of ${shardKeys / 1_000} k keys under ${callerCount} callers`,
   peer: "Valkey Cluster in memory, without replicas",
   writesData: true,
   isCluster: true,
@@ -31,6 +35,14 @@ export const shardMerge: Row = {
   writesData: true,
   isCluster: true,
   run: async (bench) => ({ figures: await measureChange(bench, "merge"), charts: [], remarks: [] }),
+};
+
+export const forwarded: Row = {
+  name: "forwarded",
+  work: "SET at a member that forwards it to another in-memory shard, relative to SET at the key's own shard: 50 connections, the same in pipelines of 16, and batches of 10,000",
+  peer: "none",
+  isCluster: true,
+  run: measureForwarded,
 };
 
 /** A run, and the run of the same load on one shard directly before or after it. */
@@ -47,14 +59,12 @@ interface InMemory {
   readonly steady: Map<number, Runs>;
   /** Two shards at full load. */
   saturated: Runs;
-  /** Two shards at full load, if every command is forwarded. */
-  forwarded: readonly ShardMeasured[];
 }
 
 async function measure(bench: Bench): Promise<Findings> {
   const counts = bench.isQuick ? [2] : [2, 4, 8];
   const hasPeer = versionOf("Valkey") !== undefined;
-  const memory: InMemory = { steady: new Map(), saturated: { ours: [], peer: [] }, forwarded: [] };
+  const memory: InMemory = { steady: new Map(), saturated: { ours: [], peer: [] } };
   for (const count of counts) await measureInMemory(bench, count, hasPeer, memory);
   const durable = new Map<number, Runs>();
   for (const count of counts) {
@@ -95,7 +105,50 @@ async function measureInMemory(bench: Bench, count: number, hasPeer: boolean, in
   into.steady.set(count, await compare(bench, `in memory, ${shardsIn(count)}`, steady, ours, peer));
   if (count !== 2) return;
   into.saturated = await compare(bench, "full load", saturating, ours, peer);
-  into.forwarded = (await compare(bench, "forwarded", { ...saturating, isMisdirected: true }, ours)).ours;
+}
+
+async function measureForwarded(bench: Bench): Promise<Findings> {
+  await using cluster = await startShards(2);
+  bench.started(cluster.command);
+  const ranges = await cluster.ranges();
+  const scale = bench.isQuick ? 0.1 : 1;
+  const fromClients =
+    (pipeline: number, requests: number) =>
+    (isForwarded: boolean): Promise<ShardMeasured> => {
+      const key = `{${keyInSlot(ranges[Number(isForwarded)]!.first)}}:__rand_int__`;
+      const command = ["SET", key, "x".repeat(valueBytes)];
+      const load = {
+        command,
+        connections: 50,
+        pipeline,
+        keys: 100_000,
+        valueBytes,
+        requests: requests * scale,
+      };
+      return redisBenchmark({ port: ranges[0]!.port, pids: cluster.pids }, load, sharedCores);
+    };
+  const loads = {
+    "50 connections": fromClients(1, 50_000),
+    "pipelines of 16": fromClients(16, 400_000),
+    "batches of 10,000": (isMisdirected: boolean) =>
+      shardLoad(cluster, { ...saturating, seconds: 0.7 * scale, isMisdirected }),
+  };
+  const figures: Figure[] = [];
+  for (const [name, run] of Object.entries(loads)) {
+    const runBoth = async (pair: number): Promise<Scaled> =>
+      pair % 2 === 0
+        ? { base: await run(false), ...(await run(true)) }
+        : { ...(await run(true)), base: await run(false) };
+    // The first pair warms up.
+    await runBoth(0);
+    const runs = await bench.inPairs(name, runBoth, undefined);
+    figures.push(
+      { name: `${name}: throughput`, unit: "op/s", better: "higher", ...pick(runs, rateOf) },
+      { name: `${name}: rate relative to direct`, unit: "x", better: "higher", ...relative(runs, rateOf) },
+      { name: `${name}: CPU relative to direct`, unit: "x", better: "lower", ...relative(runs, cpuOf) },
+    );
+  }
+  return { figures, charts: [], remarks: [] };
 }
 
 /** Alternates between a cluster and its base, because the speed of a virtual machine drifts within minutes. */
@@ -150,11 +203,7 @@ function costFigures(kind: string, byCount: ReadonlyMap<number, Runs>): Figure[]
   return [costOf(1, basesOf(...byCount.values())), ...scaled];
 }
 
-function scalingFigures({ saturated: two, forwarded }: InMemory): Figure[] {
-  const forwarding = (of: (run: ShardMeasured) => number): Pairs<number> => ({
-    ours: ratios(forwarded.map(of), two.ours.map(of)),
-    peer: [],
-  });
+function scalingFigures({ saturated: two }: InMemory): Figure[] {
   return [
     { name: "full load, 1 shard: throughput", unit: "op/s", better: "higher", ...pick(basesOf(two), rateOf) },
     { name: "full load, 2 shards: throughput", unit: "op/s", better: "higher", ...pick(two, rateOf) },
@@ -162,8 +211,6 @@ function scalingFigures({ saturated: two, forwarded }: InMemory): Figure[] {
       ...({ name: "full load, 2 shards: relative to 1 shard", unit: "x", better: "higher" } as const),
       ...relative(two, rateOf),
     },
-    { name: "forwarded: CPU relative to direct", unit: "x", better: "lower", ...forwarding(cpuOf) },
-    { name: "forwarded: rate relative to direct", unit: "x", better: "higher", ...forwarding(rateOf) },
   ];
 }
 
