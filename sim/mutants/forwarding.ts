@@ -33,6 +33,14 @@ export const forwarding: readonly Mutant[] = [
     wrong: "isWrite",
   },
   {
+    name: "shared-link-overtaken",
+    bug: "A client's command uses its own link while an earlier one is outstanding on a shared link.",
+    ...inFailovers,
+    file: "shards/routing/forwarder.js",
+    right: "share.withdraw()",
+    wrong: "share.withdraw() ?? this.laneTo(shard)",
+  },
+  {
     name: "forwarded-xread-skips",
     bug: "An XREAD is sent again with the ID $, and misses the entries that were added meanwhile.",
     ...inFailovers,

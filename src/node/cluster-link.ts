@@ -127,6 +127,7 @@ export class ClusterLink {
         logger: this.#networkLogger,
         secrets: new ClusterSecrets(config.secret, config.previousSecret),
         hints: config.listed,
+        group: () => directory.identity.group || undefined,
         entryBlockBytesMax: bufferLimit({ containerBytes }, limits.bulkBlockBytes),
         relayBytesMax: containerBytes * limits.containerRelayShare,
         connectFailed: (reason) => void this.#stopIfOutdated(reason),

@@ -35,7 +35,7 @@ export class OwnShard {
    * parent, so a member that is still applying it would take itself for the parent.
    */
   get isCurrent(): boolean {
-    const { group } = this.#network.self;
+    const group = this.#network.currentGroup;
     const isLoaded = this.#server.replica.unavailability?.everything === undefined;
     const isKnown =
       group === undefined || group === this.#currentGroup || group === this.state.ownership.ticket;

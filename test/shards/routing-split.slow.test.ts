@@ -41,15 +41,25 @@ async function count(client: RawClient, name: string, isOver: () => boolean): Pr
   }
 }
 
+/** Like `count`, but with pipelines that can share a link. */
+async function countShared(client: RawClient, name: string, isOver: () => boolean): Promise<void> {
+  const keys = [8192, 12_288].flatMap((first) => keysInSlots(first, first + 4000, 1, name));
+  for (let n = 0; !isOver(); n += 2) {
+    const increments = [...keys, ...keys].map((key) => ["INCR", key]);
+    assert.deepEqual(await run(client, increments), [n + 1, n + 1, n + 2, n + 2]);
+    assert.equal(await client.call("GET", keys[1]!), String(n + 2));
+  }
+}
+
 async function underLoad(
   cluster: ShardedCluster,
   ids: readonly string[],
   action: () => Promise<unknown>,
 ): Promise<void> {
   let isOver = false;
-  const loads = ids.map(async (id) => {
+  const loads = [...ids, ids[0]!, ids[0]!].map(async (id, at) => {
     using client = await cluster.client(id);
-    await count(client, `${loadCount++}:`, () => isOver);
+    await (at < ids.length ? count : countShared)(client, `${loadCount++}:`, () => isOver);
   });
   const acted = action().finally(() => {
     isOver = true;

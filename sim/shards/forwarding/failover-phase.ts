@@ -45,6 +45,7 @@ export class FailoverPhase {
       const key = `${tag}${number}.${node.id}`;
       return [this.#count(node, `${key}.a`), this.#count(node, `${key}.b`), this.#pop(node, `${key}.list`)];
     });
+    clients.push(this.#countTogether(random.pick(senders), `${tag}${number}.together`));
     const readers = senders.map((node) => this.#startReading(node, `${tag}${number}.${node.id}.stream`));
     const addEntries = await Promise.all(readers);
     await this.#pause(random.below(50));
@@ -88,6 +89,21 @@ export class FailoverPhase {
     }
     await this.#expect(connection, [`GET ${key}`, value]);
     connection.close();
+  }
+
+  /** Sends the commands of several clients at the same time, so that some share a link. A read follows while they are outstanding. */
+  async #countTogether(node: ShardNode, prefix: string): Promise<void> {
+    const connections = Array.from({ length: 12 }, () => this.#connect(node));
+    for (let value = 1; !this.#isOver; value++) {
+      const rounds = connections.map(async (connection, at) => {
+        const written = this.#expect(connection, [`INCR ${prefix}${at}`, value]);
+        await (at < 4 ? this.#pause(1) : written);
+        await Promise.all([written, this.#expect(connection, [`GET ${prefix}${at}`, value])]);
+      });
+      await Promise.all(rounds);
+      await this.#pause(this.#random.below(this.#thinkMs));
+    }
+    for (const connection of connections) connection.close();
   }
 
   /** Blocks for each element before another member's client pushes it. */

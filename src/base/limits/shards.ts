@@ -74,6 +74,14 @@ export const shardLimits = {
   forwardedCommandsMax: 4_096,
   forwardedBytesMax: 1_048_576,
   /**
+   * A client shares links with others up to this many outstanding commands, and this size of a request or reply.
+   * Beyond either, sharing saves few system calls. Their product bounds the replies that a slow client is sent.
+   */
+  sharedCommandsMax: 64,
+  sharedBytesMax: 16_384,
+  /** No further client joins a shared link with this many commands, so that both ends work at the same time. */
+  sharedBatchMax: 256,
+  /**
    * The number of links that a member opens to one shard at the same time. Many members may do so at once, and
    * a peer port accepts `peerGreetingsMax` concurrent handshakes.
    */

@@ -18,18 +18,22 @@ import { WaitJob } from "./jobs/broadcast.ts";
 import { bytesOf, createJob, describe } from "./jobs/create.ts";
 import type { Job } from "./jobs/job.ts";
 import { PublishJob } from "./jobs/publish.ts";
+import type { RequestBlock } from "./jobs/request-block.ts";
 import type { Slots } from "./jobs/single.ts";
 import { boundCommandOf } from "./jobs/transaction.ts";
 import { isRetryable } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
 import { Placement } from "./placement.ts";
 import { clusterRefusal, movedError, movedForCluster } from "./redirection.ts";
+import type { Sharing } from "./sharing.ts";
 
 /** The components that the routers of all clients share. */
 interface RouterParts extends ShardParts {
   readonly gate: Gate;
   readonly guests: Guests;
   readonly links: Links;
+  readonly block: RequestBlock;
+  readonly sharing: Sharing;
 }
 
 /**
@@ -129,6 +133,7 @@ export class ClientRouter implements Routing {
     // Admission control refuses the command, and must not reveal the layout first.
     if (server.mustAuthenticate(state) || server.replica.unavailability?.everything !== undefined)
       return this.forwarding?.isBusy ? WAIT : EXECUTE;
+    if (this.#isPlainAndForeign(command, place)) return this.#forward(command, args, place.span);
     const redirects = this.#redirects(place);
     if (this.#isRedirected && isShardChannelCommand(command)) {
       const refusal = clusterRefusal(this.#parts, place.span.addCommand(command, args));
@@ -158,6 +163,21 @@ export class ClientRouter implements Routing {
         "a command on a moving slot uses a link",
       );
     return verdict;
+  }
+
+  /** Whether this is a single-key command for another shard, to which no special rule applies. */
+  #isPlainAndForeign({ isPlain }: Command, { span }: Placement): boolean {
+    const { own, server } = this.#parts;
+    const { first, last } = own.state.ownership;
+    return (
+      isPlain &&
+      !span.isEmpty &&
+      (span.min < first || span.min > last) &&
+      this.#connection.state.transaction === undefined &&
+      !this.#isRedirected &&
+      own.isCurrent &&
+      !server.clusterClients.redirectsAll
+    );
   }
 
   #routeData(command: Command, args: Arguments, place: Placement): RoutingVerdict {
@@ -302,7 +322,7 @@ export class ClientRouter implements Routing {
   }
 
   #forwarder(): Forwarder {
-    this.forwarding ??= new Forwarder(this.#parts, this.#parts.links, this.#connection);
+    this.forwarding ??= new Forwarder(this.#parts, this.#parts.links, this.#parts.sharing, this.#connection);
     return this.forwarding;
   }
 

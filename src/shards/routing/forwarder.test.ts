@@ -9,6 +9,7 @@ import { BlockingJob } from "./jobs/blocking.ts";
 import type { ShardLink } from "./link.ts";
 import { refusalType } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
+import type { Sharing } from "./sharing.ts";
 
 /** Forwards a command to a shard that refuses it after each second. Resolves with when it fails, if within a minute. */
 async function failureMsOf(line: string): Promise<number | undefined> {
@@ -26,6 +27,7 @@ async function failureMsOf(line: string): Promise<number | undefined> {
   const link = {
     flushSoon: ignore,
     actAs: ignore,
+    setShared: ignore,
     send: ignore,
     acknowledgeFreeze: ignore,
   } as unknown as ShardLink;
@@ -35,7 +37,7 @@ async function failureMsOf(line: string): Promise<number | undefined> {
   };
   const connection = { isGone: true, drain: ignore, state: {} } as unknown as Connection;
   const job = new BlockingJob({ min: 0, max: 0 }, encodeCall(line.split(" ")).copy(), clock);
-  new Forwarder(parts, links as Links, connection).add(job);
+  new Forwarder(parts, links as Links, {} as Sharing, connection).add(job);
   while (job.reply === undefined && nowMs < 60_000) {
     link.user!.flushing!(link);
     nowMs += 1_000;

@@ -7,11 +7,13 @@ import type { Connection } from "../../server/connection/connection.ts";
 import type { Forwarding } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
 import { BlockingJob } from "./jobs/blocking.ts";
-import type { Job } from "./jobs/job.ts";
+import type { Job, Part } from "./jobs/job.ts";
+import { SingleJob } from "./jobs/single.ts";
 import { Lane, type LaneOwner } from "./lane.ts";
 import type { Links } from "./links.ts";
 import { movedForCluster } from "./redirection.ts";
 import { errorOf, isError } from "./reply-frames.ts";
+import type { Share, ShareOwner, Sharing } from "./sharing.ts";
 
 /** The memory of the objects of one job. */
 const jobBytes = 512;
@@ -24,6 +26,9 @@ const refreshMsMax = 400;
 const refusalMsMax = 500;
 /** A held client's commands within this time after a failure have been waiting in the same pipeline. */
 const pipelineGapMs = 200;
+/** For how long a client shares no link after a retry, and after a large reply. More are likely to follow. */
+const exclusiveAfterRetryMs = 1_000;
+const exclusiveAfterLargeReplyMs = 30_000;
 
 /**
  * Sends the commands of one client to their shards, and writes the replies in command order.
@@ -32,16 +37,22 @@ const pipelineGapMs = 200;
  * If a shard refuses a command, no further one is accepted. Once all others have returned, the refused ones are
  * sent again in order, by the current map.
  */
-export class Forwarder implements Forwarding, LaneOwner {
+export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
+  readonly isShared = false;
   /** The other shards that the client has written to, for WAIT. */
   readonly writtenShards: Set<number> = new Set();
   /** The number of outstanding commands whose messages this member has yet to publish. */
   publishing = 0;
   readonly #parts: ShardParts;
   readonly #links: Links;
+  readonly #sharing: Sharing;
   readonly #connection: Connection;
   readonly #jobs = new Fifo<Job>();
   readonly #lanes = new Map<number, Lane>();
+  /** A shard has a lane or a share, never both. */
+  readonly #shares = new Map<number, Share>();
+  /** Until when the client shares no link, in monotonic ms. */
+  #exclusiveUntilMs = Number.NEGATIVE_INFINITY;
   #map: readonly ShardInfo[] = [];
   /** The number of parts whose result is outstanding. */
   #outstanding = 0;
@@ -62,9 +73,10 @@ export class Forwarder implements Forwarding, LaneOwner {
   #hasLeft = false;
   #isUnblocking = false;
 
-  constructor(parts: ShardParts, links: Links, connection: Connection) {
+  constructor(parts: ShardParts, links: Links, sharing: Sharing, connection: Connection) {
     this.#parts = parts;
     this.#links = links;
+    this.#sharing = sharing;
     this.#connection = connection;
   }
 
@@ -146,7 +158,7 @@ export class Forwarder implements Forwarding, LaneOwner {
     this.resume();
   }
 
-  // Implementation of LaneOwner
+  // Implementation of LaneOwner and ShareOwner
 
   get map(): readonly ShardInfo[] {
     return this.#map;
@@ -154,6 +166,19 @@ export class Forwarder implements Forwarding, LaneOwner {
 
   emptied({ shard }: Lane): void {
     this.#lanes.delete(shard);
+  }
+
+  shareEnded({ first }: Share): void {
+    this.#shares.delete(first.shard);
+  }
+
+  laneTo(shard: number): Lane {
+    let lane = this.#lanes.get(shard);
+    if (lane === undefined) {
+      lane = new Lane(shard, this, this.#links, this.#parts);
+      this.#lanes.set(shard, lane);
+    }
+    return lane;
   }
 
   finished(job: Job, shard: number, isRefused: boolean): void {
@@ -190,7 +215,10 @@ export class Forwarder implements Forwarding, LaneOwner {
   }
 
   #updateMap(): void {
-    assert(this.#lanes.size === 0, "the map is replaced only while no command is outstanding");
+    assert(
+      this.#lanes.size + this.#shares.size === 0,
+      "the map is replaced only while no command is outstanding",
+    );
     this.#map = this.#parts.directory.map;
   }
 
@@ -204,24 +232,57 @@ export class Forwarder implements Forwarding, LaneOwner {
   }
 
   #send(job: Job): void {
-    const parts = job.plan(this.#map);
-    job.outstanding = parts.length;
-    this.#outstanding += parts.length;
-    for (const part of parts) {
+    for (const part of job.plan(this.#map)) {
       const { shard } = part;
-      let lane = this.#lanes.get(shard);
-      if (lane === undefined) {
-        lane = new Lane(shard, this, this.#links, this.#parts);
-        this.#lanes.set(shard, lane);
+      if (this.#sendPart(job, part)) {
+        job.outstanding++;
+        this.#outstanding++;
+      } else {
+        this.#mustRetry = true;
+        this.resume();
       }
-      lane.send(job, part);
       if (job.isWrite && shard !== this.#parts.own.number) this.writtenShards.add(shard);
     }
   }
 
+  /** Returns false if the part could overtake commands on a shared link. It then counts as refused. */
+  #sendPart(job: Job, part: Part): boolean {
+    const { shard } = part;
+    let lane = this.#lanes.get(shard);
+    if (lane === undefined) {
+      const share = this.#shares.get(shard);
+      if (this.#mayShare(job)) {
+        if (share === undefined) this.#shares.set(shard, this.#sharing.begin(this, job));
+        if (share === undefined || share.add(job)) return true;
+      }
+      lane = share === undefined ? this.laneTo(shard) : share.withdraw();
+    }
+    lane?.send(job, part);
+    return lane !== undefined;
+  }
+
+  /** A command that was held has an earlier deadline, which must not apply to other clients. */
+  #mayShare(job: Job): job is SingleJob {
+    const { server, own } = this.#parts;
+    return (
+      job instanceof SingleJob &&
+      job.isShareable &&
+      job.shard !== own.number &&
+      this.#held === undefined &&
+      this.#jobs.size <= limits.sharedCommandsMax &&
+      server.coarseMs > this.#exclusiveUntilMs
+    );
+  }
+
+  #suspendSharing(forMs: number): void {
+    this.#exclusiveUntilMs = Math.max(this.#exclusiveUntilMs, this.#parts.server.coarseMs + forMs);
+  }
+
   #settle(job: Job): void {
     job.settle();
-    this.#replyBytes += job.reply?.length ?? 0;
+    const bytes = job.reply?.length ?? 0;
+    this.#replyBytes += bytes;
+    if (bytes > limits.sharedBytesMax) this.#suspendSharing(exclusiveAfterLargeReplyMs);
   }
 
   #deliver(): void {
@@ -290,6 +351,7 @@ export class Forwarder implements Forwarding, LaneOwner {
     // A command may have spent its time at a member that has failed since, so the first retry is always made.
     const mayTimeOut = this.#retries > 1;
     this.#updateMap();
+    this.#suspendSharing(exclusiveAfterRetryMs);
     this.#mustRetry = false;
     this.#retriedMs = server.clock.monotonicMs();
     for (const job of [...this.#jobs]) {

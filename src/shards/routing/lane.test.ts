@@ -15,7 +15,7 @@ test("a write waits for the replies of the read-only functions before it, which 
   const { validUntilMs } = session;
   const send = (request: Buffer): number =>
     sent.push(/next|read/.exec(String(request))?.[0].toUpperCase() ?? String(request));
-  const link = { session, send, flushSoon: ignore, actAs: ignore } as unknown as ShardLink;
+  const link = { session, send, flushSoon: ignore, actAs: ignore, setShared: ignore } as unknown as ShardLink;
   const links: Pick<Links, "lease" | "watchIfDelayed"> = {
     lease: (_shard, _startMs, take) => take(link),
     watchIfDelayed: ignore,

@@ -82,6 +82,8 @@ class LinkPort implements Port, Routing {
   readonly #isRemote: boolean;
   /** Whether a command was refused with `memberUnfit`, and the sender has not acknowledged that yet. */
   #wasUnfit = false;
+  /** Whether the commands belong to several clients, so that none may wait for a split or merge. */
+  #isShared = false;
   /** Whether the current number came with LINK READ. */
   #expectsRead = false;
   /** The shard for which the link was opened. A learner leaves it when it founds a new one. */
@@ -226,12 +228,14 @@ class LinkPort implements Port, Routing {
     if (this.#freezes !== this.#gate.freezes) return slotsMoving;
     if (isShardWide && own.state.phase === "merged") return slotsMoving;
     if (isShardWide) this.#lastMerged = own.state.ownership.lastMerged;
-    if (min >= first && own.state.isArriving(max)) return this.#gate.hold(connection);
+    if (min >= first && own.state.isArriving(max))
+      return this.#isShared ? slotsMoving : this.#gate.hold(connection);
     if (max >= 0 && (min < first || min > last)) return movedError(directory.map, min);
     // The engine may have the reply to a numbered write from before a split separated its keys.
     if (max > last && !isNumbered) return crossSlot;
     if (transaction !== undefined && this.#transactionSlot > last) return crossSlot;
     if (split === undefined || (max < split.first && !isShardWide)) return EXECUTE;
+    if (this.#isShared) return slotsMoving;
     if (own.state.phase === "frozen") return this.#gate.hold(connection);
     return this.#claim(connection, split.ticket, min === max && !isShardWide ? min : undefined);
   }
@@ -272,6 +276,7 @@ class LinkPort implements Port, Routing {
       return this.#open(connection, Number(args.text(2)));
     }
     if (args.is(1, "as")) this.#actAs(connection, args);
+    else if (args.is(1, "shared")) this.#isShared = args.is(2, "1");
     else if (args.is(1, "resume")) {
       this.#freezes = this.#gate.freezes;
       this.#wasUnfit = false;

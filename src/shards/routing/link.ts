@@ -1,7 +1,15 @@
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
-import { encode, linkCommand, probeAnswer, probeFrame, resumeRequest } from "./link-protocol.ts";
+import {
+  encode,
+  exclusiveRequest,
+  linkCommand,
+  probeAnswer,
+  probeFrame,
+  resumeRequest,
+  sharedRequest,
+} from "./link-protocol.ts";
 import type { LinkSession } from "./link-session.ts";
 import { ReplyFrames } from "./reply-frames.ts";
 
@@ -53,10 +61,15 @@ export class ShardLink implements StreamHandler {
   /** The client state at the other end, as `settingsOf` returns it; "" if it is unknown. */
   #settings = "";
   #unsent: Buffer[] = [];
+  /** The range that follows `#unsent`. It grows while requests are adjacent in one buffer. */
+  #last: Buffer | undefined;
+  #from = 0;
+  #to = 0;
   #unsentBytes = 0;
   #isFlushing = false;
   #isPaused = false;
   #isEnding = false;
+  #isShared = false;
 
   constructor(stream: Stream, target: LinkTarget, clock: Clock) {
     this.#stream = stream;
@@ -75,6 +88,13 @@ export class ShardLink implements StreamHandler {
     this.#settings = settings;
   }
 
+  /** Tells the other end whether the commands that are sent next belong to several clients. */
+  setShared(isShared: boolean): void {
+    if (isShared !== this.#isShared && this.session !== undefined)
+      this.send(isShared ? sharedRequest : exclusiveRequest);
+    this.#isShared = isShared;
+  }
+
   /** Called after sending a command that may change the client state at the other end. */
   forgetSettings(): void {
     this.#settings = "";
@@ -86,14 +106,26 @@ export class ShardLink implements StreamHandler {
   }
 
   /** Sends bytes, which must not change afterwards, with one write per event loop iteration. */
-  send(request: Buffer): void {
-    this.flushSoon();
-    this.#unsent.push(request);
-    this.#unsentBytes += request.length;
+  send(request: Buffer, from: number = 0, to: number = request.length): void {
+    if (request !== this.#last || from !== this.#to) {
+      this.flushSoon();
+      this.#endRange();
+      this.#last = request;
+      this.#from = from;
+    }
+    this.#to = to;
+    this.#unsentBytes += to - from;
+  }
+
+  #endRange(): void {
+    const last = this.#last;
+    if (last === undefined) return;
+    this.#unsent.push(this.#to - this.#from === last.length ? last : last.subarray(this.#from, this.#to));
+    this.#last = undefined;
   }
 
   flushSoon(): void {
-    if (!this.#isFlushing) this.#clock.nextTurn(() => this.#flush());
+    if (!this.#isFlushing) this.#clock.nextTurn(() => this.flush());
     this.#isFlushing = true;
   }
 
@@ -104,7 +136,7 @@ export class ShardLink implements StreamHandler {
 
   /** Closes the sending side, which cancels a blocked command. A reply that was already on its way still arrives. */
   end(): void {
-    this.#flush();
+    this.flush();
     this.#isEnding = true;
     this.#stream.end();
   }
@@ -154,9 +186,10 @@ export class ShardLink implements StreamHandler {
     }
   };
 
-  #flush(): void {
+  flush(): void {
     if (this.isReusable) this.user?.flushing?.(this);
     this.#isFlushing = false;
+    this.#endRange();
     const requests = this.#unsent;
     const isShort = this.#unsentBytes <= limits.turnBytesMax;
     this.#unsent = [];

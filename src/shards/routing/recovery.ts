@@ -103,7 +103,7 @@ export class Recovery {
 
 /**
  * Gives the unanswered commands of a lost link their replies or errors, and returns those that must be sent again.
- * None is if a later write on its slot may have been applied. `knowsPositions` says whether the receiver would have
+ * None is if a later write of its client on its slot may have been applied. `knowsPositions` says whether the receiver would have
  * reported the IDs of a blocked XREAD.
  */
 export function settleLost(
@@ -112,9 +112,11 @@ export function settleLost(
   knowsPositions: boolean,
 ): Set<Entry> {
   const repeated = new Set<Entry>();
-  const laterWrites = new SlotCounts();
+  const writesByClient = new Map<Job["share"], SlotCounts>();
   for (const entry of sent.toReversed()) {
     const { job, part, sequence } = entry;
+    const laterWrites = writesByClient.get(job.share) ?? new SlotCounts();
+    writesByClient.set(job.share, laterWrites);
     const isExecuted = sequence > 0 ? outcomes?.executed.has(sequence) : undefined;
     const reply = outcomes?.executed.get(sequence);
     const mayBeApplied = job.isWrite && isExecuted !== false;

@@ -8,6 +8,8 @@ const STAR = 42;
 const MINUS = 45;
 const ZERO = 48;
 
+export const okReply: Buffer = Buffer.from("+OK\r\n");
+
 /** What the number in a line means, by the line's first byte. */
 const NOTHING = 0;
 const BYTES = 1;
@@ -39,6 +41,12 @@ export class ReplyFrames {
   push(chunk: Buffer, onReply: (reply: Buffer) => void): void {
     let from = 0;
     for (let at = 0; at < chunk.length; ) {
+      if (at === from && this.partialBytes === 0 && isOkAt(chunk, at)) {
+        at += okReply.length;
+        from = at;
+        onReply(okReply);
+        continue;
+      }
       at = this.#bodyBytes > 0 ? this.#skipBody(chunk, at) : this.#readLine(chunk, at);
       if (this.#missing > 0) continue;
       this.#missing = 1;
@@ -90,6 +98,13 @@ export class ReplyFrames {
     this.#number = 0;
     this.#isNull = false;
   }
+}
+
+/** Detects the most common reply, which then needs no Buffer of its own. */
+function isOkAt(chunk: Buffer, at: number): boolean {
+  if (at + okReply.length > chunk.length) return false;
+  for (let i = 0; i < okReply.length; i++) if (chunk[at + i] !== okReply[i]) return false;
+  return true;
 }
 
 /** Returns the encoded elements of an array reply. */

@@ -3,9 +3,11 @@ import { ClientRouter } from "./client-router.ts";
 import { addDeparture } from "./departure.ts";
 import { Gate } from "./gate.ts";
 import { Guests } from "./guests.ts";
+import { RequestBlock } from "./jobs/request-block.ts";
 import { LinkNumbering } from "./link-numbering.ts";
 import { serveLinks } from "./link-port.ts";
 import { Links } from "./links.ts";
+import { Sharing } from "./sharing.ts";
 
 /** Creates the components that route commands to shards. */
 export function routingTasks(parts: ShardParts): ShardTask[] {
@@ -13,7 +15,14 @@ export function routingTasks(parts: ShardParts): ShardTask[] {
   const guests = new Guests(parts);
   const numbering = new LinkNumbering(parts, gate);
   const links = new Links(parts, serveLinks(parts, { gate, guests, numbering }));
-  const shared = { ...parts, gate, guests, links };
+  const shared = {
+    ...parts,
+    gate,
+    guests,
+    links,
+    block: new RequestBlock(),
+    sharing: new Sharing(parts, links),
+  };
   parts.server.createRouting = (connection) => new ClientRouter(shared, connection);
   addDeparture(parts, gate);
   return [gate, guests, numbering, links];

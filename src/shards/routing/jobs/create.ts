@@ -12,7 +12,9 @@ import { forEachCommand, type Placement } from "../placement.ts";
 import { BlockingJob } from "./blocking.ts";
 import { BroadcastJob } from "./broadcast.ts";
 import type { Job } from "./job.ts";
+import type { RequestBlock } from "./request-block.ts";
 import { ScanJob } from "./scan.ts";
+import { isShareable } from "./shareable.ts";
 import { SingleJob, type Slots } from "./single.ts";
 import { SpreadJob } from "./spread.ts";
 import { TransactionJob, WatchJob } from "./transaction.ts";
@@ -22,7 +24,7 @@ import { TransactionJob, WatchJob } from "./transaction.ts";
  * command goes to all shards.
  */
 export function createJob(
-  parts: ShardParts,
+  parts: ShardParts & { readonly block: RequestBlock },
   client: Connection,
   place: Placement,
   args: Arguments,
@@ -42,8 +44,20 @@ export function createJob(
     job = new BlockingJob(slots, args.copy(), parts.server.clock);
   else if (slots.min < slots.max && maySpread(command))
     job = new SpreadJob(command, args, place.args.count - 1);
-  else job = new SingleJob(slots, bytesOf(args));
+  else job = singleJob(parts.block, place, args, slots);
   return describe(job, client, place);
+}
+
+function singleJob(block: RequestBlock, place: Placement, args: Arguments, slots: Slots): SingleJob {
+  const isShort = block.append(args);
+  const job = new SingleJob(slots, isShort ? block.bytes : bytesOf(args));
+  job.isShareable = !place.isNumbered && isShareable(place.command, args);
+  if (isShort) {
+    job.requestBytes = args.to - args.from;
+    job.from = block.length - job.requestBytes;
+    job.to = block.length;
+  }
+  return job;
 }
 
 /** Completes a job with what it needs to know about the client and the command. */

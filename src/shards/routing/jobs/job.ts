@@ -9,6 +9,9 @@ export interface Part {
   readonly shard: number;
   /** One or more RESP commands. */
   readonly request: Buffer;
+  /** The range of `request` that holds them; by default all of it. */
+  readonly from?: number;
+  readonly to?: number | undefined;
   /** The number of replies that precede the result and are dropped. */
   readonly skipped?: number;
   /** Set if LINK SLOTS follows the request. */
@@ -54,6 +57,8 @@ export abstract class Job {
   blocksUntilMs: number = Number.POSITIVE_INFINITY;
   /** Whether the command must be the client's only outstanding one. */
   isExclusive = false;
+  /** Receives the outcome while the command is on a link that several clients share. Each has its own. */
+  share: { finished(job: Job, shard: number, isRefused: boolean): void } | undefined;
   /** Whether the command may change the client state of a link. */
   changesSettings = false;
   /** Whether `complete` may publish messages. */

@@ -12,7 +12,10 @@ export interface Slots {
 export class SingleJob extends Job implements Part {
   shard = 0;
   request: Buffer;
+  from = 0;
+  to: number | undefined;
   skipped = 0;
+  isShareable = false;
   readonly min: number;
   readonly #max: number;
   #result: Buffer | undefined;

@@ -6,12 +6,10 @@ import type { ClientState, Transaction } from "../../../server/connection/client
 import type { Connection } from "../../../server/connection/connection.ts";
 import { multiRequest, watchedRequest } from "../link-protocol.ts";
 import { forEachCommand } from "../placement.ts";
-import { arrayReply, elementsOf, errorOf, errorReply, isError, numberOf } from "../reply-frames.ts";
+import { arrayReply, elementsOf, errorOf, errorReply, isError, numberOf, okReply } from "../reply-frames.ts";
 import { BroadcastJob } from "./broadcast.ts";
 import type { Part } from "./job.ts";
 import { SingleJob, type Slots } from "./single.ts";
-
-const okReply = Buffer.from("+OK\r\n");
 
 /** WATCH. The shard replies with the revisions of the keys, and the client's connection keeps them. */
 export class WatchJob extends SingleJob {
