@@ -30,3 +30,6 @@ async function until(port: number, running: readonly string[], status: string): 
     return;
   }
 }
+
+/** A measurement continues for this long after a snapshot, because servers free the previous one in the background. */
+export const snapshotCleanupMs = 1_000;

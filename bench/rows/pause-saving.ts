@@ -2,6 +2,7 @@ import { format } from "../format.ts";
 import { fill } from "../load/fill.ts";
 import { type OpenLoad, openLoop, openLoopCommand } from "../load/open-loop.ts";
 import type { Server } from "../peers/server.ts";
+import { snapshotCleanupMs } from "../peers/snapshots.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
 import type { Bench } from "../row.ts";
@@ -68,6 +69,6 @@ export async function pauseSaving(bench: Bench): Promise<Required<Findings>> {
 
 function lengthRemark({ runs, peerName }: OpenLoads<Phase>, keys: number): string {
   const seconds = (side: "ours" | "peer"): string =>
-    median(runs[side].map((run) => run.results.saving.seconds)).toFixed(1);
-  return `A snapshot of ${format.count(keys)} keys took kvorum ${seconds("ours")} s and ${peerName} ${seconds("peer")} s, each on one core, a child process of the server included.`;
+    median(runs[side].map((run) => run.results.saving.seconds - snapshotCleanupMs / 1000)).toFixed(1);
+  return `A snapshot of ${format.count(keys)} keys took kvorum ${seconds("ours")} s and ${peerName} ${seconds("peer")} s, each on one core, a child process of the server included. The latencies include the following second, in which the previous snapshot is freed.`;
 }

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { createHistogram } from "node:perf_hooks";
 import { parseArgs } from "node:util";
-import { takeSnapshot } from "../../peers/snapshots.ts";
+import { snapshotCleanupMs, takeSnapshot } from "../../peers/snapshots.ts";
 import { Filler } from "../filler.ts";
 import { Lane } from "../lane.ts";
 import { type OpenLoopResult, windowMs } from "../open-loop.ts";
@@ -61,7 +61,9 @@ let windowEndMs = startMs + windowMs;
 let isSaving = options["take-snapshot"];
 if (isSaving) {
   void takeSnapshot(port).then(() => {
-    isSaving = false;
+    setTimeout(() => {
+      isSaving = false;
+    }, snapshotCleanupMs);
   });
 }
 setImmediate(turn);
