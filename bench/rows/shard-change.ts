@@ -28,7 +28,7 @@ const quickKeys = 20_000;
 export const callerCount = 16;
 const callerPauseMs = 5;
 /** The load runs this long before and after the change. After a split, both shards delete the other's keys meanwhile. */
-const marginMs = 1_000;
+const marginMs = 2_000;
 
 export async function measureChange(bench: Bench, change: Change): Promise<Figure[]> {
   const runs = await bench.inPairs(
