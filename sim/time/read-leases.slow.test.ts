@@ -59,10 +59,12 @@ testAtHolders(
 testAtHolders(
   "a partitioned holder reads until its lease ends, except for locks",
   async (cluster, holder) => {
+    const script = await cluster.call(holder, "SCRIPT", "LOAD", "return redis.call('LOCK', 'HOLDER', 'l')");
     cluster.isolate(holder);
     assert.equal(String(await cluster.call(holder, "GET", "a")), "1");
     const refused = [
       [["LOCK", "HOLDER", "l"]],
+      [["EVALSHA_RO", String(script), "0"]],
       [["RANGE", "PREFIX", "a"]],
       [
         ["CONSISTENCY", "READ", "LINEARIZABLE"],

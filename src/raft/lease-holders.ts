@@ -6,9 +6,11 @@ import type { LogIndex, NodeId } from "./types.ts";
 
 /**
  * From its second late acknowledgment on, a member gets no lease for `penaltyMs`, doubled for each further one.
- * Each timely acknowledgment cancels a late one. The longest penalty is about 5 s.
+ * After `recoveryMs` without a late acknowledgment, each timely one cancels a late one.
+ * The longest penalty is about 5 s.
  */
 const penaltyMs = 40;
+const recoveryMs = 250;
 const lateCountMax = 9;
 /** A member is forgotten when it has not asked for this long, which exceeds the longest penalty. */
 const forgetMs = 6_000;
@@ -33,10 +35,11 @@ class Holder {
   observe(majorityIndex: LogIndex, hasAdvanced: boolean, nowMs: number): void {
     const { match } = this.peer;
     if (match < this.#awaitedIndex) return;
+    const isTimely = this.#awaitedIndex > 0 || (hasAdvanced && match >= majorityIndex);
     if (this.#isOverdue(nowMs)) {
       this.#lateCount = Math.min(this.#lateCount + 1, lateCountMax);
       this.#lateMs = nowMs;
-    } else if (this.#awaitedIndex > 0 || (hasAdvanced && match >= majorityIndex))
+    } else if (isTimely && nowMs >= this.#lateMs + recoveryMs)
       this.#lateCount = Math.max(this.#lateCount - 1, 0);
     this.#awaitedIndex = match < majorityIndex ? majorityIndex : 0;
     this.#awaitedMs = nowMs;

@@ -174,6 +174,26 @@ test("leases: a commit is offered only if all other holders have the entry", () 
   }
 });
 
+test("leases: a holder that stalls regularly loses its lease, although most of its writes are on time", () => {
+  const cluster = new LeasedCluster(3);
+  const holder = cluster.member("n3");
+  let delayed = 0;
+  for (let stall = 0; stall < 30; stall++) {
+    cluster.lease("n3");
+    holder.isDiskSlow = true;
+    if (!cluster.write()) delayed++;
+    cluster.wait(20);
+    holder.isDiskSlow = false;
+    holder.finishWrite();
+    cluster.wait(80);
+    for (let i = 0; i < 10; i++) cluster.write();
+  }
+  assert.ok(delayed <= 4, `${delayed} writes were delayed`);
+  cluster.wait(250);
+  for (let i = 0; i < 10; i++) cluster.write();
+  assert.ok(cluster.lease("n3"));
+});
+
 test("leases: a grant covers earlier offers", () => {
   const cluster = new LeasedCluster(3);
   assert.ok(commitsByOffer(cluster));

@@ -30,7 +30,6 @@ test("a follower reads and commits in one round trip only if it is a majority wi
   const shrinking = led(4);
   shrinking.change("n1", { type: "remove", id: "n4" });
   for (const [cluster, id, isMajority] of [
-    [led(2), "n2", true],
     [led(3, 1), "n2", true],
     [led(3, 1), "n4", false],
     [led(4), "n2", false],
@@ -67,6 +66,17 @@ test("a follower commits no offered entry of an older term", () => {
   const cluster = new Cluster({ voters: 3, logs: { n2: [1, 2] } });
   cluster.hand({ type: "commitOffer", from: "n1", to: "n2", term: 4, index: 3 });
   assert.equal(cluster.node("n2").commitIndex, 0);
+});
+
+test("without a third voter, a follower's stalled disk does not delay reads", () => {
+  const degraded = led(3);
+  degraded.crash("n3");
+  degraded.run(10);
+  for (const cluster of [led(2), degraded]) {
+    cluster.member("n2").isDiskSlow = true;
+    forward(cluster, "n2");
+    assert.equal(readInOneRoundTrip(cluster, "n2"), 1);
+  }
 });
 
 test("an offer ends with its term", () => {

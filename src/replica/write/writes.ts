@@ -89,7 +89,8 @@ export class Writes {
         return DONE;
       }
     }
-    const wanted = this.#quorums.wanted(writeQuorum);
+    const wanted =
+      this.#quorums.wanted(writeQuorum) || (!command.isPlain && userChanges.has(command) ? 1 : 0);
     if (this.#quorums.isOutOfReach(wanted)) {
       // The error must not overtake the client's pending replies, so retry after they are sent.
       if (origin.isWaiting) return this.#queue.later(origin);
@@ -168,3 +169,11 @@ export class Writes {
 }
 
 const sessionId: Command = commandNamed("session|id")!;
+
+/**
+ * A client may use a new password at any member next, so a follower must not commit these before the leader does.
+ * They get a write quorum of at least 1, because the leader offers no commit for a batch that states its quorum.
+ */
+const userChanges: ReadonlySet<Command> = new Set(
+  ["user", "dropuser", "loadusers"].map((name) => commandNamed(`kvorum|${name}`)!),
+);
