@@ -26,7 +26,14 @@ import { drawPrograms, Programs } from "./programs/programs.ts";
 import { Progress, StandStill } from "./progress.ts";
 import { votersOf } from "./raft-observer.ts";
 import { Recorder } from "./recorder.ts";
-import { ActionSource, describeWorkload, drawWorkload, Numbers, type WorkloadOptions } from "./workload.ts";
+import {
+  ActionSource,
+  describeWorkload,
+  drawWorkload,
+  leaseReader,
+  Numbers,
+  type WorkloadOptions,
+} from "./workload.ts";
 
 export interface RunResult {
   readonly seed: number;
@@ -117,7 +124,7 @@ export class SimRun {
     if (programs + applications > 0)
       this.#programs = new Programs({ world: this.world, nodes: this.#nodes, seed, counts });
     // Members are exempt from the session limit only after an upgrade, which a run may never complete.
-    if (GreedyClient.isIn(seed)) this.world.network.oldReleases = 0;
+    if (GreedyClient.isIn(seed) || workload.usesLeases) this.world.network.oldReleases = 0;
     this.#addNodes(first);
     this.#addClients();
     this.#operator = new ClusterOperator(this.world, this.#nodes);
@@ -388,15 +395,17 @@ export class SimRun {
 
   #addClients(): void {
     const numbers = new Numbers();
-    for (let i = 0; i < this.#workload.clients; i++) {
+    const { clients, usesLeases } = this.#workload;
+    for (let i = 0; i < clients + (usesLeases && clients > 1 ? 1 : 0); i++) {
+      const workload = i < clients ? this.#workload : { ...this.#workload, ...leaseReader };
       const random = this.world.fork();
-      const isOfCollections = i % 4 === 1;
+      const isOfCollections = i < clients && i % 4 === 1;
       const Source = isOfCollections ? CollectionSource : ActionSource;
       this.#clients.push(
         new SimClient({
-          source: new Source(random, this.#workload, numbers),
+          source: new Source(random, workload, numbers),
           ...{ name: `c${i + 1}`, nodes: this.#nodes, scheduler: this.world.scheduler, random },
-          ...{ recorder: this.recorder, watch: this.#watch, workload: this.#workload },
+          ...{ recorder: this.recorder, watch: this.#watch, workload },
           voters: this.world.knobs.voters,
           numbers,
           hasSession: isOfCollections ? random.chance(0.5) : i % 3 === 2,

@@ -25,6 +25,8 @@ export interface WorkloadOptions {
   readonly movedKeys: readonly string[];
   readonly flushChance: number;
   readonly readShare: number;
+  /** Whether the client sends only GET. */
+  readonly isReadOnly?: boolean;
   readonly modes: readonly ReadMode[];
   /** Whether most linearizable reads use read leases. The checkers treat them like the others. */
   readonly usesLeases?: boolean;
@@ -34,6 +36,14 @@ export interface WorkloadOptions {
   /** The length of collection elements. With long ones, a collection soon becomes a tree. */
   readonly elementBytes?: number;
 }
+
+/** The additional client of a run with read leases. The others rarely read twice within one lease. */
+export const leaseReader: Partial<WorkloadOptions> = {
+  thinkMs: 10,
+  timeoutMs: 500,
+  modes: ["linearizable"],
+  isReadOnly: true,
+};
 
 export function drawWorkload(random: Prng, voters: number): WorkloadOptions {
   const keys = ["a", "b", "c", "d", "e", "f", "g", "h"].slice(0, 3 + random.below(6));
@@ -105,6 +115,7 @@ export class ActionSource {
   }
 
   draw(): Action {
+    if (this.#options.isReadOnly) return { type: "get", key: this.#key() };
     const { readShare, flushChance, movedKeys } = this.#options;
     const random = this.#random;
     if (random.chance(flushChance)) return { type: "flush" };
