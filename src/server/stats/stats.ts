@@ -116,7 +116,7 @@ export class Stats {
     this.durations[id].add(ms, times);
   }
 
-  /** Takes a sample for the peak memory and the rates. Called ten times per second. */
+  /** Takes a sample for the peak memory and the rates. Called ten times per second, or once on an idle node. */
   sample(nowMs: number, usedBytes: number): void {
     this.peakBytes = Math.max(this.peakBytes, usedBytes);
     this.commandRate.sample(nowMs, this.commandsProcessed);
@@ -169,7 +169,7 @@ const samplesMin = 32;
 const sampleIntervalMax = 251;
 
 /** The rate of a counter, averaged over the last samples, as in Redis. */
-class Rate {
+export class Rate {
   readonly #perSecond = new Float64Array(rateSamples);
   #next = 0;
   #lastMs: number;
@@ -186,8 +186,13 @@ class Rate {
   sample(nowMs: number, count: number): void {
     if (nowMs <= this.#lastMs) return;
     const increase = Math.max(0, count - this.#lastCount);
-    this.#perSecond[this.#next] = (increase * 1000) / (nowMs - this.#lastMs);
-    this.#next = (this.#next + 1) % rateSamples;
+    const elapsedMs = nowMs - this.#lastMs;
+    // An idle node skips samples, so this one also replaces those.
+    const samples = Math.max(1, Math.min(rateSamples, Math.round(elapsedMs / sampleMs)));
+    for (let i = 0; i < samples; i++) {
+      this.#perSecond[this.#next] = (increase * 1000) / elapsedMs;
+      this.#next = (this.#next + 1) % rateSamples;
+    }
     this.#lastMs = nowMs;
     this.#lastCount = count;
   }
@@ -201,6 +206,7 @@ class Rate {
 
 /** Number of samples in a rate's moving average. At ten samples per second, they cover 1.6 s. */
 const rateSamples = 16;
+const sampleMs = 100;
 
 function sum(numbers: Iterable<number>): number {
   let total = 0;
