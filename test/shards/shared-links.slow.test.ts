@@ -96,6 +96,22 @@ test("a held write delays the later commands of its client, but no read of anoth
   assert.deepEqual(await second.replies(2), [1, [null, "1"]]);
 });
 
+test("a write that waits for a shared link is executed after its client has disconnected", async (t) => {
+  const [leaving, second, observer] = await connect(t);
+  const isListed = async (): Promise<boolean> =>
+    String(await observer.call("CLIENT", "LIST")).includes("cmd=getset");
+  await direct.call("CLIENT", "PAUSE", 60_000, "WRITE");
+  send(leaving, `INCR ${a}`);
+  send(second, `INCR ${b}`);
+  await until(hasBlockedClient);
+  send(leaving, `GETSET ${a} last`);
+  await until(isListed);
+  leaving.socket.resetAndDestroy();
+  await until(async () => !(await isListed()));
+  await direct.call("CLIENT", "UNPAUSE");
+  await until(async () => (await direct.call("GET", a)) === "last");
+});
+
 test("commands that may block, be slow or return a value that they change use their own link", async (t) => {
   const [first, second] = await connect(t);
   const lanes = countLanes(t);

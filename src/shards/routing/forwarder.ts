@@ -356,7 +356,9 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
     this.#retriedMs = server.clock.monotonicMs();
     for (const job of [...this.#jobs]) {
       if (job.reply !== undefined) continue;
-      if (this.#hasLeft || (mayTimeOut && job.startMs < lateMs))
+      // A write that had to leave a shared link is executed even if its client has disconnected since.
+      const isAbandoned = this.#hasLeft && (mayTimeOut || job.mayBlock || !job.isWrite);
+      if (isAbandoned || (mayTimeOut && job.startMs < lateMs))
         job.fail("CLUSTERDOWN no shard serves these slots at the moment: this was not applied, try again");
       else this.#send(job);
       if (job.outstanding > 0) continue;
