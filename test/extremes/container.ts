@@ -203,7 +203,10 @@ class LimitedMembers {
       try {
         peakMiB = Math.ceil(memoryOf(process.pid!).peakBytes / 2 ** 20);
       } catch {
-        this.#finding ??= `crash: ${/^.*(?:FATAL|Error).*$/m.exec(stderr)?.[0] ?? stderr.slice(-300)}`;
+        // Wait for the exit status and the last output, which tell the cause.
+        const status = process.exitCode ?? process.signalCode;
+        if (status !== null && process.stderr!.closed)
+          this.#finding ??= `crash (${status}): ${/^.*(?:FATAL|Error).*$/m.exec(stderr)?.[0] ?? stderr.slice(-300)}`;
       }
       if (peakMiB > limitMiB) {
         this.#finding ??= `memory: ${peakMiB} MiB in a container of ${limitMiB} MiB`;
