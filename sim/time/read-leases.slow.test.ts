@@ -53,6 +53,8 @@ testAtHolders(
     }
     await cluster.pause(2 * limits.readLeaseIdleMs);
     assert.equal(await stats(cluster, holder), "held:0 hits:50 misses:1");
+    await cluster.call(holder, "CONFIG", "RESETSTAT");
+    assert.equal(await stats(cluster, holder), "held:0 hits:0 misses:0");
   },
 );
 

@@ -64,7 +64,7 @@ function aboutProcess(text: MetricsText, server: ServerContext): void {
     .counter("kvorum_read_lease_hits_total", "Reads in lease mode that found a valid lease.", [
       replica.readLease?.hits ?? 0,
     ])
-    .counter("kvorum_read_lease_misses_total", "Reads in lease mode that fell back to ReadIndex.", [
+    .counter("kvorum_read_lease_misses_total", "Reads in lease mode that fell back to linearizable.", [
       replica.readLease?.misses ?? 0,
     ]);
 }

@@ -20,10 +20,17 @@ type Ask = (args: readonly RequestArgument[]) => Promise<Reply>;
  */
 export async function handshake(ask: Ask, who: Credentials): Promise<2 | 3> {
   const protocol = await introduce(ask, who);
-  for (const reply of await Promise.all((who.setup ?? []).map(ask))) {
+  for (const reply of await Promise.all((who.setup ?? []).map((words) => configure(ask, words)))) {
     if (reply instanceof ReplyError) throw refused(reply);
   }
   return protocol;
+}
+
+/** Sends a setup command. A server that does not know read leases gives the same guarantee without them. */
+async function configure(ask: Ask, words: readonly RequestArgument[]): Promise<Reply> {
+  const reply = await ask(words);
+  const lacksLeases = reply instanceof ReplyError && words.join(" ") === "CONSISTENCY READ lease";
+  return lacksLeases ? ask(["CONSISTENCY", "READ", "linearizable"]) : reply;
 }
 
 async function introduce(ask: Ask, who: Credentials): Promise<2 | 3> {
