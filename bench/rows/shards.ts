@@ -115,7 +115,8 @@ async function measureForwarded(bench: Bench): Promise<Findings> {
   const fromClients =
     (pipeline: number, requests: number) =>
     (isForwarded: boolean): Promise<ShardMeasured> => {
-      const key = `{${keyInSlot(ranges[Number(isForwarded)]!.first)}}:__rand_int__`;
+      // The key of slot 0 is empty, and would be no hash tag.
+      const key = `{${keyInSlot(ranges[Number(isForwarded)]!.last)}}:__rand_int__`;
       const command = ["SET", key, "x".repeat(valueBytes)];
       const load = {
         command,
