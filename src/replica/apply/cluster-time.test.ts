@@ -80,6 +80,7 @@ test("a new leader continues from the highest estimate it knows", () => {
   time.adoptLeaderTime(500_000);
   clocks.pass(300);
   time.leads = true;
+  time.downtimeLogged();
   assert.equal(time.estimate(), 500_300);
   clocks.pass(1000);
   assert.equal(time.estimate(), 501_400);
@@ -281,4 +282,16 @@ test("a single voter measures its downtime by its wall clock", () => {
   assert.equal(time.estimate(), 700_050);
   time.resume(800_000);
   assert.equal(time.estimate(), 800_000, "but never goes back");
+});
+
+test("a restarted leader does not slew before it has applied the engine version and the offset", () => {
+  const clocks = new Clocks();
+  const engine = { ...first };
+  const time = new ClusterTime(clocks, engine, false);
+  time.adoptLeaderTime(clocks.wall - 100);
+  time.leads = true;
+  clocks.pass(1000);
+  time.estimate();
+  Object.assign(engine, { version: 9, wallAheadMs: 100 });
+  assert.equal(time.estimate() + engine.wallAheadMs, clocks.wall);
 });

@@ -89,9 +89,11 @@ export class ClusterTime {
     const isFarOff = Math.abs(offMs) > limits.wallClockOffMsMax;
     if (isFarOff) reached("wall-clock-far-off");
     // Slewing while the offset is about to change would correct the same difference twice.
-    const awaitsOffset = isFarOff || !this.#isDowntimeLogged || this.#pendingAheadMs !== undefined;
+    const awaitsOffset = isFarOff || this.#pendingAheadMs !== undefined;
     const hasOffset = rulesAt(this.#engine.version).calendarDeadlines;
-    const maxSlewMs = awaitsOffset && hasOffset ? 0 : passedMs * limits.clusterTimeSlew;
+    // A new leader may not yet have applied the entries that set the offset, or even the engine version.
+    const maySlew = this.#isDowntimeLogged && !(awaitsOffset && hasOffset);
+    const maxSlewMs = maySlew ? passedMs * limits.clusterTimeSlew : 0;
     // The wall clock has a resolution of 1 ms, so cluster time agrees with it while both show the same
     // millisecond.
     const missingMs = offMs > 0 ? offMs : Math.min(0, offMs + 0.999);
