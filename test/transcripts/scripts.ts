@@ -190,7 +190,7 @@ export const scripts: Readonly<Record<string, () => Stage>> = {
     const stage = new Stage({ voters: 3 });
     stage.campaign("n1");
     stage.settle();
-    stage.say("a round of the leader's own, one that shares the next round, and a follower's");
+    stage.say("two rounds for the leader's own reads, and a follower's read that needs none");
     stage.read("n1", 1);
     stage.read("n1", 2);
     stage.read("n2", 3);
