@@ -46,10 +46,10 @@ class Node {
         return this.propose(kind, payload);
       },
       send: (message: PeerMessage) => this.sent.push(message),
+      awaits: (id: string, index: LogIndex) => this.awaited.push(`${id} ${index}`),
       notices: {
         sealed() {},
         reset() {},
-        awaits: (id: string, index: LogIndex) => this.awaited.push(`${id} ${index}`),
       },
       roster: { engineVersionOf: () => this.peerVersion },
     };
