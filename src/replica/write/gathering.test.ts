@@ -106,3 +106,14 @@ test("clients that write at a fixed rate are rarely delayed by a timer", () => {
   }
   assert.ok(delayed > 0 && delayed < 25, `${delayed} of 1000 entries waited`);
 });
+
+test("a busy event loop delays an entry for fewer iterations than an idle one", () => {
+  const iterations = [0.005, 1].map((iterationMs) => {
+    const gathering = new Gathering();
+    gathering.answered(50, 0, 0);
+    let count = 0;
+    for (; gathering.delayMs(1, count * iterationMs) === 0; count++) gathering.passTurn();
+    return count;
+  });
+  assert.deepEqual(iterations, [80, 12]);
+});
