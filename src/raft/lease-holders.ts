@@ -17,7 +17,7 @@ const forgetMs = 6_000;
 
 /** A member that has asked for a lease. Its lag is also measured while it holds none. */
 class Holder {
-  /** It stops advancing when the member is removed or replaced, which does not end the lease. */
+  /** The holder's replication state. Removing or replacing the member freezes it, but does not end the lease. */
   readonly peer: Progress;
   requestedMs = 0;
   /** Until this time, nothing is committed without this member. */

@@ -207,7 +207,7 @@ test("checklist 11: a read waits for the no-op, for answers to its own round, an
   );
 });
 
-test("checklist 12: there is no lease: leadership that was confirmed a moment ago does not answer a read", () => {
+test("checklist 12: without a lease, leadership that was confirmed a moment ago does not answer a read", () => {
   const cluster = led({ voters: 3 });
   cluster.read("n1", 1);
   cluster.settle();
