@@ -39,6 +39,8 @@ export class Outages {
   #compensatedTerm = 0;
   /** The same for the wall time entry. */
   #correctedTerm = 0;
+  /** Whether the engine version had an offset to wall time then. If not, the entry is due once it has one. */
+  #hadOffset = false;
 
   constructor(parts: OutagesParts) {
     this.#parts = parts;
@@ -81,11 +83,13 @@ export class Outages {
 
   #correctWallTime(timeMs: number): Refusal | undefined {
     const { engine, time, consensus } = this.#parts;
-    if (this.#correctedTerm === consensus.term) return undefined;
+    const hasOffset = engine.rules.calendarDeadlines;
+    if (this.#correctedTerm === consensus.term && this.#hadOffset === hasOffset) return undefined;
     const downtimeMs = time.downtimeMs(consensus.otherVoters);
     if (downtimeMs === undefined) return "notLeader";
     const wallAheadMs = downtimeMs > 0 ? engine.wallAheadMs + downtimeMs : undefined;
     this.#correctedTerm = consensus.term;
+    this.#hadOffset = hasOffset;
     if (wallAheadMs !== undefined) {
       const index = consensus.propose(entryKinds.wallTime, encodeWallTimeEntry(timeMs, wallAheadMs));
       if (typeof index === "string") {
