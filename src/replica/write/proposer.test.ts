@@ -32,6 +32,8 @@ class Node {
   leaderId: string | undefined = "n2";
   term = 1;
   peerVersion = 7;
+  commitIndex = 1;
+  peerMatch = 1;
   readonly awaited: string[] = [];
   propose: (kind: EntryKind, payload: Buffer) => LogIndex | Refusal = () => 1;
 
@@ -51,9 +53,10 @@ class Node {
         sealed() {},
         reset() {},
       },
+      status: () => ({ peers: [{ id: "n3", match: this.peerMatch }] }),
       roster: { engineVersionOf: () => this.peerVersion },
     };
-    for (const name of ["leads", "leaderId", "term"] as const)
+    for (const name of ["leads", "leaderId", "term", "commitIndex"] as const)
       Object.defineProperty(consensus, name, { get: () => this[name] });
     const first = (): Batch | undefined => (this.#first?.isProposed === false ? this.#first : undefined);
     const queue = Object.defineProperty({ open: { isEmpty: true } }, "unproposed", { get: first });
@@ -329,6 +332,30 @@ test("a member of this release gets a reply only for a large, repeated or reject
     [undefined, "forwardReply", "forwardReply", undefined],
   );
   assert.deepEqual(node.awaited, ["n3 1", "n3 1", "n3 1", "n3 1"]);
+});
+
+test("a repeated entry is not appended while its first copy is being replicated", () => {
+  const node = Node.withSession();
+  const forward = { type: "forward", from: "n3", to: "n1", session: 9, sequence: 4, voters: 0 } as const;
+  const batch = node.batch();
+  batch.number(9, 4);
+  const copies = (): number => {
+    assert.ok(node.forwarded({ ...forward, kind: entryKinds.commands, payload: batch.payload }));
+    return node.proposed.length;
+  };
+  node.propose = () => 1 + node.proposed.length;
+  node.lead(2);
+  assert.deepEqual([copies(), copies()], [1, 1]);
+  node.commitIndex = 2;
+  assert.equal(copies(), 1, "the sender does not have the entry");
+  node.peerMatch = 2;
+  assert.equal(copies(), 2, "the sender may have skipped the entry");
+  node.peerMatch = 3;
+  assert.equal(copies(), 2, "the entry is not committed");
+  batch.setAttempt(1);
+  assert.equal(copies(), 3, "the batch was interrupted");
+  node.lead(4);
+  assert.equal(copies(), 4, "another leader may have replaced the entry");
 });
 
 test("a forwarded batch that comes back in an append is not sent again, and the next one follows", () => {
