@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Bugs in the handling of `busy` messages and of pauses. */
+/** Bugs in the handling of `busy` messages, pauses and backpressure. */
 export const liveness: readonly Mutant[] = [
   {
     name: "busy-leader-replaced",
@@ -46,5 +46,14 @@ export const liveness: readonly Mutant[] = [
     file: "raft/raft.js",
     right: "follower.lastContactAt = this.now;",
     wrong: "follower.lastContactAt = this.now; follower.round++;",
+  },
+  {
+    name: "delayed-write-logs-in-a-loop",
+    bug: "Each retry of a delayed write logs the disconnects of blocked clients, and that entry causes the next retry.",
+    rule: "A delayed write adds nothing to the batch.",
+    foundBy: ["simulator"],
+    file: "replica/write/writes.js",
+    right: "split === undefined && !isAccepted",
+    wrong: "split === undefined && !isAccepted && !this.#waiting.departures.report()",
   },
 ];

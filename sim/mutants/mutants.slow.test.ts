@@ -49,6 +49,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "acknowledged-comes-again": { seconds: 5 },
   "served-without-confirmation": { seconds: 5, voters: 3, faults: [], clients: 1 },
   "members-share-session-limit": { seconds: 15, voters: 3, faults: ["crash"], clients: 1, ...noPrograms },
+  "delayed-write-logs-in-a-loop": { seconds: 3 },
   "time-behind-log": { seconds: 12, clients: 1, ...noPrograms },
   "stale-map-sweeps-merged-keys": { voters: 1, clients: 2 },
   "revision-goes-back": { voters: 1, clients: 2 },
@@ -67,6 +68,7 @@ const knownSeeds: Readonly<Record<string, number>> = {
   "revision-goes-back": 5,
   "keys-survive-lease": 2,
   "time-behind-log": 5,
+  "delayed-write-logs-in-a-loop": 920236,
   "erase-before-cancel": 11,
 };
 

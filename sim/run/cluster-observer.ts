@@ -29,6 +29,9 @@ import { Seen } from "./seen.ts";
 import { TimeObserver } from "./time-observer.ts";
 
 const uncommittedBytes = "bytes of uncommitted entries";
+const uncommittedEntries = "uncommitted entries";
+/** Far more than the clients of a run have in flight. A member that proposes entries in a loop exceeds it. */
+const uncommittedEntriesMax = 1_000;
 /**
  * How long a leader may go without sending a chunk of a snapshot: the time for which it retries a failed disk
  * read, plus four retransmission intervals.
@@ -83,7 +86,10 @@ export class ClusterObserver implements NodeObserver {
     recorder: () => Recorder,
     { first, convergeWithinUs }: { readonly first: Configuration; readonly convergeWithinUs: number },
   ) {
-    this.bounds = new Bounds({ [uncommittedBytes]: world.knobs.raft.uncommittedBytesMax });
+    this.bounds = new Bounds({
+      [uncommittedBytes]: world.knobs.raft.uncommittedBytesMax,
+      [uncommittedEntries]: uncommittedEntriesMax,
+    });
     this.checkers = new ClusterCheckers({ convergeWithinUs });
     this.raftObserver = new RaftObserver(
       world.knobs.raft,
@@ -340,6 +346,7 @@ export class ClusterObserver implements NodeObserver {
       bytes += entry.payload.length;
     }
     if (count > 1) this.bounds.measured(nodeProcess.id, uncommittedBytes, bytes);
+    this.bounds.measured(nodeProcess.id, uncommittedEntries, count);
   }
 
   #observationOf(nodeProcess: NodeProcess, { role, term, vote, applyIndex }: NodeStatus): Observation {

@@ -63,8 +63,8 @@ export class Departures {
     return this.#batch?.isProposed === true && this.#unreported.length === 0 && reported === raised;
   }
 
-  /** Adds the departures that the open batch lacks. `writeQuorum` is that of the write that follows. */
-  report(writeQuorum: number = 0): void {
+  /** Adds the departures that the open batch lacks. */
+  report(): void {
     if (!this.#isPending) return;
     const { id, engine, queue } = this.#parts;
     const doubts = this.#doubts;
@@ -77,13 +77,13 @@ export class Departures {
     const ids = this.#unreported.splice(0).slice(0, this.#capacity);
     this.#capacity -= ids.length;
     if (ids.length > 0)
-      this.#write(["KVORUM", "UNBLOCK", "GONE", ...ids], writeQuorum, () => {
+      this.#write(["KVORUM", "UNBLOCK", "GONE", ...ids], () => {
         for (const removed of ids) this.#ids.delete(removed);
       });
     const { raised } = doubts;
     if (doubts.reported === raised) return;
     doubts.reported = raised;
-    this.#write(["KVORUM", "DOUBT", id, engine.revision], writeQuorum, () => {
+    this.#write(["KVORUM", "DOUBT", id, engine.revision], () => {
       doubts.applied = raised;
     });
   }
@@ -93,8 +93,8 @@ export class Departures {
     if (this.#ids.size > 0 && this.#batch?.isDone !== false) this.report();
   }
 
-  #write(words: readonly CallArgument[], writeQuorum: number, onApplied: () => void): void {
-    new Call(this.#parts.urgent, encodeCall(words), { writeQuorum }, (reply) => {
+  #write(words: readonly CallArgument[], onApplied: () => void): void {
+    new Call(this.#parts.urgent, encodeCall(words), {}, (reply) => {
       if (!(reply instanceof ReplyError)) onApplied();
     }).submit();
   }

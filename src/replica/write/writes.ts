@@ -98,26 +98,29 @@ export class Writes {
       origin.out.error(tooFewReplicas(wanted, this.#quorums.reachableVoters));
       return DONE;
     }
-    if (!this.#queue.isFull) this.#waiting.departures.report(writeQuorum);
     const isBlocking = mayWait(command, args);
     const { sessionPrefix } = origin;
     const whole = sessionPrefix === undefined ? args : this.#prefixer.join(sessionPrefix, args);
     const outer = sessionPrefix === undefined ? command : sessionId;
     const logged = isBlocking ? this.#waiting.entryOf(whole, origin) : whole;
     const split = splitOf(outer, logged, this.#engine.version);
+    const mayBeSlow = !command.isPlain || isCostly[command.id];
+    // A connection has only one blocking command in flight.
+    const signature = mayBeSlow && !isBlocking ? workSignatureOf(command, args) : undefined;
+    // A delayed write must add nothing to the batch: sealing it retries the write, which would log entries in a loop.
+    const isAccepted = this.#queue.accepts(wanted, signature);
+    if (split === undefined && !isAccepted) return this.#queue.later(origin);
+    this.#waiting.departures.report();
+    // The report may have begun the batch, with the default quorum.
+    if (isAccepted && this.#queue.open.writes > 0) this.#queue.open.writeQuorum = wanted;
     if (split !== undefined)
       return this.#longWrites.submit(
         { ...request, command: isBlocking ? command : outer, args: logged },
         split,
         wanted,
       );
-    if (!command.isPlain || isCostly[command.id]) {
-      // A connection has only one blocking command in flight.
-      const signature = isBlocking ? undefined : workSignatureOf(command, args);
-      if (signature !== undefined && !this.#queue.work.admits(signature)) return this.#queue.later(origin);
-      limitScripts(this.#engine, this.#queue, request, wanted);
-      if (signature !== undefined) return this.#queue.addSlowWrite(logged, db, origin, wanted, signature);
-    }
+    if (mayBeSlow) limitScripts(this.#engine, this.#queue, request, wanted);
+    if (signature !== undefined) return this.#queue.addSlowWrite(logged, db, origin, wanted, signature);
     return this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
   }
 
