@@ -1,3 +1,4 @@
+import { rulesAt } from "../../src/engine/version.ts";
 import type { Member } from "../../src/replica/member.ts";
 import type { Violation } from "../checkers/checker.ts";
 import { type ClockErrors, TrueTime } from "../checkers/cluster/true-time.ts";
@@ -56,6 +57,7 @@ export class TimeObserver {
       timeMs: Math.max(member.timeMs, deadlines.now),
       appliedMs: deadlines.now,
       wallAheadMs: deadlines.wallAheadMs,
+      canLogDowntime: rulesAt(member.engineVersion).calendarDeadlines,
       deadlineMs: Math.min(deadlines.earliestDeadline, deadlines.waiters.earliest),
       hasTtls: deadlines.hasTtls,
       isSoleVoter: consensus.isAlone,

@@ -34,6 +34,8 @@ export interface TimeSample {
   /** The cluster time of the applied state. Every earlier deadline has passed. */
   readonly appliedMs: number;
   readonly wallAheadMs: number;
+  /** False in engine version 1, whose log has no entry for the offset to wall time. */
+  readonly canLogDowntime: boolean;
   /** The cluster time at which the next TTL, lease, session or timeout of a blocked command ends. */
   readonly deadlineMs: number;
   readonly hasTtls: boolean;
@@ -116,7 +118,7 @@ export class TrueTime implements Checker {
     const wallMs = sample.timeMs + sample.wallAheadMs;
     const earlyMs = wallMs - clocks.wallMaxMs - clocks.stoppedMs * clocks.rateMax;
     if (earlyMs > timeTolerance.roundingMs) this.#report(sample, "advances absolute expiry times", earlyMs);
-    const isSettled = sample.isIdle && sample.servingMs > timeTolerance.lateMs;
+    const isSettled = sample.canLogDowntime && sample.isIdle && sample.servingMs > timeTolerance.lateMs;
     const lateMs = clocks.wallMinMs - wallMs;
     if (isSettled && areSynchronized(clocks) && lateMs > timeTolerance.lateMs)
       this.#report(sample, "delays absolute expiry times", lateMs);
