@@ -48,4 +48,9 @@ export class NodeCache implements ScriptMemory {
   hasRoomFor({ denyOom }: Command): boolean {
     return !denyOom || this.#evictor.admits(0, false);
   }
+
+  /** See `Evictor.endRequest`. */
+  endRequest(isDelayed: boolean): void {
+    this.#evictor.endRequest(isDelayed);
+  }
 }

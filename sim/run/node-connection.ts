@@ -138,6 +138,7 @@ export class NodeConnection implements Origin {
       return true;
     }
     const verdict = this.#replica.submit(this.#requestOf(call, command));
+    this.#nodeProcess.cache?.endRequest(verdict === FULL);
     if (verdict === FULL) this.#isFull = true;
     else if (verdict === DONE) this.#done();
     else this.#take();

@@ -8,7 +8,7 @@ import { mayBeNumbered } from "../protocol/commands/families/session.ts";
 import { execCommand, findCommand } from "../protocol/commands/table.ts";
 import type { Reply } from "../protocol/reply.ts";
 import { type CallArgument, type CallTarget, call } from "../replica/caller.ts";
-import { FULL, type Request } from "../replica/contract.ts";
+import { FULL, LATER, type Request, type Verdict } from "../replica/contract.ts";
 import type { ClientState, Transaction } from "./connection/client-state.ts";
 import { refusalOfSession } from "./connection/own-sessions.ts";
 import { isSentToLeader, redirection, refusalWithoutCluster } from "./connection/redirect.ts";
@@ -63,6 +63,8 @@ export class Admission {
    */
   decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
     const { access, evictor, etcdDatabase, reservations } = this.#server;
+    // The previous request may have been queued in a transaction instead of being submitted.
+    evictor.endRequest(false);
     if (access.configured.holds(waiter) || this.#awaitsLogin(waiter, client)) return HOLD;
     const transaction = client?.state.transaction;
     // As in Redis, a tracking client learns which keys a write has evicted before its next read is answered.
@@ -171,9 +173,11 @@ export class Admission {
     return !this.isOverMemory(command, args);
   }
 
-  /** Must be called for an admitted command that the replica has accepted and answers later. */
-  submitted(request: Request): void {
+  /** Must be called with the replica's verdict on an admitted command. */
+  submitted(request: Request, verdict: Verdict): void {
+    this.#server.evictor.endRequest(verdict === FULL);
     if (
+      verdict === LATER &&
       this.#server.settings.maxmemoryBytes > 0 &&
       request.command.isLogged &&
       !this.#usesEtcdQuota(request.command)

@@ -6,7 +6,7 @@ import { limits } from "../../base/limits.ts";
 import { Engine } from "../../engine/engine.ts";
 import type { Net } from "../../platform/net/net.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
-import { LATER } from "../../replica/contract.ts";
+import { FULL, LATER } from "../../replica/contract.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
 import { StartupGate } from "../startup.ts";
@@ -48,6 +48,18 @@ test("a put that follows a change of settings waits for the puts that eviction h
   assert.deepEqual(copies, []);
   clock.run(() => false);
   assert.deepEqual(copies, ["held", "next"]);
+});
+
+test("retries of a delayed put cause no commands of the evictor", () => {
+  const { server, first } = setUp();
+  const names: string[] = [];
+  server.replica.submit = ({ command }) => {
+    names.push(command.fullName);
+    return FULL;
+  };
+  put(first, "x".repeat(50_000));
+  for (let i = 1; i < 1_000; i++) first.drain();
+  assert.deepEqual(names, Array(1_000).fill("etcd|put"));
 });
 
 test("each request is submitted once and intact when admission drains lanes", () => {

@@ -206,12 +206,11 @@ export class RequestLane implements Origin {
     this.request.args = args;
     this.request.db = this.#store.replica.store.etcdDatabase;
     const verdict = this.#store.replica.submit(this.request);
+    this.#store.admission.submitted(this.request, verdict);
     this.#isRetrying = verdict === FULL;
     if (verdict === FULL) return false;
-    if (verdict === LATER) {
-      this.#store.admission.submitted(this.request);
-      this.#inFlight.push(receiver);
-    } else this.#deliver(receiver);
+    if (verdict === LATER) this.#inFlight.push(receiver);
+    else this.#deliver(receiver);
     return true;
   }
 

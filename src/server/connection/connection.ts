@@ -483,7 +483,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     const { throttle, replica } = this.server;
     const verdict: Verdict = throttle.holds(this, request) ? FULL : replica.submit(request);
     const bytes = args.to - args.from;
-    if (verdict === LATER) this.server.admission.submitted(request);
+    this.server.admission.submitted(request, verdict);
     if (bytes > limits.wholeArgumentBytesMax) request.args = noArguments;
     if (verdict === FULL) {
       this.#waitsFor = "replica";

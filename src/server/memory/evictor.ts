@@ -55,6 +55,8 @@ export class Evictor {
   #held = new Set<Waiter>();
   /** Bytes of writes that can still be admitted before memory use is recomputed. */
   #creditBytes = 0;
+  /** Bytes that were admitted since the last `endRequest`. */
+  #requestBytes = 0;
   /** Bytes still to be evicted after maxmemory was lowered. Writes do not wait for this backlog. */
   #backlogBytes = 0;
   #members = 1;
@@ -137,8 +139,21 @@ export class Evictor {
       this.#scheduleStep();
     }
     this.#creditBytes -= bytes;
+    this.#requestBytes += bytes;
     queue.unmarkedBytes += bytes;
     return true;
+  }
+
+  /**
+   * Ends the admission of a request. One that `isDelayed` will be admitted again, so its bytes are released.
+   * Otherwise its retries would cause markers, and each marker's log entry another retry.
+   */
+  endRequest(isDelayed: boolean): void {
+    if (isDelayed) {
+      this.#creditBytes += this.#requestBytes;
+      this.#queue.unmarkedBytes = Math.max(0, this.#queue.unmarkedBytes - this.#requestBytes);
+    }
+    this.#requestBytes = 0;
   }
 
   /**
