@@ -221,6 +221,11 @@ export const storageLimits = {
   /** Maximum size of a metadata file (identity, term and vote, snapshot manifest). They need far less. */
   smallFileBytesMax: 65_536, // 64 KiB
 
+  /** A file of the log archive ends with the entry that reaches this size. It is built and read in memory. */
+  archiveFileBytes: 4_194_304, // 4 MiB
+  /** Maximum number of entries in one such file, each of which is an object on the JavaScript heap. */
+  archiveFileEntriesMax: 65_536,
+
   /** Maximum number of concurrent backup downloads from a node. Each pins a snapshot on disk. */
   backupsMax: 4,
   /** A backup download is aborted if its client reads nothing for this long. */

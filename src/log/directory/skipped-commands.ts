@@ -26,7 +26,7 @@ export async function addSkipped(disk: Disk, directory: string, added: SkippedCo
   await replaceSmallFile(disk, directory, skippedFile, { format, commands: [...commands, added] });
 }
 
-function isSkippedCommand(value: unknown): value is SkippedCommand {
+export function isSkippedCommand(value: unknown): value is SkippedCommand {
   const { index, term, position } = (value ?? {}) as Record<string, unknown>;
   return [index, term, position].every(Number.isSafeInteger);
 }
