@@ -53,7 +53,16 @@ commonLabels: {}
 podLabels: {}
 podAnnotations: {}
 
+serviceAccount:
+  # Whether the chart creates the pods' service account. Its name then defaults to that of the release.
+  create: false
+  name: ""
+  # For S3 backups on EKS: { eks.amazonaws.com/role-arn: "arn:aws:iam::…" } (docs/operations/backup.md).
+  # A change restarts the members one at a time.
+  annotations: {}
+# An alias of serviceAccount.name.
 serviceAccountName: ""
+
 podSecurityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
 securityContext:
   allowPrivilegeEscalation: false

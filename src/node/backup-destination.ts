@@ -94,7 +94,9 @@ class BackupBucket implements BackupDestination {
   }
 
   async names(): Promise<string[]> {
-    return (await this.#bucket.list(this.#folder)).map((key) => key.slice(this.#folder.length));
+    // An empty object must not count as one of the backups to keep, whatever its name.
+    const objects = await this.#bucket.listFolder(this.#folder);
+    return objects.filter(({ isEmpty }) => !isEmpty).map(({ name }) => name);
   }
 
   /** Verifies the snapshot, then uploads it. The S3 server verifies the checksum of each part. */

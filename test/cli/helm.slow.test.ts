@@ -84,6 +84,27 @@ describe("the Helm chart", needsHelm, () => {
     assert.equal(code, 0, stdout);
   });
 
+  test("creates a service account with a role, and restarts the pods when the role changes", async () => {
+    const withRole = (role: string) =>
+      render(`serviceAccount: { create: true, annotations: { eks.amazonaws.com/role-arn: ${role} } }`);
+    const { ServiceAccount, StatefulSet } = await withRole("first");
+    assert.match(JSON.stringify(ServiceAccount), /"name":"store".*role-arn":"first"/);
+    const { spec, metadata } = StatefulSet!.spec.template;
+    assert.equal(spec.serviceAccountName, "store");
+    const changed = (await withRole("second")).StatefulSet!.spec.template.metadata;
+    assert.notEqual(
+      changed.annotations["checksum/service-account"],
+      metadata.annotations["checksum/service-account"],
+    );
+    const existing = await render("{ serviceAccount: null, serviceAccountName: own }");
+    assert.equal(existing.ServiceAccount, undefined);
+    assert.equal(existing.StatefulSet!.spec.template.spec.serviceAccountName, "own");
+    await assert.rejects(
+      render("serviceAccount: { annotations: { a: b } }"),
+      /requires serviceAccount.create/,
+    );
+  });
+
   test("gives each shard its ports and its scrape endpoint, and waits for all in the readiness probe", async () => {
     const { StatefulSet, Service, ServiceMonitor } = await render("{ shards: 3, serviceMonitor: true }");
     const container = StatefulSet!.spec.template.spec.containers[0]!;

@@ -98,3 +98,9 @@ secret here. The first upgrade after all members have restarted drops it.
 - { name: http-{{ $shard }}, {{ $field }}: {{ add 8379 $shard }} }
 {{- end }}
 {{- end }}
+
+{{- /* The name of the pods' service account, or nothing for the default of the namespace. */}}
+{{- define "kvorum.serviceAccount" -}}
+{{- $account := .Values.serviceAccount | default dict }}
+{{- $account.name | default .Values.serviceAccountName | default (ternary "" .Release.Name (empty $account.create)) }}
+{{- end }}

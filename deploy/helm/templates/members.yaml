@@ -17,6 +17,10 @@ spec:
       {{- if not .Values.existingSecret }}
       {{- $_ := set $annotations "checksum/secrets" (include "kvorum.secretsChecksum" .) }}
       {{- end }}
+      {{- /* The role of a service account is injected only when a pod is created. */}}
+      {{- with (.Values.serviceAccount).annotations }}
+      {{- $_ := set $annotations "checksum/service-account" (toJson . | sha256sum) }}
+      {{- end }}
       annotations: {{- include "kvorum.strings" $annotations | nindent 8 }}
     spec:
       {{- /* An upgrade with --reuse-values lacks the values that its release did not have, so these have defaults here too. */}}
@@ -31,7 +35,10 @@ spec:
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- include "kvorum.strings" . | nindent 8 }}
       {{- end }}
-      {{- range $field := list "serviceAccountName" "priorityClassName" "tolerations" "topologySpreadConstraints" "initContainers" }}
+      {{- with include "kvorum.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- range $field := list "priorityClassName" "tolerations" "topologySpreadConstraints" "initContainers" }}
       {{- with get $.Values $field }}
       {{- dict $field . | toYaml | nindent 6 }}
       {{- end }}

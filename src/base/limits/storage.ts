@@ -284,4 +284,12 @@ export const storageLimits = {
    * complete a multipart upload.
    */
   s3IdleMsMax: 120_000,
+  /** A request to STS fails if no byte is sent or received for this long. It normally takes under a second. */
+  stsIdleMsMax: 15_000,
+  /** Maximum size of a web identity token and of a response of STS. Both normally have a few kilobytes. */
+  stsMessageBytesMax: 1_048_576, // 1 MiB
+  /** Temporary keys are refreshed this long before they expire, to allow for clock skew and STS outages. */
+  stsRefreshMarginMs: 300_000,
+  /** Delay after a failed refresh while the keys are still valid, so that not every request waits for STS. */
+  stsRetryMs: 30_000,
 } as const;

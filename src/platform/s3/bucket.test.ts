@@ -122,6 +122,29 @@ test("a download resumes after a lost connection, with the same version of the o
   assert.deepEqual(conditions, [undefined, '"1"']);
 });
 
+test("an empty object is read as an empty file", async (t) => {
+  for (const body of ["<Error><Code>InvalidRange</Code></Error>", ""]) {
+    const bucket = await bucketOf(t, (_, response) => response.writeHead(416).end(body));
+    const file = await bucket.open("key");
+    assert.deepEqual([await file.size(), await file.read(Buffer.alloc(1), 0, 1, 0)], [0, 0]);
+  }
+});
+
+test("a folder is listed across pages, without its marker and subfolders", async (t) => {
+  const object = (key: string, size: number): string =>
+    `<Contents><Key>${key}</Key><Size>${size}</Size></Contents>`;
+  const first = `${object("a/", 0)}${object("a/b", 0)}<NextContinuationToken>2</NextContinuationToken>`;
+  const bucket = await bucketOf(t, ({ url }, response) =>
+    response.end(
+      url!.endsWith("delimiter=%2F&continuation-token=2") ? object("a/c", 1) + object("a/d/e", 1) : first,
+    ),
+  );
+  assert.deepEqual(await bucket.listFolder("a/"), [
+    { name: "b", isEmpty: true },
+    { name: "c", isEmpty: false },
+  ]);
+});
+
 test("bucket locations are parsed, and those that would point elsewhere are rejected", () => {
   assert.deepEqual(parseS3Location("s3://backups"), { bucket: "backups", key: "" });
   assert.deepEqual(parseS3Location("s3://backups/a/b c"), { bucket: "backups", key: "a/b c" });

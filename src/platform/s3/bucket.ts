@@ -29,14 +29,33 @@ export class S3Bucket {
   /** Lists the keys that start with `prefix`, in byte order. */
   async list(prefix: string): Promise<string[]> {
     const keys: string[] = [];
-    for (let token = ""; ; ) {
+    for await (const xml of this.#pages({ prefix })) keys.push(...valuesOf(xml, "Key"));
+    return keys;
+  }
+
+  /** Lists the objects directly in a folder, whose `prefix` is empty or ends with "/". */
+  async listFolder(prefix: string): Promise<{ readonly name: string; readonly isEmpty: boolean }[]> {
+    const objects = [];
+    for await (const xml of this.#pages({ prefix, delimiter: "/" }))
+      for (const [object] of xml.matchAll(/<Contents>.*?<\/Contents>/gs)) {
+        const name = valuesOf(object, "Key")[0]?.slice(prefix.length) ?? "";
+        // Consoles create a folder as an object whose key is the prefix.
+        if (/^[^/]+$/.test(name)) objects.push({ name, isEmpty: valuesOf(object, "Size")[0] === "0" });
+      }
+    return objects;
+  }
+
+  async *#pages(filter: Readonly<Record<string, string>>): AsyncGenerator<string, void, undefined> {
+    let token = "";
+    do {
       const more: Record<string, string> = token === "" ? {} : { "continuation-token": token };
-      const query = { "list-type": "2", prefix, ...more };
-      const { xml } = await this.#requests.call({ method: "GET", query });
-      keys.push(...valuesOf(xml, "Key"));
+      const { xml } = await this.#requests.call({
+        method: "GET",
+        query: { "list-type": "2", ...filter, ...more },
+      });
+      yield xml;
       [token = ""] = valuesOf(xml, "NextContinuationToken");
-      if (token === "") return keys;
-    }
+    } while (token !== "");
   }
 
   async remove(key: string): Promise<void> {

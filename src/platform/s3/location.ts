@@ -4,12 +4,26 @@ export interface S3Location {
   readonly key: string;
 }
 
-/** Credentials and endpoint for accessing a bucket. */
-export interface S3Access {
+/** The keys that sign requests. */
+export interface S3Keys {
   readonly keyId: string;
   readonly secret: string;
   /** Session token of temporary credentials; "" if none. */
   readonly sessionToken: string;
+}
+
+/** A role that is assumed with an OpenID Connect token, such as that of a Kubernetes service account. */
+export interface WebIdentity {
+  readonly roleArn: string;
+  readonly tokenFile: string;
+  readonly sessionName: string;
+  /** URL of the Security Token Service; "" for the AWS endpoint of the region. */
+  readonly endpoint: string;
+}
+
+/** Credentials and endpoint for accessing a bucket. */
+export interface S3Access {
+  readonly identity: S3Keys | WebIdentity;
   /** Server URL, such as https://minio.example:9000; "" for the AWS endpoint of the region. */
   readonly endpoint: string;
   readonly region: string;
@@ -28,19 +42,23 @@ export function parseS3Location(text: string): S3Location | undefined {
 }
 
 export const s3KeysMissing =
-  "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to authenticate to the S3 server";
+  "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE, to authenticate to the S3 server";
 
 /** Reads the standard AWS environment variables. Returns undefined if the credentials are not set. */
 export function s3AccessOf(environment: Readonly<Record<string, string | undefined>>): S3Access | undefined {
   const first = (...names: readonly string[]): string =>
     names.map((name) => environment[name]?.trim()).find((value) => value) ?? "";
-  const [keyId, secret] = [first("AWS_ACCESS_KEY_ID"), first("AWS_SECRET_ACCESS_KEY")];
-  if (keyId === "" || secret === "") return undefined;
-  return {
-    keyId,
-    secret,
-    sessionToken: first("AWS_SESSION_TOKEN"),
-    endpoint: first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL").replace(/\/+$/, ""),
+  const server = {
+    endpoint: first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"),
     region: first("AWS_REGION", "AWS_DEFAULT_REGION") || "us-east-1",
   };
+  // Static keys take precedence, as in the AWS SDKs.
+  const [keyId, secret] = [first("AWS_ACCESS_KEY_ID"), first("AWS_SECRET_ACCESS_KEY")];
+  if (keyId !== "" && secret !== "")
+    return { ...server, identity: { keyId, secret, sessionToken: first("AWS_SESSION_TOKEN") } };
+  const [roleArn, tokenFile] = [first("AWS_ROLE_ARN"), first("AWS_WEB_IDENTITY_TOKEN_FILE")];
+  if (roleArn === "" || tokenFile === "") return undefined;
+  const sessionName = first("AWS_ROLE_SESSION_NAME") || "kvorum";
+  const endpoint = first("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL");
+  return { ...server, identity: { roleArn, tokenFile, sessionName, endpoint } };
 }

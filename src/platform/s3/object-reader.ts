@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { KvorumError } from "../../base/errors.ts";
 import type { ReadableFile } from "../disk/disk.ts";
+import { isS3Code } from "./errors.ts";
 import type { S3Requests } from "./requests.ts";
 
 /**
@@ -25,9 +26,15 @@ export class ObjectReader implements ReadableFile {
   }
 
   /** Starts downloading the object `key`. `path` identifies it in error messages. */
-  static async open(requests: S3Requests, key: string, path: string): Promise<ObjectReader> {
+  static async open(requests: S3Requests, key: string, path: string): Promise<ReadableFile> {
     const request = { method: "GET", key, headers: { range: "bytes=0-" } } as const;
-    return new ObjectReader(requests, key, path, await requests.retrying(() => requests.send(request)));
+    try {
+      return new ObjectReader(requests, key, path, await requests.retrying(() => requests.send(request)));
+    } catch (error) {
+      // Only an empty object has no byte at offset 0.
+      if (!isS3Code(error, "InvalidRange", "status 416")) throw error;
+      return { path, size: async () => 0, read: async () => 0, close: async () => {} };
+    }
   }
 
   async size(): Promise<number> {

@@ -1,13 +1,16 @@
-import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
-import { KvorumError } from "../../base/errors.ts";
+import type { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../awake.ts";
 import type { Clock } from "../clock.ts";
 import type { Body } from "./body.ts";
+import { type Credentials, credentialsOf } from "./credentials.ts";
+import { bucketUrl } from "./endpoints.ts";
+import { connectionError, isS3Code, parseError, S3Error, TransientError } from "./errors.ts";
+import { exchange } from "./exchange.ts";
 import type { S3Access } from "./location.ts";
 import { signedHeaders } from "./signature.ts";
-import { valuesOf } from "./xml.ts";
 
 export interface S3Request {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
@@ -18,28 +21,21 @@ export interface S3Request {
   readonly body?: Body;
 }
 
-/** An error that a retry may fix, such as a connection failure or an overloaded server. */
-class TransientError extends KvorumError {}
-
-/** Sends signed requests to one bucket. Uses node:http, since `fetch` copies each body and adds tens of MB of resident memory. */
+/** Sends signed requests to one bucket. */
 export class S3Requests {
   readonly #bucket: string;
-  readonly #access: S3Access;
+  readonly #region: string;
+  readonly #credentials: Credentials;
   readonly #clock: Clock;
   readonly #root: URL;
   readonly #closing = new AbortController();
 
   constructor(bucket: string, access: S3Access, clock: Clock) {
     this.#bucket = bucket;
-    this.#access = access;
+    this.#region = access.region;
     this.#clock = clock;
-    const { endpoint, region } = access;
-    // Use path-style URLs for a bucket name with dots, which the AWS wildcard certificate does not cover.
-    const isInHost = endpoint === "" && !bucket.includes(".");
-    const at = endpoint || `https://${isInHost ? `${bucket}.` : ""}s3.${region}.amazonaws.com`;
-    if (!/^https?:/.test(at) || !URL.canParse(at))
-      throw new KvorumError("ERR", `AWS_ENDPOINT_URL: expected http://… or https://…, got ${endpoint}`);
-    this.#root = new URL(isInHost ? `${at}/` : `${at}/${bucket}/`);
+    this.#root = bucketUrl(bucket, access.endpoint, access.region);
+    this.#credentials = credentialsOf(access, clock, this.#closing.signal);
   }
 
   /** Aborts all running requests. */
@@ -67,7 +63,7 @@ export class S3Requests {
       try {
         return await attempt();
       } catch (thrown) {
-        const error = thrown instanceof KvorumError ? thrown : this.#unreachable(thrown as Error);
+        const error = connectionError(this.#root, thrown);
         const pauseMs = pausesMs[retries];
         if (!(error instanceof TransientError) || pauseMs === undefined || this.#closing.signal.aborted)
           throw error;
@@ -82,18 +78,20 @@ export class S3Requests {
     const path = `${root.pathname}${key.split("/").map(encoded).join("/")}`;
     const search = Object.entries(query).map(([name, value]) => `${encoded(name)}=${encoded(value)}`);
     const unsigned = { method, path, query, headers: { host: root.host, ...headers, ...body?.headers } };
-    const { request } = await (root.protocol === "https:" ? import("node:https") : import("node:http"));
-    const outgoing = request(root, {
+    const keys = await this.#credentials.keys();
+    const options = {
       method,
       path: search.length === 0 ? path : `${path}?${search.join("&")}`,
-      headers: await signedHeaders(unsigned, this.#access, this.#clock.wallMs()),
+      headers: await signedHeaders(unsigned, keys, this.#region, this.#clock.wallMs()),
       signal: this.#closing.signal,
       timeout: limits.s3IdleMsMax,
-    });
-    const response = await exchange(outgoing, body);
+    };
+    const response = await exchange(root, options, body);
     const status = response.statusCode!;
     if (status >= 200 && status <= 299) return response;
-    throw this.#refusal(status, await text(response).finally(() => outgoing.destroy()));
+    const error = this.#refusal(status, await text(response));
+    const canRefresh = isS3Code(error, ...expiredCodes) && this.#credentials.discard(keys);
+    throw canRefresh ? new TransientError("ERR", error.message) : error;
   }
 
   /**
@@ -114,56 +112,11 @@ export class S3Requests {
     awake.cancel();
   }
 
-  #unreachable(error: Error): KvorumError {
-    const { message } = error instanceof AggregateError ? (error.errors[0] as Error) : error;
-    return new TransientError("ERR", `${this.#root.origin} does not answer: ${message}`, { cause: error });
-  }
-
   #refusal(status: number, xml: string): KvorumError {
-    const [[code = `status ${status}`], [message = ""]] = [valuesOf(xml, "Code"), valuesOf(xml, "Message")];
-    const messageParts = [code, message.replace(/\.$/, ""), advice[code] ?? ""].filter((part) => part !== "");
-    const isTransient = status >= 500 || status === 429 || transientCodes.includes(code);
-    const Failure = isTransient ? TransientError : KvorumError;
-    return new Failure(
-      "ERR",
-      `${this.#root.origin} refuses s3://${this.#bucket}: ${messageParts.join(": ")}`,
-    );
+    const { code, text, isTransient } = parseError(status, xml, advice);
+    const message = `${this.#root.origin} refuses s3://${this.#bucket}: ${text}`;
+    return isTransient ? new TransientError("ERR", message) : new S3Error(code, message);
   }
-}
-
-/** Writes the body and resolves with the response. A server may refuse a request before it has read the body. */
-async function exchange(outgoing: ClientRequest, body: Body | undefined): Promise<IncomingMessage> {
-  let response: IncomingMessage | undefined;
-  outgoing.on("timeout", () => (response ?? outgoing).destroy(new Error("the request timed out")));
-  let isStopped = false;
-  let wake = (): void => {};
-  const answered = new Promise<IncomingMessage>((resolve, reject) => {
-    outgoing.on("error", reject).on("response", (incoming) => {
-      response = incoming;
-      resolve(incoming);
-    });
-  });
-  const stop = (): void => {
-    isStopped = true;
-    wake();
-  };
-  answered.then(({ statusCode }) => statusCode! > 299 && stop(), stop);
-  outgoing.on("close", stop);
-  try {
-    for await (const piece of body?.pieces() ?? []) {
-      if (isStopped) return answered;
-      // The chunk's buffer is reused, so wait until the socket has written all of it.
-      await new Promise<void>((resolve) => {
-        wake = resolve;
-        outgoing.write(piece, () => resolve());
-      });
-    }
-  } catch (error) {
-    outgoing.destroy();
-    throw new KvorumError("ERR", (error as Error).message, { cause: error });
-  }
-  outgoing.end();
-  return answered;
 }
 
 /** URI-encodes everything but letters, digits and "-._~", as S3 does before it checks a signature. */
@@ -183,8 +136,14 @@ const advice: Readonly<Record<string, string>> = {
   AuthorizationHeaderMalformed: "set AWS_REGION to the bucket's region",
 };
 
-/** S3 error codes that are retried even if the HTTP status is below 500. */
-const transientCodes: readonly string[] = ["BadDigest", "InternalError", "RequestTimeout", "SlowDown"];
+/** The error codes with which AWS and MinIO reject expired or revoked temporary keys. */
+const expiredCodes: readonly string[] = [
+  "ExpiredToken",
+  "InvalidAccessKeyId",
+  "InvalidToken",
+  "InvalidTokenId",
+  "TokenRefreshRequired",
+];
 
 /** Delay in ms before each retry. The length of the list is the maximum number of retries. */
 const pausesMs: readonly number[] = [1_000, 4_000];

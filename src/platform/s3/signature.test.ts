@@ -7,15 +7,13 @@ const access = {
   keyId: "AKIAIOSFODNN7EXAMPLE",
   secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
   sessionToken: "",
-  endpoint: "",
-  region: "us-east-1",
 };
 const host = "examplebucket.s3.amazonaws.com";
 const request = { method: "GET", path: "/", query: {}, headers: { host } };
 const wallMs = Date.UTC(2013, 4, 24);
 
 async function signatureOf(parts: Partial<UnsignedRequest>): Promise<string> {
-  const headers = await signedHeaders({ ...request, ...parts }, access, wallMs);
+  const headers = await signedHeaders({ ...request, ...parts }, access, "us-east-1", wallMs);
   return headers.authorization!.split("Signature=")[1]!;
 }
 
@@ -31,7 +29,7 @@ test("requests are signed as AWS' manual shows", async () => {
 });
 
 test("the token of temporary credentials is sent and signed", async () => {
-  const headers = await signedHeaders(request, { ...access, sessionToken: "token" }, wallMs);
+  const headers = await signedHeaders(request, { ...access, sessionToken: "token" }, "us-east-1", wallMs);
   assert.equal(headers["x-amz-security-token"], "token");
   assert.match(headers.authorization!, /SignedHeaders=\S*x-amz-security-token/);
 });

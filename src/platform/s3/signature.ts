@@ -1,5 +1,5 @@
 import { createHash, createHmac, type Hash, type Hmac } from "node:crypto";
-import type { S3Access } from "./location.ts";
+import type { S3Keys } from "./location.ts";
 
 export interface UnsignedRequest {
   readonly method: string;
@@ -17,7 +17,8 @@ export interface UnsignedRequest {
  */
 export async function signedHeaders(
   request: UnsignedRequest,
-  { keyId, secret, sessionToken, region }: S3Access,
+  { keyId, secret, sessionToken }: S3Keys,
+  region: string,
   wallMs: number,
 ): Promise<Record<string, string>> {
   const { SignatureV4 } = await import("@smithy/signature-v4");
