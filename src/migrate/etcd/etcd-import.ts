@@ -6,8 +6,10 @@ import { replicationIdIn } from "../redis/redis-source.ts";
 import { checkRevision, raiseRevision } from "../redis/revisions.ts";
 import type { Source, SourceParts } from "../source.ts";
 import { transferAccounts } from "../users/transfer.ts";
-import { EtcdSource, type LeaseTtl, type ListedKey, type Listing } from "./etcd-source.ts";
+import { accountsOfEtcd } from "./etcd-accounts.ts";
+import type { EtcdSource, LeaseTtl, ListedKey, Listing } from "./etcd-source.ts";
 import { EtcdTarget } from "./etcd-target.ts";
+import { LiveSource } from "./live-source.ts";
 import { type Copy, isLast, isSame, OrderedWriter, type Step, stepsOf } from "./ordered-writer.ts";
 
 /**
@@ -28,7 +30,7 @@ const leasesAtOnce = 1_000;
  */
 const heldSeconds = 3_600n;
 
-/** Copies the keys, leases, users and roles of a running etcd, or compares them. */
+/** Copies the keys, leases, users and roles of an etcd, or compares them. */
 export class EtcdImport implements Source {
   readonly #parts: SourceParts;
   readonly #source: EtcdSource;
@@ -36,9 +38,9 @@ export class EtcdImport implements Source {
   /** The IDs of the leases that this import has created in the cluster. */
   readonly #leases = new Set<bigint>();
 
-  constructor(parts: SourceParts) {
+  constructor(parts: SourceParts, source: EtcdSource = new LiveSource(parts)) {
     this.#parts = parts;
-    this.#source = new EtcdSource(parts.name, parts.options);
+    this.#source = source;
     this.#target = new EtcdTarget(parts.cluster);
   }
 
@@ -63,7 +65,7 @@ export class EtcdImport implements Source {
     report.again = report.copied - copied;
     report.copied = copied;
     report.same = same;
-    await this.#remove(namesOnlyIn(first.keys, last.keys));
+    if (last.revision !== first.revision) await this.#remove(namesOnlyIn(first.keys, last.keys));
     await this.#finishLeases();
     if (isMirror) for await (const names of this.#clusterOnlyKeys(last.keys)) await this.#remove(names);
     await this.#transferAccounts("copy");
@@ -98,7 +100,7 @@ export class EtcdImport implements Source {
 
   async #transferAccounts(mode: "copy" | "compare"): Promise<void> {
     const parts = this.#parts;
-    if (!parts.skipsUsers) await transferAccounts(await this.#source.accounts(parts.report), parts, mode);
+    if (!parts.skipsUsers) await transferAccounts(accountsOfEtcd(await this.#source.accounts()), parts, mode);
   }
 
   close(reason: string): void {
@@ -112,12 +114,8 @@ export class EtcdImport implements Source {
       throw new UsageError(
         "etcd's keys cannot be imported into database 0 of a sharded cluster: set etcd-database to one of 1 to 15",
       );
-    const id = await this.#source.connect();
     const own = replicationIdIn(info);
-    if (own !== undefined && BigInt(`0x${own.slice(0, 16)}`) === id)
-      throw new UsageError(
-        `${this.#source.address} belongs to the cluster into which its keys would be copied: name another one with --connect`,
-      );
+    await this.#source.open(own === undefined ? undefined : BigInt(`0x${own.slice(0, 16)}`));
   }
 
   async #list(): Promise<Listing> {
@@ -146,8 +144,8 @@ export class EtcdImport implements Source {
     let bytes = 0;
     let count = largeAtOnce;
     for (let at = 0; at < steps.length; ) {
-      const some = steps.slice(at, at + count);
-      at += count;
+      const some = limitedBySize(steps.slice(at, at + count));
+      at += some.length;
       const values = await this.#source.read(some.map(({ key }) => key.name));
       const read = values.reduce((sum, value) => sum + (value?.value.length ?? 0), 0);
       for (const [i, value] of values.entries())
@@ -227,6 +225,14 @@ export class EtcdImport implements Source {
 }
 
 const otherLease = "another lease in the cluster";
+
+/** Returns the first steps, up to the one at which the known sizes reach `bytesAtOnce`. */
+function limitedBySize(steps: readonly Step[]): readonly Step[] {
+  let count = 0;
+  for (let bytes = 0; count < steps.length && bytes < bytesAtOnce; count++)
+    bytes += steps[count]!.key.bytes ?? 0;
+  return steps.slice(0, count);
+}
 
 /** Returns the names of the keys that are in `one` but not in `other`. */
 function namesOnlyIn(one: readonly ListedKey[], other: readonly ListedKey[]): string[] {

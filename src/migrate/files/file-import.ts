@@ -1,9 +1,13 @@
 import { KvorumError, UsageError } from "../../base/errors.ts";
-import { isCode } from "../../log/file-helpers.ts";
+import { isCode, withFile } from "../../log/file-helpers.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { FileSink } from "../../rdb/file.ts";
 import { locateAof } from "../aof/locate.ts";
 import { onlyThere } from "../compare.ts";
 import { mirroredDatabases, refusalToEmpty } from "../databases.ts";
+import { isBoltFile } from "../etcd/bolt-file.ts";
+import { EtcdImport } from "../etcd/etcd-import.ts";
+import { SnapshotSource } from "../etcd/snapshot-source.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { LibraryTransfer } from "../libraries.ts";
 import type { Source, SourceParts } from "../source.ts";
@@ -13,9 +17,10 @@ import { readRdb } from "./read-rdb.ts";
 /** The maximum number of key names tracked in memory at once (about 200 MiB). */
 const namesMax = 4_000_000;
 
-/** Imports an RDB file or an AOF into the cluster, or compares it with the cluster. */
+/** Imports an RDB file, an AOF or an etcd snapshot into the cluster, or compares it with the cluster. */
 export class FileImport implements Source {
   readonly #parts: SourceParts;
+  #etcd: EtcdImport | undefined;
   #reason: string | undefined;
 
   constructor(parts: SourceParts) {
@@ -27,7 +32,7 @@ export class FileImport implements Source {
    * the end.
    */
   async copy(): Promise<void> {
-    if (await this.#importAof("copy")) return;
+    if ((await this.#importAof("copy")) || (await this.#importEtcd("copy"))) return;
     const { cluster, report, isMirror, skipsFunctions } = this.#parts;
     const check = new FileCheck();
     await this.#read("checking", check, new InFlightWrites());
@@ -43,7 +48,7 @@ export class FileImport implements Source {
   }
 
   async compare(): Promise<void> {
-    if (await this.#importAof("compare")) return;
+    if ((await this.#importAof("compare")) || (await this.#importEtcd("compare"))) return;
     const inFlight = new InFlightWrites();
     const comparison = new FileComparison(this.#parts, inFlight);
     await this.#read("comparing", comparison, inFlight);
@@ -68,12 +73,22 @@ export class FileImport implements Source {
     return true;
   }
 
+  /** Imports or compares the source if it is an etcd snapshot. Resolves with false if it is not. */
+  async #importEtcd(mode: "copy" | "compare"): Promise<boolean> {
+    const parts = this.#parts;
+    if (!(await withFile(systemDisk, parts.name, { mode: "read" }, isBoltFile))) return false;
+    this.#etcd = new EtcdImport(parts, new SnapshotSource(systemDisk, parts));
+    await this.#etcd[mode]();
+    return true;
+  }
+
   #checkOpen(): void {
     if (this.#reason !== undefined) throw new KvorumError("ERR", this.#reason);
   }
 
   close(reason: string): void {
     this.#reason = reason;
+    this.#etcd?.close(reason);
   }
 
   /**

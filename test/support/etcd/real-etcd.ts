@@ -12,6 +12,7 @@ export const etcd: { readonly path: string; readonly skip: string | false } = re
 
 export interface RealEtcd extends AsyncDisposable {
   readonly port: number;
+  readonly dataDirectory: string;
   readonly process: ChildProcess;
   /** Stops the process, and starts it again with the same data and ports. */
   restart(): Promise<void>;
@@ -34,6 +35,7 @@ export async function startEtcd(urls: readonly string[] = [], ...options: string
   let running = await run(flags, client);
   return {
     port,
+    dataDirectory: folder,
     get process() {
       return running.process;
     },
