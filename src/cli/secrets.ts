@@ -1,7 +1,7 @@
 import { commandNamed } from "../protocol/commands/table.ts";
 import { splitLine, upper } from "./shell/words.ts";
 
-/** Keywords that precede a password in Redis commands and settings that kvorum lacks, such as MIGRATE. */
+/** Keywords that precede a password in Redis commands and settings that kvorum lacks. */
 const redisSecretWords: readonly string[] = ["AUTH", "AUTH2", "MASTERAUTH", "TLS-KEY-FILE-PASS"];
 
 /** Whether a shell input line contains a password and must therefore not be saved in the history. */
@@ -19,6 +19,9 @@ export function holdsSecret(line: string): boolean {
   const secret = command?.secret;
   if (command !== undefined && secret === undefined) return false;
   if (secret === "all") return true;
-  const word = secret?.keyword.toUpperCase();
-  return second === word || others.some((other) => other === word || redisSecretWords.includes(other));
+  const keywords = Object.keys(secret ?? {}).map((keyword) => keyword.toUpperCase());
+  return (
+    keywords.includes(second) ||
+    others.some((other) => keywords.includes(other) || redisSecretWords.includes(other))
+  );
 }

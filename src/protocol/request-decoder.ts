@@ -260,7 +260,9 @@ export function argumentBytesMax(args: Arguments, index: number): number {
   const name = index - payloadIndex;
   const isCommandName =
     name === 0 || (name === sessionPrefixLength && args.is(0, "session") && args.is(1, "id"));
-  return isCommandName && args.is(name, "restore") ? limits.dumpPayloadBytesMax : limits.valueBytesMax;
+  return isCommandName && (args.is(name, "restore") || args.is(name, "restore-asking"))
+    ? limits.dumpPayloadBytesMax
+    : limits.valueBytesMax;
 }
 
 /** The index of the payload in `RESTORE key ttl payload`. */

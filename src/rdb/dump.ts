@@ -104,3 +104,17 @@ export function finishDump(out: Output, version: RdbVersion): Buffer {
   checksum.write(out.bytes, out.end);
   return out.bytes.subarray(0, out.end + checksumBytes);
 }
+
+/** Like `finishDump`, for a value in chunks. Yields them, and then the footer. */
+export function* withDumpFooter(chunks: Iterable<Buffer>, version: RdbVersion): Iterable<Buffer> {
+  const checksum = new Crc64();
+  for (const chunk of chunks) {
+    checksum.add(chunk, 0, chunk.length);
+    yield chunk;
+  }
+  const footer = Buffer.alloc(dumpFooterBytes);
+  footer[0] = version;
+  checksum.add(footer, 0, dumpFooterBytes - checksumBytes);
+  checksum.write(footer, dumpFooterBytes - checksumBytes);
+  yield footer;
+}

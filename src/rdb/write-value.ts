@@ -118,6 +118,12 @@ export class ValueWriter implements ValueSink {
     this.#out.length(nodes);
   }
 
+  /** Writes the type code of a value that the caller encodes. Returns the output for it. */
+  beginEncoded(type: number): Output {
+    this.#writeType(type);
+    return this.#out;
+  }
+
   encoded(bytes: Buffer): void {
     this.#out.raw(bytes, 0, bytes.length);
   }

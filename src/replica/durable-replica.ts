@@ -90,6 +90,10 @@ export class DurableReplica implements Replica {
     return this.member?.isCatchingUp ?? true;
   }
 
+  get timeMs(): number | undefined {
+    return this.member?.timeMs;
+  }
+
   get appliedIndex(): number | undefined {
     return this.member?.appliedIndex;
   }

@@ -4,6 +4,8 @@ import { Growth } from "../engine/executor/growth.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
 import { isReadOnlyScript } from "../engine/scripts/route.ts";
 import { ShardExport } from "../engine/snapshot/merge/export.ts";
+import { RdbExport } from "../engine/snapshot/rdb/export.ts";
+import { dumpKey, type KeyDump } from "../engine/snapshot/rdb/key-dump.ts";
 import { datasetDigest, valueDigest } from "../engine/snapshot/redis-digest.ts";
 import { reloadFault } from "../engine/snapshot/reload.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
@@ -174,6 +176,18 @@ export class EngineStore implements Store {
 
   exportShard(offsetMs: number): ShardExport {
     return new ShardExport(this.#engine, offsetMs);
+  }
+
+  get isWriting(): boolean {
+    return this.#engine.isWritingInSlices;
+  }
+
+  exportRdb(bytesMax: () => number): RdbExport {
+    return new RdbExport(this.#engine, bytesMax);
+  }
+
+  dumpKey(db: number, key: Buffer, timeMs: number | undefined): KeyDump | undefined {
+    return dumpKey(this.#engine, db, key, timeMs);
   }
 
   stateHash(): string {

@@ -4,6 +4,7 @@ import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Net, Stream, StreamHandler } from "../platform/net/net.ts";
+import type { Dialer } from "../platform/net/net-connect.ts";
 import type { TlsInfo } from "../platform/net/tls-port.ts";
 import type { HostProcess, LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
@@ -40,6 +41,8 @@ import type { Shards, SharedState, VoterShortage } from "./shards.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
 import type { Stats } from "./stats/stats.ts";
+import type { RdbExports, RdbSource } from "./transfer/rdb-exports.ts";
+import type { TargetPool } from "./transfer/target-pool.ts";
 
 /**
  * A client as seen by the handlers of local commands (PING, HELLO, CLIENT, INFO …), which the server executes
@@ -59,6 +62,8 @@ export interface ClientContext {
 
   /** Sends a push message after the replies written so far, never inside one. */
   push(message: PushMessage): void;
+  /** Sends part of a deferred reply. Resolves when it has been sent, or the connection has closed. */
+  sendRaw(bytes: Buffer): Promise<void>;
   /** Closes the connection immediately, and logs the reason. */
   disconnect(reason: string): void;
   /** Sends a MONITOR line, ordered like a push message. */
@@ -109,6 +114,10 @@ export interface ServerContext {
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;
   readonly backups: Backups;
+  readonly rdbExports: RdbExports;
+  /** Finds a source of RDB data for each shard, in slot order. Undefined for a node without a peer port. */
+  readonly probeShardExports: (() => Promise<readonly RdbSource[]>) | undefined;
+  readonly migrationTargets: TargetPool;
   readonly watches: Watches;
   readonly watchMemory: WatchMemory;
   readonly access: AccessControl;
@@ -171,6 +180,8 @@ export interface ServerParts {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly net: Net;
+  /** Connects to the targets of MIGRATE. Defaults to the sockets of the operating system. */
+  readonly dialer?: Dialer;
   readonly logger: Logger;
   /** Relays published messages to the other members; undefined for a node that cannot have any. */
   readonly relay: Relay | undefined;

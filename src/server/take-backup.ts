@@ -12,13 +12,16 @@ import type { HeldSnapshot, Replica } from "../replica/contract.ts";
  */
 export async function takeBackup(replica: Replica, allowsStale: boolean = false): Promise<HeldSnapshot> {
   refuseUnavailable(replica);
-  if (!allowsStale) {
-    const error = await catchUp(replica);
-    if (error !== "") throw notCurrent(error);
-    refuseUnavailable(replica);
-    refuseDivergent(replica);
-  }
+  if (!allowsStale) await confirmCurrent(replica);
   return replica.persistence!.takeBackup();
+}
+
+/** Waits until this member has all acknowledged writes. Rejects with CLUSTERDOWN if it cannot, or if its data differs from another's. */
+export async function confirmCurrent(replica: Replica): Promise<void> {
+  const error = await catchUp(replica);
+  if (error !== "") throw notCurrent(error);
+  refuseUnavailable(replica);
+  if (replica.persistence !== undefined) refuseDivergent(replica);
 }
 
 /** Whether `takeBackup` rejected because the member could not confirm that its data is current and correct. No snapshot was taken then. */
@@ -40,7 +43,7 @@ export function refuseDivergent({ persistence }: Replica, failedChecks?: number)
 }
 
 /** Throws if the member has no usable state, for example while it loads a snapshot. */
-function refuseUnavailable({ unavailability }: Replica): void {
+export function refuseUnavailable({ unavailability }: Replica): void {
   if (unavailability?.everything !== undefined) throw notCurrent(unavailability.everything);
 }
 

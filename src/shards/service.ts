@@ -7,6 +7,7 @@ import { MergeSource } from "./merge-source.ts";
 import { MergeTarget } from "./merge-target.ts";
 import { OwnShard } from "./own-shard.ts";
 import type { ShardParts, ShardTask } from "./parts.ts";
+import { ShardRdbExports } from "./rdb-exports.ts";
 import { ShardRequests } from "./requests.ts";
 import { routingTasks } from "./routing/tasks.ts";
 import { sharedTasks } from "./shared/tasks.ts";
@@ -54,6 +55,7 @@ export class ShardService {
       new MergeTarget(parts),
       directory,
       new Sweeper(parts),
+      new ShardRdbExports(parts),
       ...routingTasks(parts),
       ...sharedTasks(parts),
       ...controlTasks(parts),

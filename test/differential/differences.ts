@@ -352,6 +352,21 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "WAIT counts the other members that hold a write, at any node, and gives up in time",
   },
   {
+    title: "Writes during `MIGRATE`",
+    file: "test/rdb/migrate.test.ts",
+    test: "a write during MIGRATE is never lost",
+  },
+  {
+    title: "`MIGRATE` in `MULTI` or a script",
+    file: "test/rdb/migrate.test.ts",
+    test: "MIGRATE is rejected in a transaction and in a script",
+  },
+  {
+    title: "`REPLICAOF`, `SLAVEOF`, `PSYNC` and `SYNC`",
+    file: "test/rdb/sync.test.ts",
+    test: "Redis replication is refused with the name of its replacement",
+  },
+  {
     title: "Moving slots",
     file: "test/shards/split.slow.test.ts",
     test: "a shard and its child are split, and all three survive a restart of every member",

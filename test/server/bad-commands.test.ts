@@ -46,7 +46,7 @@ refused("an unknown command is answered in Redis' words", [
   [[""], unknown("", "")],
   [["GET\r\nSET", "a\r\nb"], unknown("GET  SET", "'a  b' ")],
   [["x".repeat(200), "y".repeat(200)], unknown("x".repeat(128), `'${"y".repeat(128)}' `)],
-  [["MIGRATE", "host", "x"], unknown("MIGRATE", "'host' 'x' ")],
+  [["FAILOVER", "host", "x"], unknown("FAILOVER", "'host' 'x' ")],
 ]);
 
 refused("an unknown subcommand is answered in Redis' words", [

@@ -226,6 +226,18 @@ export const storageLimits = {
   /** Maximum number of entries in one such file, each of which is an object on the JavaScript heap. */
   archiveFileEntriesMax: 65_536,
 
+  /** Maximum number of concurrent RDB transfers from a member. A write may have to copy an old value for each. */
+  rdbExportsMax: 16,
+  /** SYNC and MIGRATE encode and send this much at a time. Two such chunks in base64 fit into a reply between members. */
+  rdbChunkBytes: 65_536, // 64 KiB
+  /** The keys that MIGRATE sends before it reads their replies and deletes them. */
+  migrateBatchKeys: 512,
+  /** How often MIGRATE sends a key that changes during each transfer. Without a limit, it might never end. */
+  migrateAttemptsMax: 10,
+  /** As in Redis, MIGRATE keeps this many unused connections, for this long. */
+  migrateIdleConnectionsMax: 64,
+  migrateIdleMs: 10_000,
+
   /** Maximum number of concurrent backup downloads from a node. Each pins a snapshot on disk. */
   backupsMax: 4,
   /** A backup download is aborted if its client reads nothing for this long. */

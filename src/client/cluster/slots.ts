@@ -30,6 +30,12 @@ export function slotOfCommand(words: readonly RequestArgument[], database: numbe
   if (keysAfter !== undefined)
     at =
       1 + words.findIndex((word, i) => i >= keysAfter.from && lower(word) === keysAfter.word.toLowerCase());
+  else if (
+    definition.hasKeysOption &&
+    words.slice(6).some((word) => lower(word) === "keys") &&
+    lower(words[at]) === ""
+  )
+    at = words.length - 1;
   else if (at === 0 && keyCount !== undefined && Number(lower(words[keyCount])) > 0) at = keyCount + 1;
   const key = at === 0 ? undefined : words[at];
   if (key === undefined) return undefined;

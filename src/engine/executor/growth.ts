@@ -95,6 +95,7 @@ export class Growth {
       case "bitfield":
         return this.#ofString(keyspace, args, bitfieldEnd(args));
       case "restore":
+      case "restore-asking":
       case "xrestore":
         return this.#creates((args.to - args.from) * restoreFactor);
       case "copy":

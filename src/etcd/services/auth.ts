@@ -115,7 +115,7 @@ export class Auth {
       throw token === "" ? noName : wrongToken;
     }
     client.isUnauthenticated = false;
-    if (!user.isAll) return this.#roles.permissionsOf(user);
+    if (!user.isRoot) return this.#roles.permissionsOf(user);
     client.verifiedToken = cacheKey;
     client.verifiedUsers = users;
     return undefined;
@@ -144,7 +144,7 @@ export class Auth {
   /** Whether clients must authenticate. Otherwise they get the permissions of the user "default". */
   get #isEnabled(): boolean {
     const { access } = this.#server;
-    return access.needsPassword || !access.users.get(defaultUser)!.isAll;
+    return access.needsPassword || !access.users.get(defaultUser)!.isRoot;
   }
 
   get #names(): string[] {
@@ -169,7 +169,7 @@ export class Auth {
     if (this.#isEnabled) return;
     const user = this.#userNamed(root);
     if (user === undefined) throw noRoot;
-    if (!user.isAll) throw noRootRole;
+    if (!user.isRoot) throw noRootRole;
     await changeUser(this.#server, defaultUser, "off");
   }
 

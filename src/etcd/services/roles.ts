@@ -119,8 +119,8 @@ const everything: Draft<"Permission"> = { permType: readWrite, range_end: Buffer
 export const rootRules: readonly string[] = ["allkeys", "allchannels", "allcommands"];
 const revokeRootRules = ["resetkeys", "resetchannels", "nocommands", "clearselectors"];
 
-function has({ isAll, rules }: User, role: string): boolean {
-  return role === root ? isAll : rules.grants.has(grantOf(role));
+function has({ isRoot, rules }: User, role: string): boolean {
+  return role === root ? isRoot : rules.grants.has(grantOf(role));
 }
 
 /** Returns the ACL rule that gives a user a role: "role:NAME", with NAME percent-encoded. */

@@ -54,6 +54,7 @@ function isAdmin(command: Command): boolean {
 
 function isOfKeyspace(command: Command): boolean {
   if (isContainer(command)) return false;
+  if (isDeclared(command, "keyspace")) return true;
   if (command.group === "generic") return !isDeclared(command, "connection") && !isDeclared(command, "list");
   return command.group === "server" && command.route !== "local" && command.firstKey === 0;
 }

@@ -30,6 +30,8 @@ export interface CommandDefinition {
    * XREAD.
    */
   readonly keysAfter?: { readonly word: string; readonly from: number };
+  /** Set if the option KEYS can replace the key with a list of keys, as in MIGRATE. */
+  readonly hasKeysOption?: true;
   /** Options that are followed by a destination key, such as STORE of GEORADIUS. */
   readonly storeOptions?: readonly string[];
   /**
@@ -144,10 +146,10 @@ export interface CommandDefinition {
    */
   readonly queuedSince?: number;
   /**
-   * Arguments that the slow log redacts: all of them, or `count` arguments after each occurrence of a
+   * Arguments that the slow log redacts: all of them, or a number of arguments after each occurrence of a
    * keyword, such as the two after AUTH in HELLO.
    */
-  readonly secret?: "all" | { readonly keyword: string; readonly count: number };
+  readonly secret?: "all" | { readonly [keyword: string]: number };
   /**
    * Set if Redis treats the subcommand as an ordinary argument, as for DEBUG. An unknown subcommand and a
    * wrong argument count then produce the same error. Subcommands inherit this.
@@ -200,7 +202,15 @@ export type CommandGroup =
   | "server"
   | "cluster";
 
-export type AclCategory = "read" | "admin" | "dangerous" | "connection" | "list" | "set" | "sortedset";
+export type AclCategory =
+  | "keyspace"
+  | "read"
+  | "admin"
+  | "dangerous"
+  | "connection"
+  | "list"
+  | "set"
+  | "sortedset";
 
 /**
  * Redis key specification flags: the key is read (RO), modified (RW), overwritten (OW) or removed (RM),
@@ -213,6 +223,7 @@ export type KeyUse =
   | "RW access update"
   | "RW access update variable_flags"
   | "RW access delete"
+  | "RW access delete incomplete"
   | "RW delete"
   | "RW update delete"
   | "RW access insert"
@@ -228,6 +239,7 @@ export type CommandFlag =
   | "write"
   | "readonly"
   | "denyoom"
+  | "asking"
   | "admin"
   | "noscript"
   | "loading"

@@ -14,7 +14,8 @@ test("no two commands have the same name", () => {
 test("exactly the commands that go to the engine as writes have the write flag", () => {
   // A script's effects are not known in advance, so Redis gives script commands neither flag. LOLWUT reads no
   // key, but has a flag. CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT read keys, but have none.
-  const others = (c: Command) => c.group !== "scripting" && !/^lolwut$|keysinslot$/.test(c.name);
+  // MIGRATE runs in the server, and submits its own writes.
+  const others = (c: Command) => c.group !== "scripting" && !/^lolwut$|^migrate$|keysinslot$/.test(c.name);
   assert.deepEqual(
     namesOf((c) => others(c) && c.route === "write"),
     namesOf((c) => others(c) && c.flags.includes("write")),

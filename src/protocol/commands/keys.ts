@@ -14,6 +14,8 @@ export interface KeySpec {
   readonly keyword?: string;
   /** Set if the keyword is followed by several keys and then one ID per key, as in XREAD. */
   readonly hasIds?: true;
+  /** Set if the keys depend on the option KEYS of MIGRATE: they follow it, or are replaced by those that do. */
+  readonly hasKeysOption?: true;
   readonly use: KeyUse;
   /** Set if COMMAND INFO reports the position of these keys as unknown. */
   readonly isUnknown?: true;
@@ -47,6 +49,10 @@ function readSpecs(command: Command): readonly KeySpec[] {
     const { word, from } = keysAfter;
     return [{ first: from, last: -1, step: 1, use: uses[0]!, isCounted: false, keyword: word, hasIds: true }];
   }
+  if (command.hasKeysOption) {
+    const key: KeySpec = { first, last, step, use: uses[0]!, isCounted: false, hasKeysOption: true };
+    return [key, { ...key, first: -2, last: -1, keyword: "KEYS", use: "RW access delete incomplete" }];
+  }
   const specs = keyCount === undefined ? [] : [{ ...counted, first: keyCount }];
   if (first === 0) return specs;
   const others = keyCount === undefined ? uses : uses.slice(0, -1);
@@ -79,6 +85,7 @@ function readSpecs(command: Command): readonly KeySpec[] {
  */
 export function keyPositions(spec: KeySpec, args: Arguments, from: number): number[] | undefined {
   const { first, isCounted, keyword, isUnknown, hasIds } = spec;
+  if (spec.hasKeysOption) return positionsByKeysOption(spec, args, from);
   if (hasIds) {
     const [begin, count] = keysWithIds(args, from);
     return count === 0 ? undefined : Array.from({ length: count }, (_, i) => begin - from + i);
@@ -113,6 +120,22 @@ export function keysWithIds(args: Arguments, from: number = 0): readonly [first:
     else if (!args.is(i, "noack")) break;
   }
   return [0, 0];
+}
+
+/** Returns the index of the option KEYS of MIGRATE, whose name is at index `from`; 0 if it is absent. */
+export function keysOptionAt(args: Arguments, from: number): number {
+  for (let i = from + 6; i < args.count; i++) {
+    if (args.is(i, "keys")) return i;
+    if (args.is(i, "auth")) i++;
+    else if (args.is(i, "auth2")) i += 2;
+  }
+  return 0;
+}
+
+function positionsByKeysOption({ first, keyword }: KeySpec, args: Arguments, from: number): number[] {
+  const at = keysOptionAt(args, from);
+  if (keyword === undefined) return at === 0 ? [first] : [];
+  return at === 0 ? [] : Array.from({ length: args.count - at - 1 }, (_, i) => at + 1 + i - from);
 }
 
 /** Whether XREAD or XREADGROUP has the option CLAIM. */
@@ -159,7 +182,12 @@ export function parseKeyCount(args: Arguments, at: number): number {
 }
 
 /** Position of a command's first key; 0 if it has none. */
-export function firstKeyOf({ firstKey, keyCount, keysAfter }: Command, args: Arguments): number {
+export function firstKeyOf(
+  { firstKey, keyCount, keysAfter, hasKeysOption }: Command,
+  args: Arguments,
+): number {
+  const optionAt = hasKeysOption ? keysOptionAt(args, 0) : 0;
+  if (optionAt > 0) return optionAt + 1 < args.count ? optionAt + 1 : 0;
   if (keysAfter !== undefined) return keysWithIds(args)[0];
   if (firstKey > 0) return firstKey < args.count ? firstKey : 0;
   return keyCount !== undefined && parseKeyCount(args, keyCount) > 0 ? keyCount + 1 : 0;

@@ -189,6 +189,7 @@ function toCommand(row: CommandDefinition, id: number, fullName: string, childre
     keyCount: row.keyCount,
     countedKeyStep: row.countedKeyStep,
     keysAfter: row.keysAfter,
+    hasKeysOption: row.hasKeysOption,
     storeOptions: row.storeOptions,
     unknownKeys: row.unknownKeys,
     keyUse: row.keyUse,

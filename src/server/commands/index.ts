@@ -22,10 +22,12 @@ import { infoHandlers } from "./info/info.ts";
 import { latencyHandlers } from "./info/latency.ts";
 import { memoryHandlers } from "./info/memory.ts";
 import { lockHandlers } from "./lock.ts";
+import { migrateHandlers } from "./migrate.ts";
 import { nodeHandlers } from "./node.ts";
 import { persistenceHandlers } from "./persistence.ts";
 import { pubsubHandlers } from "./pubsub.ts";
 import { scriptHandlers } from "./scripts.ts";
+import { syncHandlers } from "./sync.ts";
 
 type LocalHandlers = Readonly<Record<string, LocalHandler>>;
 
@@ -63,6 +65,8 @@ export const localHandlers: LocalHandlers = {
   ...infoHandlers,
   ...persistenceHandlers,
   ...backupHandlers,
+  ...syncHandlers,
+  ...migrateHandlers,
   ...scriptHandlers,
   ...commandLogHandlers,
   ...latencyHandlers,

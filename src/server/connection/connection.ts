@@ -135,6 +135,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #spentMs = 0;
   /** The bytes read in this event loop iteration. With TLS they arrive in many small reads. */
   #iterationBytes = 0;
+  /** Resolves the pending call of `sendRaw`. */
+  #onSent: (() => void) | undefined = undefined;
   readonly #send: (bytes: Buffer) => boolean;
 
   constructor(server: Server, port: Port, stream: Stream, id: number) {
@@ -222,6 +224,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.state.keyWatches?.resume();
     this.state.routing?.forwarding?.resume();
     if (this.#waitsFor === "client") this.#continueSoon();
+    this.#onSent?.();
   }
 
   ended(): void {
@@ -234,6 +237,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   closed(error: Error | undefined): void {
     this.#advanceTo(GONE);
     this.late.cancel();
+    this.#onSent?.();
     this.#input.clear();
     // The executor references the writer of its last command, which must not keep a large reply alive.
     if (!this.isWaiting && this.out.length > limits.outputFlushBytes) this.out.flush(() => true);
@@ -310,6 +314,16 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (this.isClosing) return;
     this.out.pushMessage(message);
     this.#flushSoon();
+  }
+
+  async sendRaw(bytes: Buffer): Promise<void> {
+    if (this.isGone) return;
+    this.out.raw(bytes);
+    this.sendReplies();
+    while (this.stream.unsentBytes > 0 && !this.isGone)
+      await new Promise<void>((resolve) => {
+        this.#onSent = resolve;
+      });
   }
 
   disconnect(reason: string): void {

@@ -97,7 +97,7 @@ function shownArgument(args: Arguments, index: number): string {
 /** Whether an argument must be redacted because it is a password or the accompanying user name. */
 export function isSecret(args: Arguments, index: number, secret: Command["secret"]): boolean {
   if (secret === undefined || secret === "all") return secret === "all" && index > 0;
-  const { keyword, count } = secret;
-  for (let i = Math.max(1, index - count); i < index; i++) if (args.is(i, keyword)) return true;
+  for (const [keyword, count] of Object.entries(secret))
+    for (let i = Math.max(1, index - count); i < index; i++) if (args.is(i, keyword)) return true;
   return false;
 }

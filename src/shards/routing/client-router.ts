@@ -205,7 +205,7 @@ export class ClientRouter implements Routing {
     const isEarly = this.forwarding?.isBusy === true && command.route !== "local";
     if (isOwn && (bound !== undefined || !(isMoving || isEarly || repeats)))
       return this.#direct(command, args);
-    const spreads = maySpread(place.command) && !this.#redirects(place);
+    const spreads = (maySpread(place.command) || command.hasKeysOption) && !this.#redirects(place);
     const isDivided = !isOwn && !spreads && max > ownerOf(directory.map, min)!.last;
     if (isDivided && !place.isNumbered) return this.#refuse(command, args, crossSlot);
     if (bound !== undefined)

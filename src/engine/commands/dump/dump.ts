@@ -48,6 +48,7 @@ export const dumpCommands: EngineCommands = {
     allocates: "result",
     event: ["generic", "restore"],
   },
+  "restore-asking": { run: restore, since: 9, allocates: "result", event: ["generic", "restore"] },
   xrestore: {
     run: xrestore,
     since: 7,

@@ -1,10 +1,9 @@
-import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
+import { StreamId } from "../../../base/stream-id.ts";
 import type { RdbInput } from "../../../rdb/input.ts";
 import type { Output } from "../../../rdb/output.ts";
 import { readStream } from "../../../rdb/read-stream.ts";
-import { type StreamEntry, type StreamState, valueTypes } from "../../../rdb/value.ts";
-import { type RdbVersion, redis8Version } from "../../../rdb/version.ts";
-import { writeId, writeInt64, writeNoIdempotentIds } from "../../../rdb/write-stream.ts";
+import type { StreamEntry, StreamState } from "../../../rdb/value.ts";
+import type { RdbVersion } from "../../../rdb/version.ts";
 import {
   stepsPerChange,
   stepsPerDumpedElement,
@@ -12,22 +11,15 @@ import {
   stepsPerOrderedDelivery,
 } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { StreamEncoder } from "../../snapshot/rdb/stream.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { EntryText } from "../../structures/streams/block.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
-import {
-  ranksInOrder,
-  readIdInOrder,
-  releasedAt,
-  releasedOf,
-} from "../../structures/streams/delivery-order.ts";
 import { addEntry } from "../../structures/streams/entries.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
-import { Group, pendingOf, readFirstId } from "../../structures/streams/group.ts";
+import { Group } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
-import { readGroups } from "../../structures/streams/references.ts";
-import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { noSuchKey, wrongType } from "../shared/errors.ts";
 import { checkElementBytes, tooLarge } from "./dumped-value.ts";
@@ -40,8 +32,6 @@ const consumer = new Consumer();
 const pending = new Pending();
 const walk = new EntryWalk();
 const text = new EntryText();
-const key = new Span();
-const value = new Span();
 
 /**
  * Writes the RDB type and the value of the stream at the first key. Returns the RDB version needed: that of
@@ -51,33 +41,15 @@ export function writeStream(x: Execution, out: Output): RdbVersion {
   const size = new StreamSize(x);
   const isLegacy = !x.state.rules.generalLimits;
   stream.open(x, 1);
-  const hasReleased =
-    stream.metadata.hasDeliveryOrder &&
-    readGroups(stream).some(({ number }) => releasedOf(stream, number) > 0);
-  out.byte(hasReleased ? valueTypes.stream5 : valueTypes.stream2);
-  const { metadata, tree } = stream;
-  const { leaf } = tree;
-  if (isLegacy) size.countLegacy(metadata.length, 0);
+  const encoder = new StreamEncoder(stream, x.state.wallAheadMs, (kind, bytes) => {
+    if (isLegacy && kind === "node") size.countLegacy(0, bytes);
+    else size.count(kind, bytes);
+  });
+  out.byte(encoder.type);
+  if (isLegacy) size.countLegacy(stream.metadata.length, 0);
   else countEntries(x, size);
-  out.length(tree.count - stream.rowsBefore(blocksPart));
-  for (let hasBlock = stream.firstBlock(); hasBlock; leaf.forward(), hasBlock = stream.isAt(blocksPart)) {
-    leaf.readKey(leaf.at, key);
-    leaf.readValue(leaf.at, value);
-    if (isLegacy) size.countLegacy(0, value.length);
-    else size.count("node", value.length);
-    out.text(key.bytes, key.from, key.to);
-    out.text(value.bytes, value.from, value.to);
-  }
-  out.length(metadata.length);
-  writeId(out, metadata.lastId);
-  writeId(out, readFirstId(stream, new StreamId()));
-  writeId(out, metadata.deletedId);
-  writeInt64(out, metadata.added);
-  const names = namesAt(groupsPart);
-  out.length(names.length);
-  for (const name of names) writeGroup(x, out, name, size, hasReleased);
-  if (hasReleased) writeNoIdempotentIds(out);
-  return hasReleased ? redis8Version : 10;
+  for (const _ of encoder.write(out));
+  return encoder.version;
 }
 
 /**
@@ -99,66 +71,6 @@ function countEntries(x: Execution, size: StreamSize): void {
     x.work += block.fields * stepsPerElement;
     size.count("entry", bytes);
   }
-}
-
-/**
- * Returns copies of the row keys in one section of the open stream's tree: the names of the groups, or of a
- * group's consumers.
- */
-function namesAt(part: number): Span[] {
-  const names: Span[] = [];
-  const { leaf } = stream.tree;
-  for (stream.seek(part); stream.isAt(part); leaf.forward()) {
-    leaf.readKey(leaf.at, key);
-    const copy = key.copy();
-    names.push(new Span().set(copy, 0, copy.length));
-  }
-  return names;
-}
-
-function writeGroup(x: Execution, out: Output, name: Span, size: StreamSize, isStream5: boolean): void {
-  const { wallAheadMs } = x.state;
-  const { leaf } = stream.tree;
-  group.find(stream, name);
-  size.count("group", name.length);
-  out.text(name.bytes, name.from, name.to);
-  writeId(out, group.lastId);
-  writeInt64(out, group.entriesRead);
-  out.length(pendingOf(stream, group.number));
-  stream.seek(group.number);
-  for (leaf.forward(); stream.isAt(group.number); leaf.forward()) {
-    leaf.readKey(leaf.at, key);
-    pending.read(stream);
-    size.count("pending", streamIdBytes);
-    out.raw(key.bytes, key.from, key.to);
-    out.int64(pending.isReleased ? 0 : pending.deliveredAt + wallAheadMs);
-    writeInt64(out, pending.deliveries);
-  }
-  const consumers = namesAt(-group.number);
-  out.length(consumers.length);
-  for (const each of consumers) {
-    consumer.find(stream, group.number, each);
-    size.count("consumer", each.length);
-    out.text(each.bytes, each.from, each.to);
-    out.int64(consumer.seenAt + wallAheadMs);
-    if (isStream5) out.int64(consumer.activeAt === never ? -1 : consumer.activeAt + wallAheadMs);
-    out.length(pendingOf(stream, consumer.number));
-    stream.seek(consumer.number);
-    for (leaf.forward(); stream.isAt(consumer.number); leaf.forward()) {
-      leaf.readKey(leaf.at, key);
-      out.raw(key.bytes, key.from, key.to);
-    }
-  }
-  if (isStream5) writeReleased(out);
-}
-
-/** Writes the IDs of the open group's entries that XNACK has released, in the order of their release. */
-function writeReleased(out: Output): void {
-  const [first, end] = ranksInOrder(stream, group.number, releasedAt);
-  const [id, idKey] = [new StreamId(), new IdKey()];
-  out.length(end - first);
-  for (let rank = first; rank < end; rank++)
-    out.raw(idKey.of(readIdInOrder(stream, rank, id)).bytes, 0, streamIdBytes);
 }
 
 interface StreamValue extends StreamState {

@@ -63,11 +63,13 @@ export class Eviction {
     this.accesses.begin(kind, this.#state.now);
   }
 
-  /** Bytes within maxmemory that eviction cannot free: fragmentation, and data retained only for a snapshot. */
+  /** Bytes within maxmemory that eviction cannot free: fragmentation, and data retained only for a snapshot or a read. */
   get looseBytes(): number {
     const { image, etcdDatabase: db, etcdKeyspace, history } = this.#state;
     let { gapBytes } = this.#state;
     if (db !== 0) gapBytes -= etcdKeyspace.gapBytes + history.residentBytesOf(db) - history.bytesOf(db);
+    for (const { db: each, nodes } of this.#state.keyspaces)
+      if (!this.#state.isReservedForEtcd(each)) gapBytes += nodes.heldBytes;
     return image === undefined
       ? gapBytes
       : gapBytes + image.residentBytes + (this.#retainedBytes.get(image) ?? 0);

@@ -3,7 +3,7 @@ import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { Item, type Shape, type Span } from "../../storage/trees/item.ts";
 import { Pack } from "../../storage/trees/pack.ts";
-import { SideTree } from "../../storage/trees/side-tree.ts";
+import { SideTree, type TreeView } from "../../storage/trees/side-tree.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 
 /** The system tables. Their numbers are stored in memory and in snapshots. */
@@ -100,6 +100,11 @@ export class Tables {
   /** Opens the current rows in `reader`, which is valid until the next change. */
   open(reader: Tree): void {
     this.#side.open(reader);
+  }
+
+  /** Returns a view of the current rows that later changes do not affect. */
+  view(): TreeView {
+    return this.#side.view();
   }
 
   /** Inserts a row, or replaces its value. */
@@ -201,11 +206,11 @@ const loaded: Pack = new Pack();
  * valid across changes, since `Tables.beginImage` preserves the rows.
  */
 export class Rows {
-  readonly #tables: Tables;
+  readonly #tables: Tables | TreeView;
   readonly #tree: Tree = new Tree();
   readonly #item: Item = new Item();
 
-  constructor(tables: Tables) {
+  constructor(tables: Tables | TreeView) {
     this.#tables = tables;
   }
 

@@ -20,6 +20,10 @@ export interface Denial {
   readonly at: number;
 }
 
+/** Rules that deny these commands had no effect in release 0.2.0, so they must not take away the root role. */
+const transferCommands: readonly string[] =
+  "migrate psync replconf replicaof restore-asking slaveof sync".split(" ");
+
 interface Pattern {
   readonly glob: Glob;
   readonly text: string;
@@ -33,6 +37,8 @@ interface Pattern {
 export class Permissions {
   /** Whether everything is allowed. */
   readonly isAll: boolean;
+  /** Whether everything is allowed, except possibly `transferCommands`. This is etcd's root role. */
+  readonly isRoot: boolean;
   readonly #rules: SelectorRules;
   readonly #allowed: Uint8Array = new Uint8Array(commands.length);
   /** By command ID: the first arguments with which an otherwise denied command is allowed, as in SELECT 0. */
@@ -48,8 +54,12 @@ export class Permissions {
     for (const rule of rules.commands) this.#apply(rule);
     this.#keys = new KeyPatterns(rules.keys);
     this.#channels = [...rules.channels].map(patternOf);
-    this.isAll =
-      rules.allowsKeys && rules.allowsChannels && this.#allowed.every((isAllowed) => isAllowed === 1);
+    const denied = commands.filter(({ id }) => this.#allowed[id] === 0);
+    this.isRoot =
+      rules.allowsKeys &&
+      rules.allowsChannels &&
+      denied.every(({ fullName }) => transferCommands.includes(fullName));
+    this.isAll = this.isRoot && denied.length === 0;
   }
 
   #apply(rule: string): void {

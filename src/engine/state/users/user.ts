@@ -14,6 +14,8 @@ export interface User {
   /** The permissions of each selector. A command is allowed if any of them allows it. */
   readonly permissions: readonly Permissions[];
   readonly isAll: boolean;
+  /** Whether the user has etcd's root role. */
+  readonly isRoot: boolean;
 }
 
 export function userOf(
@@ -24,7 +26,14 @@ export function userOf(
 ): User {
   const rules = UserRules.from(text, version);
   const permissions = rules.selectors.map((selector) => new Permissions(selector, leased));
-  return { name, text, rules, permissions, isAll: permissions.some(({ isAll }) => isAll) };
+  return {
+    name,
+    text,
+    rules,
+    permissions,
+    isAll: permissions.some(({ isAll }) => isAll),
+    isRoot: permissions.some(({ isRoot }) => isRoot),
+  };
 }
 
 /**

@@ -33,7 +33,7 @@ import type { Index } from "./index.ts";
 import type { KeyFinder } from "./key-finder.ts";
 import { KeyOrder } from "./key-order.ts";
 import { fitsInPlace, type RecordMetadata, RecordStore, writeBytes } from "./record-store.ts";
-import { type Saver, saveForSnapshot } from "./saver.ts";
+import { type RecordSaver, type Saver, saveForSnapshot } from "./saver.ts";
 import type { KeyObserver, LeaseLookup, Shared } from "./shared.ts";
 import { UndoLog } from "./undo-log.ts";
 
@@ -64,6 +64,8 @@ export class Keyspace {
   candidates: CandidateSet | undefined = undefined;
   /** Set while a snapshot in progress may still need records of this keyspace. */
   saver: Saver | undefined = undefined;
+  /** The running RDB exports. They hold tree nodes as long-running reads do. */
+  readonly exports: RecordSaver[] = [];
   readonly #finder: KeyFinder;
   readonly #index: Index;
   readonly #undoLog: UndoLog;
@@ -378,7 +380,7 @@ export class Keyspace {
     this.nodes.commit();
     this.expiring.commit();
     this.order?.commit();
-    this.#undoLog.commit(this.saver);
+    this.#undoLog.commit(this.#hasSavers() ? this.#save : undefined);
   }
 
   /** Reverts the running transaction, so that every key has its old record again. */
@@ -456,10 +458,7 @@ export class Keyspace {
   /** Whether a transaction, a snapshot, a zero-copy reply or eviction must see each write. */
   #isObserved(): boolean {
     return (
-      this.context.isUndoable ||
-      this.saver !== undefined ||
-      this.arena.hasLent ||
-      this.#accesses.kind !== undefined
+      this.context.isUndoable || this.#hasSavers() || this.arena.hasLent || this.#accesses.kind !== undefined
     );
   }
 
@@ -477,15 +476,12 @@ export class Keyspace {
     capacity: number = size,
     isEdited: boolean = true,
   ): number {
-    const { arena, saver, store } = this;
+    const { arena, store } = this;
     if (this.observer.isActive) this.observer.updating(handle);
     const words = wordsOf(arena, handle);
     const at = firstWord(handle);
     const isLent = isEdited && arena.isLent(handle);
-    const mustMove =
-      this.#undoLog.mustKeep(handle) ||
-      (saver !== undefined && saveForSnapshot(saver, store, handle)) ||
-      isLent;
+    const mustMove = this.#undoLog.mustKeep(handle) || (this.#hasSavers() && this.#save(handle)) || isLent;
     const word0 = words[at]!;
     const newFlags = (word0 & etcdFlags) === etcdFlags && flags !== collectionFlag ? etcdFlags : flags;
     if (!mustMove && ((word0 & deadlineFlag) === 0) === (deadline === 0)) {
@@ -541,9 +537,19 @@ export class Keyspace {
    * saved at commit instead.
    */
   #saveBeforeRelease(handle: number): void {
-    if (this.saver !== undefined && !this.#undoLog.mustKeep(handle))
-      saveForSnapshot(this.saver, this.store, handle);
+    if (this.#hasSavers() && !this.#undoLog.mustKeep(handle)) this.#save(handle);
   }
+
+  #hasSavers(): boolean {
+    return this.saver !== undefined || this.exports.length > 0;
+  }
+
+  /** Passes a record that is about to change to the snapshot and the exports. Returns true if any reads it in place. */
+  readonly #save = (handle: number): boolean => {
+    let isLent = this.saver !== undefined && saveForSnapshot(this.saver, this.store, handle);
+    for (const saver of this.exports) if (saveForSnapshot(saver, this.store, handle)) isLent = true;
+    return isLent;
+  };
 }
 
 /** Number of keys added to the ordered index per background step, which takes about 0.5 ms. */

@@ -5,7 +5,7 @@ import type { RecordStore } from "./record-store.ts";
  * Copy-on-write hook of a snapshot in progress. It receives each record that the snapshot has not read yet,
  * just before the record changes.
  */
-export interface Saver {
+export interface RecordSaver {
   /** The snapshot's cursor: records with a smaller hash are already in the snapshot. */
   readonly from: number;
   /** The snapshot's revision. Records modified after it are not part of the snapshot. */
@@ -14,6 +14,10 @@ export interface Saver {
   hasLent(bytes: Buffer): boolean;
   /** Saves a record that is about to change. Returns true if it is read in place rather than copied. */
   save(handle: number): boolean;
+}
+
+/** The hook of a snapshot that also contains the keys that a merge is importing. */
+export interface Saver extends RecordSaver {
   /** Saves the records with this hash now, and ignores it from then on. For changes that assign no new revision. */
   finishHash(hash: number): void;
 }
@@ -22,7 +26,7 @@ export interface Saver {
  * Saves a record that is about to change, if the snapshot needs it. Returns true if the snapshot reads
  * directly from the record's memory, so that the next version must be written elsewhere.
  */
-export function saveForSnapshot(saver: Saver, { arena, finder }: RecordStore, handle: number): boolean {
+export function saveForSnapshot(saver: RecordSaver, { arena, finder }: RecordStore, handle: number): boolean {
   if (saver.hasLent(bytesOf(arena, handle))) return true;
   if (modifiedOf(arena, handle) > saver.revision || finder.hashOf(handle) < saver.from) return false;
   return saver.save(handle);

@@ -2,7 +2,6 @@ import { emptyList } from "../../../base/emptied.ts";
 import { deadlineOf, modifiedOf } from "../memory/record.ts";
 import type { ApplyContext } from "./apply-context.ts";
 import type { RecordStore } from "./record-store.ts";
-import { type Saver, saveForSnapshot } from "./saver.ts";
 
 /**
  * The undo log of the running transaction for one keyspace. A replaced or removed record leaves the index but
@@ -39,11 +38,11 @@ export class UndoLog {
     else this.#store.arena.free(handle);
   }
 
-  /** Frees the old records, after passing those that a snapshot still needs to `saver`. */
-  commit(saver: Saver | undefined): void {
+  /** Frees the old records, after passing each to `save` if that is given. */
+  commit(save: ((handle: number) => void) | undefined): void {
     if (this.#replaced.length === 0 && this.#added.length === 0) return;
     for (const handle of this.#replaced) {
-      if (saver !== undefined) saveForSnapshot(saver, this.#store, handle);
+      save?.(handle);
       this.#store.arena.free(handle);
     }
     this.clear();

@@ -144,6 +144,8 @@ export interface Readers {
  * server.
  */
 export class Nodes {
+  /** The memory of the replaced nodes that only long-running reads still need. */
+  heldBytes = 0;
   readonly #arena: Arena;
   readonly #readers: Readers;
   /** Nodes that the running transaction has written. */
@@ -205,7 +207,10 @@ export class Nodes {
 
   /** Ends a long-running read. The nodes that only it needed are freed incrementally by later writes. */
   endRead(hold: Hold): void {
-    for (const handle of this.#held.end(hold)) this.#garbage.push(handle, 0, unread);
+    for (const handle of this.#held.end(hold)) {
+      this.heldBytes -= this.#arena.capacityOf(handle);
+      this.#garbage.push(handle, 0, unread);
+    }
   }
 
   /** Whether a long-running read is in progress. */
@@ -289,6 +294,7 @@ export class Nodes {
     this.#forgetTransaction();
     this.#heldBySnapshot = [];
     this.#held.clear();
+    this.heldBytes = 0;
     this.#garbage = [];
   }
 
@@ -296,8 +302,10 @@ export class Nodes {
   #free(handle: number, mayBeRead: boolean = this.isHeld): void {
     const { saver } = this.#readers;
     if (saver !== undefined && this.revisionOf(handle) <= saver.revision) this.#heldBySnapshot.push(handle);
-    else if (mayBeRead && this.revisionOf(handle) <= this.#held.upTo) this.#held.add(handle);
-    else this.#arena.free(handle);
+    else if (mayBeRead && this.revisionOf(handle) <= this.#held.upTo) {
+      this.heldBytes += this.#arena.capacityOf(handle);
+      this.#held.add(handle);
+    } else this.#arena.free(handle);
   }
 
   /** Returns the revision of the write that created a node. */

@@ -74,6 +74,16 @@ export class SideTree implements Readers {
     this.context.isUndoable = false;
   }
 
+  /** Returns a view of the current tree that later changes do not affect. `clear` invalidates it. */
+  view(): TreeView {
+    const { root, height, count } = this.tree;
+    const hold = this.#nodes.beginRead(this.context.revision++);
+    return {
+      open: (reader) => reader.open(this.#nodes, this.#shape, root, height, count),
+      close: () => this.#nodes.endRead(hold),
+    };
+  }
+
   /** Starts a snapshot: preserves all current nodes until `endImage`. */
   beginImage(): void {
     this.saver = { revision: this.context.revision++ };
@@ -101,6 +111,11 @@ export class SideTree implements Readers {
   #restore({ root, height, count }: Root): void {
     this.tree.open(this.#nodes, this.#shape, root, height, count);
   }
+}
+
+export interface TreeView {
+  open(reader: Tree): void;
+  close(): void;
 }
 
 type Root = Pick<Tree, "root" | "height" | "count">;

@@ -97,7 +97,7 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         summary: "Creates a user or changes its rules",
         complexity: "O(N) where N is the number of rules",
         syntax: "username [rule [rule ...]]",
-        secret: { keyword: "setuser", count: Number.POSITIVE_INFINITY },
+        secret: { setuser: Number.POSITIVE_INFINITY },
       },
       {
         ...forAdmins,

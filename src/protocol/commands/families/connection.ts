@@ -38,7 +38,7 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
     summary:
       "Selects the protocol version and describes the server; can also authenticate and name the connection",
     syntax: "[protover [AUTH username password] [SETNAME clientname]]",
-    secret: { keyword: "auth", count: 2 },
+    secret: { auth: 2 },
   },
   {
     ...beforeAuth,

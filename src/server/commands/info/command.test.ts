@@ -111,6 +111,8 @@ const otherSyntax = [
   ...["zincrby", "hincrbyfloat"], // float-increment: the same
   ...["wait", "waitaof"], // milliseconds: the same, since other timeouts are in seconds
   "hscan", // NOVALUES, as in Redis 7.4
+  ...["migrate", "replicaof", "slaveof"], // timeout and port: the same
+  ...["psync", "replconf"], // Redis 7.0 does not document their options
   "lolwut", // version: the same
   ...["xpending", "xclaim", "xautoclaim"], // start, end and min-idle-time: the same
   ...["zadd", "geoadd"], // CH and INCR have their own names
@@ -185,6 +187,11 @@ describe("compared with redis-server", redis, () => {
       const theirs = decode(await ask(server.port, protocol, line)) as Reply[][];
       const mine = decode(ours(protocol, line)) as Reply[][];
       for (const [i, command] of shared.entries()) {
+        if (command.name === "migrate") {
+          // Redis allows it in scripts and transactions.
+          const flags = [...(theirs[i]![2] as Iterable<Reply>)].toSpliced(1, 0, "noscript", "no_multi");
+          theirs[i]![2] = protocol === 2 ? flags : new Set(flags);
+        }
         assert.deepEqual(comparable(mine[i]!), comparable(theirs[i]!), command.fullName);
       }
     });

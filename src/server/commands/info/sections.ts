@@ -181,6 +181,7 @@ function statsFields(server: ServerContext): Field[] {
     ["instantaneous_input_kbps", (stats.receivedRate.perSecond / 1024).toFixed(2)],
     ["instantaneous_output_kbps", (stats.sentRate.perSecond / 1024).toFixed(2)],
     ["rejected_connections", stats.rejectedClients],
+    ["migrate_cached_sockets", server.migrationTargets.size],
     ["expired_keys", replica.store.expiredKeys - stats.expiredKeysBefore],
     ["expired_subkeys", replica.store.expiredFields - stats.expiredFieldsBefore],
     ["evicted_keys", replica.store.evictedKeys - stats.evictedKeysBefore],

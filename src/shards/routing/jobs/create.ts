@@ -12,6 +12,7 @@ import { forEachCommand, type Placement } from "../placement.ts";
 import { BlockingJob } from "./blocking.ts";
 import { BroadcastJob } from "./broadcast.ts";
 import type { Job } from "./job.ts";
+import { migrateJob } from "./migrate.ts";
 import type { RequestBlock } from "./request-block.ts";
 import { ScanJob } from "./scan.ts";
 import { isShareable } from "./shareable.ts";
@@ -40,6 +41,7 @@ export function createJob(
   else if (transaction !== undefined)
     job = new TransactionJob(slots, args, client, transaction, parts.random);
   else if (command.route === "transaction") job = new WatchJob(slots, args.copy(), client.state);
+  else if (command.hasKeysOption) job = migrateJob(command, args, slots);
   else if (command.route === "local" || mayWait(command, place.args))
     job = new BlockingJob(slots, args.copy(), parts.server.clock);
   else if (slots.min < slots.max && maySpread(command))
@@ -78,7 +80,7 @@ export function describe(job: Job, client: Connection, place: Placement): Job {
     command.firstKey > 0;
   job.runsScript ||= command.script !== undefined;
   job.protocol = client.out.protocol;
-  job.isWrite = isLogged || command.reaches === "joinsLockQueue";
+  job.isWrite = isLogged || command.reaches === "joinsLockQueue" || command.hasKeysOption === true;
   job.canBeNumbered = !isNumbered && (isLogged || readsKeys);
   if (!tracker?.isOn) return job;
   const keys: string[] = [];

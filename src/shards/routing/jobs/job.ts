@@ -35,7 +35,7 @@ export abstract class Job {
   /** Whether the command may change data, so that it must not be executed twice. */
   isWrite = false;
   /**
-   * Whether a link can number the command. A write that it cannot number is idempotent: LOCK ACQUIRE, or one that
+   * Whether a link can number the command. A write that it cannot number is idempotent: LOCK ACQUIRE, MIGRATE, or one that
    * the client has numbered.
    */
   canBeNumbered = false;

@@ -46,8 +46,11 @@ export class SpreadJob extends Job {
   }
 
   protected result(): Buffer | undefined {
-    if (this.#missing.size > 0) return undefined;
-    return mergeByKeys(encodedReplies, this.#command.sharding, this.#replies);
+    return this.#missing.size > 0 ? undefined : this.merge(this.#replies);
+  }
+
+  protected merge(replies: readonly KeyedReply<Buffer>[]): Buffer {
+    return mergeByKeys(encodedReplies, this.#command.sharding, replies);
   }
 }
 

@@ -1,0 +1,144 @@
+import { limits } from "../../../base/limits.ts";
+import { slotCount } from "../../../protocol/key-slot.ts";
+import { homeShard } from "../../../protocol/shard-map.ts";
+import { type RdbVersion, redis7Version } from "../../../rdb/version.ts";
+import { slotOfRecord } from "../../state/shard/foreign-size.ts";
+import type { Ownership } from "../../state/shard/ownership.ts";
+import type { State } from "../../state/state.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import type { RecordSaver } from "../../storage/keys/saver.ts";
+import { modifiedOf } from "../../storage/memory/record.ts";
+import type { Hold } from "../../storage/trees/held-nodes.ts";
+import { ExpiryTimes } from "./expiry-times.ts";
+import { RdbQueue } from "./queue.ts";
+
+/** The cursor over one keyspace. `db` is its number at the start, which SWAPDB may change. */
+interface Cursor extends RecordSaver {
+  readonly keyspace: Keyspace;
+  readonly db: number;
+  readonly hold: Hold;
+  from: number;
+}
+
+/** Few, because each record may take a millisecond to compress. */
+const recordsPerWalk = 4;
+const noBytes: Buffer = Buffer.alloc(0);
+const tooSlow =
+  "the data changed faster than the client read the RDB file: try again with fewer writes, or use kvorum backup";
+
+/**
+ * The keys of one shard at a point in time, as the body of an RDB file. It uses the same copy-on-write as a
+ * `SnapshotImage`, but a client sets its pace. So any number may be open besides the image, and one that retains
+ * too much memory fails instead of delaying writes.
+ */
+export class RdbExport {
+  /** The oldest RDB version that can hold the keys. */
+  readonly version: RdbVersion;
+  readonly ownership: Ownership;
+  readonly #state: State;
+  readonly #revision: number;
+  readonly #snapshotLoads: number;
+  readonly #bytesMax: () => number;
+  readonly #times: ExpiryTimes;
+  readonly #queue: RdbQueue;
+  readonly #cursors: readonly Cursor[];
+  #hasOverflowed = false;
+
+  /** Must not be called while a write is half applied. `bytesMax` returns the memory that may be retained. */
+  constructor(state: State, bytesMax: () => number) {
+    this.#state = state;
+    this.#revision = state.revision;
+    this.#snapshotLoads = state.settings.snapshotLoads;
+    this.#bytesMax = bytesMax;
+    this.ownership = state.shard.ownership;
+    const isHome = this.ownership.shard === homeShard;
+    const keyspaces = state.keyspaces.filter(({ db, records }) => records > 0 && (isHome || db === 0));
+    this.version = keyspaces.some(({ expiring }) => expiring.size > 0) ? redis7Version : 9;
+    this.#times = new ExpiryTimes(state);
+    this.#queue = new RdbQueue(this.version, this.#times);
+    this.#cursors = keyspaces.map((keyspace) => this.#attach(keyspace));
+  }
+
+  /** Why the export must not continue, or "" if it may. */
+  get failure(): string {
+    const { revision, settings, shard } = this.#state;
+    if (revision < this.#revision || settings.snapshotLoads !== this.#snapshotLoads)
+      return "this member has replaced its data with a snapshot: try again";
+    if (shard.ownership.first !== this.ownership.first || shard.ownership.last !== this.ownership.last)
+      return "slots have moved to another shard: try again";
+    return this.#hasOverflowed || this.#retainedBytes() > this.#bytesMax() ? tooSlow : "";
+  }
+
+  /** The bytes that writes have queued and `next` has not returned yet. */
+  get backlogBytes(): number {
+    return this.#queue.bytes;
+  }
+
+  /**
+   * Does about a millisecond of work. Returns the next chunk, which may be empty, or undefined at the end. Must
+   * not be called after a failure or while a write is half applied.
+   */
+  next(): Buffer | undefined {
+    const queue = this.#queue;
+    const cursor = this.#cursors.find(({ from }) => Number.isFinite(from));
+    if (cursor === undefined) return queue.take();
+    for (let left = limits.imageRecordsPerStep; left > 0 && !queue.hasChunks; left -= recordsPerWalk) {
+      const next = cursor.keyspace.walk(cursor.from, recordsPerWalk, (handle) => {
+        if (modifiedOf(cursor.keyspace.arena, handle) <= this.#revision) this.#add(cursor, handle, false);
+      });
+      cursor.from = next < 0 ? Number.POSITIVE_INFINITY : next;
+      if (next < 0) queue.flush();
+    }
+    return queue.take() ?? noBytes;
+  }
+
+  /** Releases the retained data. Must be called once. */
+  close(): void {
+    this.#times.close();
+    for (const cursor of this.#cursors) {
+      const { keyspace, hold } = cursor;
+      keyspace.exports.splice(keyspace.exports.indexOf(cursor), 1);
+      keyspace.nodes.endRead(hold);
+      this.#state.databases.retireUnused(keyspace);
+    }
+  }
+
+  #attach(keyspace: Keyspace): Cursor {
+    const cursor: Cursor = {
+      keyspace,
+      db: keyspace.db,
+      hold: keyspace.nodes.beginRead(this.#revision),
+      revision: this.#revision,
+      from: 0,
+      hasLent: (bytes) => this.#queue.borrows(bytes),
+      save: (handle) => {
+        this.#hasOverflowed ||= this.#queue.bytes > this.#bytesMax();
+        return !this.#hasOverflowed && this.#add(cursor, handle, true);
+      },
+    };
+    keyspace.exports.push(cursor);
+    return cursor;
+  }
+
+  #add({ db, keyspace }: Cursor, handle: number, isReplaced: boolean): boolean {
+    const { first, last } = this.ownership;
+    if (db === 0 && last - first + 1 < slotCount) {
+      // A split or merge leaves copies of another shard's keys here.
+      const slot = slotOfRecord(keyspace, handle);
+      if (slot < first || slot > last) return false;
+    }
+    return this.#queue.add(db, keyspace, handle, isReplaced);
+  }
+
+  #retainedBytes(): number {
+    const { keyspaces, recordBytes } = this.#state;
+    let nodeBytes = 0;
+    let flushedBytes = 0;
+    for (const { keyspace } of this.#cursors) {
+      if (keyspaces.includes(keyspace)) nodeBytes += keyspace.nodes.heldBytes;
+      else flushedBytes += keyspace.usedBytes;
+    }
+    // Flushed keys need additional memory only as far as new data replaces them.
+    return this.#queue.bytes + nodeBytes + Math.min(flushedBytes, recordBytes);
+  }
+}

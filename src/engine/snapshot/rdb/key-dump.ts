@@ -1,0 +1,54 @@
+import { Output } from "../../../rdb/output.ts";
+import type { RdbVersion } from "../../../rdb/version.ts";
+import { ValueWriter } from "../../../rdb/write-value.ts";
+import type { State } from "../../state/state.ts";
+import { modifiedOf } from "../../storage/memory/record.ts";
+import { isTree } from "../../storage/trees/head.ts";
+import { ExpiryTimes } from "./expiry-times.ts";
+import { chunksOf, openRdbValue } from "./value.ts";
+
+/** One version of a key, which stays readable until `close` while writes continue. */
+export interface KeyDump {
+  readonly revision: number;
+  /** The remaining TTL when the dump began; Infinity if the key does not expire. */
+  readonly ttlMs: number;
+  readonly version: RdbVersion;
+  /** Returns the DUMP payload without its footer. Each call returns the same bytes. */
+  chunks(): Iterable<Buffer>;
+  close(): void;
+}
+
+/** Returns undefined if the key does not exist. `timeMs` is the cluster time. Must not be called while a write is half applied. */
+export function dumpKey(
+  state: State,
+  db: number,
+  key: Buffer,
+  timeMs: number = state.now,
+): KeyDump | undefined {
+  const keyspace = state.keyspaces[db]!;
+  const { arena, nodes } = keyspace;
+  const handle = keyspace.peek(key, 0, key.length);
+  if (handle === 0) return undefined;
+  const times = new ExpiryTimes(state);
+  const expiresMs = times.of(db, arena, handle);
+  times.close();
+  const value = openRdbValue(keyspace, handle, state.wallAheadMs);
+  const encode = (): Iterable<Buffer> => {
+    const out = new Output();
+    return chunksOf(value.write(new ValueWriter(out, value.version)), out);
+  };
+  const hold = isTree(arena, handle) ? nodes.beginRead(state.revision) : undefined;
+  if (arena.isLarge(handle)) arena.lend(handle);
+  const copy = hold === undefined && !arena.isLarge(handle) ? [...encode()] : undefined;
+  return {
+    revision: modifiedOf(arena, handle),
+    ttlMs: (expiresMs || Number.POSITIVE_INFINITY) - state.wallAheadMs - timeMs,
+    version: value.version,
+    chunks: () => copy ?? encode(),
+    close() {
+      if (hold === undefined) return;
+      nodes.endRead(hold);
+      state.databases.retireUnused(keyspace);
+    },
+  };
+}

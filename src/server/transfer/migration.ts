@@ -1,0 +1,188 @@
+import type { Int64 } from "../../base/int64.ts";
+import { limits } from "../../base/limits.ts";
+import type { KeyDump } from "../../engine/snapshot/rdb/key-dump.ts";
+import { yieldToEventLoop } from "../../platform/clock.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { encodeRequest } from "../../protocol/request-encoder.ts";
+import { dumpFooterBytes, withDumpFooter } from "../../rdb/dump.ts";
+import { call, catchUp } from "../../replica/caller.ts";
+import type { ClientContext } from "../context.ts";
+import { MigrationError, type TargetConnection } from "./target-connection.ts";
+import type { MigrationTarget } from "./target-pool.ts";
+
+export interface MigrationOptions {
+  readonly target: MigrationTarget;
+  /** The database at the target. */
+  readonly db: Int64;
+  readonly timeoutMs: number;
+  readonly keys: readonly Buffer[];
+  readonly isCopy: boolean;
+  readonly replaces: boolean;
+}
+
+/** A key to transfer. */
+interface Transfer {
+  readonly key: Buffer;
+  /** The version that was last sent, with its expiry time in monotonic ms. */
+  sent?: { readonly revision: number; readonly expiresMs: number };
+}
+
+/**
+ * Executes one MIGRATE. Other clients keep running, so a key is deleted only if it still has the revision that the
+ * target has acknowledged. Otherwise it is sent again. Only that conditional delete enters the log.
+ *
+ * Nothing is ever deleted at the target: a key that has disappeared here may have been moved there by another MIGRATE.
+ */
+export class Migration {
+  hasFoundKeys = false;
+  /** The first error, or "". As in Redis, an error that concerns one key does not stop the others. */
+  error = "";
+  readonly #client: ClientContext;
+  readonly #options: MigrationOptions;
+  /** Undefined until a key has been found. */
+  #connection: TargetConnection | undefined;
+  #sliceEndMs = 0;
+
+  constructor(client: ClientContext, options: MigrationOptions) {
+    this.#client = client;
+    this.#options = options;
+  }
+
+  async run(): Promise<void> {
+    const { replica, migrationTargets } = this.#client.server;
+    const { keys } = this.#options;
+    try {
+      this.error = await catchUp(replica);
+      if (this.error !== "") return;
+      for (let at = 0; at < keys.length; at += limits.migrateBatchKeys) {
+        const batch = keys.slice(at, at + limits.migrateBatchKeys);
+        const distinct = new Map(batch.map((key) => [key.toString("latin1"), { key }]));
+        await this.#move([...distinct.values()]);
+      }
+      if (this.#connection !== undefined) migrationTargets.release(this.#connection);
+    } catch (error) {
+      if (this.#connection !== undefined) migrationTargets.discard(this.#connection);
+      if (!(error instanceof MigrationError)) throw error;
+      this.error = error.message;
+    }
+  }
+
+  async #move(batch: readonly Transfer[]): Promise<void> {
+    let rest = batch;
+    for (let attempt = 0; attempt < limits.migrateAttemptsMax && rest.length > 0; attempt++) {
+      const sent: Transfer[] = [];
+      for (const transfer of rest) if (await this.#send(transfer)) sent.push(transfer);
+      const restored: Transfer[] = [];
+      for (const transfer of sent) {
+        const error = await this.#connection!.read();
+        if (error === "") restored.push(transfer);
+        else this.error ||= error;
+      }
+      rest = this.#options.isCopy ? [] : await this.#deleteUnchanged(restored);
+    }
+    if (rest.length > 0)
+      this.error ||= `ERR ${nameOf(rest[0]!)} kept changing during MIGRATE and remains here, with an outdated copy at the target: stop its writers, and retry with REPLACE`;
+  }
+
+  /** Sends the current version of a key. Resolves with false if it does not exist. */
+  async #send(transfer: Transfer): Promise<boolean> {
+    const { key, sent } = transfer;
+    const dump = await this.#dump(key);
+    const nowMs = this.#client.server.clock.monotonicMs();
+    if (dump === undefined) {
+      if (sent !== undefined && sent.expiresMs > nowMs)
+        this.error ||= `ERR ${nameOf(transfer)} was deleted during MIGRATE, but the target has a copy: delete that if it is not needed`;
+      return false;
+    }
+    this.hasFoundKeys = true;
+    transfer.sent = { revision: dump.revision, expiresMs: nowMs + dump.ttlMs };
+    try {
+      await this.#writeRestore(key, dump, this.#options.replaces || sent !== undefined);
+    } finally {
+      dump.close();
+    }
+    return true;
+  }
+
+  async #dump(key: Buffer): Promise<KeyDump | undefined> {
+    const { replica, clock } = this.#client.server;
+    const { db } = this.#client.state;
+    await this.#yieldIfDue();
+    // This read checks the key's slot and TTL, and reports a miss. `run` has made sure that the data is current.
+    while (checked(await call(replica, ["EXISTS", key], { db, readMode: "stale" })) === 1) {
+      if (!replica.store.isWriting) return replica.store.dumpKey(db, key, replica.timeMs);
+      while (replica.store.isWriting) await yieldToEventLoop(clock);
+    }
+    return undefined;
+  }
+
+  /** A payload follows its length, so a large value is encoded twice instead of being held in memory. */
+  async #writeRestore(key: Buffer, dump: KeyDump, replaces: boolean): Promise<void> {
+    const connection = this.#connection ?? (await this.#connect());
+    let length = dumpFooterBytes;
+    for (const chunk of dump.chunks()) {
+      length += chunk.length;
+      await this.#yieldIfDue();
+    }
+    const ttl = Number.isFinite(dump.ttlMs) ? String(Math.max(1, Math.ceil(dump.ttlMs))) : "0";
+    const head = ["RESTORE", key.toString("latin1"), ttl].map(bulk).join("");
+    await connection.write(Buffer.from(`*${replaces ? 5 : 4}\r\n${head}$${length}\r\n`, "latin1"));
+    for (const chunk of withDumpFooter(dump.chunks(), dump.version)) {
+      await connection.write(chunk);
+      await this.#yieldIfDue();
+    }
+    await connection.write(Buffer.from(`\r\n${replaces ? bulk("REPLACE") : ""}`));
+  }
+
+  /** Waits for the replies to AUTH and SELECT, so that no key is written as the wrong user or to the wrong database. */
+  async #connect(): Promise<TargetConnection> {
+    const { target, db, timeoutMs } = this.#options;
+    const connection = this.#client.server.migrationTargets.acquire(target);
+    this.#connection = connection;
+    connection.timeoutMs = timeoutMs;
+    const commands = [
+      ...(target.credentials.length > 0 ? [["AUTH", ...target.credentials]] : []),
+      ["SELECT", db],
+    ];
+    for (const command of commands) await connection.write(encodeRequest(command));
+    for (const _ of commands) {
+      const error = await connection.read();
+      if (error !== "") throw new MigrationError(error);
+    }
+    return connection;
+  }
+
+  /** Resolves with the keys that have changed since they were sent. */
+  async #deleteUnchanged(transfers: readonly Transfer[]): Promise<Transfer[]> {
+    const execute = this.#client.server.admission.callerFor(this.#client);
+    const replies = await Promise.all(
+      transfers.map(({ key, sent }) => execute(["DELEX", key, "IFREV", sent!.revision])),
+    );
+    return transfers.filter((_, i) => checked(replies[i]!) === 0);
+  }
+
+  async #yieldIfDue(): Promise<void> {
+    const { clock } = this.#client.server;
+    if (clock.monotonicMs() < this.#sliceEndMs) return;
+    await yieldToEventLoop(clock);
+    if (this.#client.isGone) throw new MigrationError("ERR the client has disconnected");
+    this.#sliceEndMs = clock.monotonicMs() + limits.turnMsMax;
+  }
+}
+
+/** Throws an error reply. Its own code, such as MOVED, would claim that MIGRATE had no effect. */
+function checked(reply: Reply): Reply {
+  if (!(reply instanceof ReplyError)) return reply;
+  const cause = reply.message.replace(/: this was not applied.*/, "");
+  throw new MigrationError(
+    `IOERR MIGRATE was interrupted, and keys may exist on both servers: retry with REPLACE (${cause})`,
+  );
+}
+
+function bulk(text: string): string {
+  return `$${text.length}\r\n${text}\r\n`;
+}
+
+function nameOf({ key }: Transfer): string {
+  return `the key ${JSON.stringify(key.toString("latin1", 0, 128))}`;
+}
