@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { KvClient } from "../client/api/client.ts";
+import { ConnectionError } from "../client/errors.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
@@ -36,6 +37,7 @@ export class ClusterKeys {
   /** The name of the cluster in error messages. */
   readonly #name: string;
   #shardCheck: Promise<void> | undefined;
+  #destroyed: ConnectionError | undefined;
 
   constructor(target: Target, name: string = "the cluster") {
     this.#target = target;
@@ -48,7 +50,8 @@ export class ClusterKeys {
    */
   async ask(db: number, words: readonly RequestArgument[]): Promise<Reply> {
     const reply = await this.call(db, words);
-    if (reply instanceof ReplyError && fatalErrors.test(reply.message))
+    // Redis before 7.4 lacks HPEXPIRETIME, which the caller handles.
+    if (reply instanceof ReplyError && fatalErrors.test(reply.message) && words[0] !== "HPEXPIRETIME")
       throw new KvorumError("ERR", `${this.#name} refuses ${words[0]}: ${reply.message}`);
     return reply;
   }
@@ -116,8 +119,9 @@ export class ClusterKeys {
     for (const client of this.#clients.values()) await client.then((open) => open.close()).catch(() => {});
   }
 
-  /** Closes all clients and rejects their pending commands with `reason`. */
+  /** Closes all clients and rejects pending and future commands with `reason`. */
   destroy(reason: string): void {
+    this.#destroyed = new ConnectionError("CLOSED", reason);
     for (const client of this.#clients.values()) client.then((open) => open.destroy(reason)).catch(() => {});
   }
 
@@ -134,14 +138,19 @@ export class ClusterKeys {
         `the shards of ${this.#name} differ in the setting redirect: set it on all members`,
       );
     });
-    return this.#shardCheck;
+    return this.#shardCheck.catch((error: unknown) => {
+      this.#shardCheck = undefined;
+      throw error;
+    });
   }
 
   #clientOf(db: number): Promise<KvClient> {
+    if (this.#destroyed !== undefined) throw this.#destroyed;
     const known = this.#clients.get(db);
     if (known !== undefined) return known;
     const client = openClient({ ...this.#target, db }, { timeoutMs: callMs, silenceMs, readFrom: "leader" });
     this.#clients.set(db, client);
+    client.catch(() => this.#clients.delete(db));
     return client;
   }
 }

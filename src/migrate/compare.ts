@@ -1,4 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
+import { systemClock } from "../platform/clock.ts";
 import type { Reply } from "../protocol/reply.ts";
 import { dumpFooterBytes } from "../rdb/dump.ts";
 import type { SendCommand } from "./cluster-keys.ts";
@@ -50,9 +51,10 @@ export interface Pair {
 export async function differenceOf({ key, here, there, askSource, askCluster }: Pair): Promise<string> {
   if (isAbsent(there)) return missing;
   if (!haveSameBytes(here.dump, there.dump)) {
+    const nowMs = systemClock.wallMs();
     const [wanted, found] = await Promise.all([
-      fingerprintOf(here, askSource, key),
-      fingerprintOf(there, askCluster, key),
+      fingerprintOf(here, askSource, key, nowMs),
+      fingerprintOf(there, askCluster, key, nowMs),
     ]);
     if (wanted !== found) return otherValue;
   }
@@ -95,8 +97,13 @@ function haveSameBytes(a: Reply, b: Reply): boolean {
   );
 }
 
-async function fingerprintOf({ dump }: DumpedKey, ask: SendCommand, key: Buffer): Promise<string> {
-  const fingerprint = new Fingerprint();
+async function fingerprintOf(
+  { dump }: DumpedKey,
+  ask: SendCommand,
+  key: Buffer,
+  nowMs?: number,
+): Promise<string> {
+  const fingerprint = new Fingerprint(nowMs);
   await readValue(dump, ask, key, fingerprint);
   if (fingerprint.unknownKind !== "") throw new KvorumError("ERR", cannotHold(fingerprint.unknownKind));
   return fingerprint.text;

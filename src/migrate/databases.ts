@@ -1,6 +1,6 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import type { ClusterKeys } from "./cluster-keys.ts";
+import type { ClusterKeys, Databases } from "./cluster-keys.ts";
 
 /**
  * Returns the error for --delete with an empty source. That would empty the cluster, and more likely means
@@ -20,6 +20,10 @@ export function refusalToEmpty(): KvorumError {
 export async function mirroredDatabases(cluster: ClusterKeys): Promise<number[]> {
   const reserved = await cluster.etcdDatabase();
   return [...Array(limits.databases).keys()].filter((db) => db === 0 || db !== reserved);
+}
+
+export function totalOf(databases: Databases): number {
+  return [...databases.values()].reduce((sum, keys) => sum + keys, 0);
 }
 
 /** Throws `KvorumError` if `db` is beyond the databases that kvorum supports. */

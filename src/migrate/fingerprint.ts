@@ -17,6 +17,12 @@ export class Fingerprint implements ValueSink {
   #count = 0;
   readonly #sums = [0, 0];
   readonly #names = [0, 0];
+  readonly #nowMs: number;
+
+  /** Hash fields that expire by `nowMs` are ignored. */
+  constructor(nowMs: number = 0) {
+    this.#nowMs = nowMs;
+  }
 
   get text(): string {
     return `${this.#kind} ${this.#count} ${this.#sums}`;
@@ -54,6 +60,8 @@ export class Fingerprint implements ValueSink {
   }
 
   value(bytes: Buffer, from: number, to: number, deadline: number): void {
+    // DUMP includes expired fields that the server has not removed yet.
+    if (deadline !== 0 && deadline <= this.#nowMs) return;
     this.bytes += to - from;
     this.#add((i) => hashOf(i, this.#names[i]!, viewOf(bytes), from, to), deadline);
   }

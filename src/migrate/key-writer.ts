@@ -1,12 +1,14 @@
+import { KvorumError } from "../base/errors.ts";
 import { ReplyError } from "../protocol/reply.ts";
 import { encodeDump } from "../rdb/dump.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
+import { type RdbVersion, redis7Version } from "../rdb/version.ts";
 import { quoted } from "../remote/escape.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 import { cannotHold } from "./compare.ts";
 import type { InFlightWrites } from "./in-flight-writes.ts";
 import type { ImportReport } from "./report.ts";
-import { StreamParts } from "./stream-parts.ts";
+import { type SendPart, StreamParts, wholeStream } from "./stream-parts.ts";
 
 /** The key to which a value is written. */
 export interface Destination {
@@ -31,6 +33,7 @@ const bytesPerText = 200;
 export class KeyWriter implements ValueSink {
   readonly #inFlight: InFlightWrites;
   readonly #report: ImportReport;
+  readonly #rdbVersion: RdbVersion | undefined;
   #to!: Destination;
   #kind: ValueKind = "string";
   /** The elements that have not been sent yet. For a hash, fields and values alternate. */
@@ -43,9 +46,10 @@ export class KeyWriter implements ValueSink {
 
   /**
    * Writes are tracked in `inFlight`. The caller must wait for capacity there before passing in much more
-   * data.
+   * data. `rdbVersion` is the format of a destination that is Redis or Valkey.
    */
-  constructor(inFlight: InFlightWrites, report: ImportReport) {
+  constructor(inFlight: InFlightWrites, report: ImportReport, rdbVersion?: RdbVersion) {
+    this.#rdbVersion = rdbVersion;
     this.#inFlight = inFlight;
     this.#report = report;
   }
@@ -71,6 +75,8 @@ export class KeyWriter implements ValueSink {
   }
 
   value(bytes: Buffer, from: number, to: number, deadline: number): void {
+    if (deadline !== 0 && (this.#rdbVersion ?? redis7Version) < redis7Version)
+      throw new KvorumError("ERR", "hash field TTLs need Redis 7.4 or Valkey 9.0 in the destination");
     this.#add(bytes, from, to);
     this.#numbers.push(deadline);
     this.#sendFull();
@@ -99,7 +105,7 @@ export class KeyWriter implements ValueSink {
 
   stream(): StreamSink {
     const { key, deadline, done } = this.#to;
-    return new StreamParts((payload, isLast, state) => {
+    const send: SendPart = (payload, isLast, state) => {
       const isFirst = this.#parts === undefined;
       // Set the TTL only with the last part. A key that expired between two parts would be reported as a
       // failure.
@@ -112,7 +118,8 @@ export class KeyWriter implements ValueSink {
         this.#report.skip(`the idempotent IDs (XADD IDMP) of the stream ${quoted(key)}`);
       if (!isFirst && deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
       this.#inFlight.add(0, this.#parts!.then(done));
-    });
+    };
+    return this.#rdbVersion === undefined ? new StreamParts(send) : wholeStream(this.#rdbVersion, send);
   }
 
   unknown(what: string): void {
@@ -190,7 +197,7 @@ export class KeyWriter implements ValueSink {
   #restore(): Words {
     const { key, deadline } = this.#to;
     const hasDeadlines = this.#kind === "hash" && this.#numbers.some((number) => number !== 0);
-    const payload = encodeDump(hasDeadlines ? 12 : 9, (value) => {
+    const payload = encodeDump(hasDeadlines ? (this.#rdbVersion ?? redis7Version) : 9, (value) => {
       value.begin(this.#kind, -1, hasDeadlines);
       this.#give(value);
       value.end();

@@ -76,6 +76,18 @@ export class LibraryTransfer {
     }
   }
 
+  /** Deletes the libraries that the source had `earlier` in this import, and no longer has. */
+  async removeDeleted(earlier: readonly Buffer[], current: readonly Buffer[]): Promise<void> {
+    const { cluster, report } = this.#parts;
+    const kept = new Set(current.map(nameOfLibrary));
+    for (const name of earlier.map(nameOfLibrary)) {
+      if (kept.has(name)) continue;
+      const reply = await cluster.call(0, ["FUNCTION", "DELETE", name]);
+      if (reply instanceof ReplyError && !reply.message.includes("not found"))
+        report.skip(`the deletion of the function library ${name}: ${reply.message}`);
+    }
+  }
+
   async compare(codes: readonly Buffer[]): Promise<void> {
     if (codes.length === 0) return;
     const { cluster } = this.#parts;

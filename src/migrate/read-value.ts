@@ -130,6 +130,8 @@ async function giveFields(
   for (const [i, field] of fields.entries()) {
     const value = texts[i * 2 + 1]!;
     const deadline = Array.isArray(deadlines) ? Number(deadlines[i]) : 0;
+    // The field has expired or was deleted since HSCAN returned it.
+    if (deadline === -2) continue;
     sink.field(field, 0, field.length);
     sink.value(value, 0, value.length, Math.max(0, deadline));
   }

@@ -49,6 +49,11 @@ export class ImportReport {
     if (what !== "" && !this.skipped.includes(what)) this.skipped.push(what);
   }
 
+  /** Removes descriptions from `skipped` before another attempt. */
+  clearSkipped(descriptions: readonly string[]): void {
+    for (const what of descriptions) this.skipped.splice(this.skipped.indexOf(what), 1);
+  }
+
   /** Records a library, user, role or lease that was not copied or that differs, with the reason. */
   addNamed(what: Problem["what"], reason: string, name: string): void {
     this.#add(what, reason, visible(name));

@@ -3,7 +3,7 @@ import type { Int64 } from "../base/int64.ts";
 import { StreamId } from "../base/stream-id.ts";
 import { systemClock } from "../platform/clock.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
-import type { ConsumerValue, GroupValue, PendingValue, StreamSink } from "../rdb/value.ts";
+import type { ConsumerValue, GroupValue, PendingValue, StreamSink, StreamState } from "../rdb/value.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 import { PageSize, type ReplyFields, replyFieldsOf, valid } from "./pages.ts";
 
@@ -17,6 +17,29 @@ export async function readStreamInPages(
   sink: StreamSink,
   onPage: () => Promise<void>,
 ): Promise<void> {
+  const state = await readStreamState(ask, key);
+  const { lastId, added } = state;
+  let length = 0;
+  for await (const page of pagesUpTo(lastId, (from, count) =>
+    ask(["XRANGE", key, from, String(lastId), "COUNT", count]),
+  )) {
+    for (const [id, texts] of page) sink.entry({ id: idOf(id), texts: texts as Buffer[] });
+    length += page.length;
+    await onPage();
+  }
+  // If the stream is deleted, paging simply ends. Detect that with XINFO, which then returns an error or
+  // describes a new stream.
+  const after = replyFieldsOf(await ask(["XINFO", "STREAM", key]));
+  if (Number(after["entries-added"]) < added)
+    throw new KvorumError(
+      "ERR",
+      "the stream was deleted and recreated while it was read: run the command again",
+    );
+  sink.end({ ...state, added: added < 0 ? length : added });
+}
+
+/** Reads a stream's consumer groups, and then its IDs. `added` is -1 if the server does not report it. */
+export async function readStreamState(ask: SendCommand, key: Buffer): Promise<StreamState> {
   const groups: GroupValue[] = [];
   for (const info of listOf(await ask(["XINFO", "GROUPS", key]))) {
     let isGone = false;
@@ -30,26 +53,10 @@ export async function readStreamInPages(
   }
   const info = replyFieldsOf(await ask(["XINFO", "STREAM", key]));
   const lastId = idOf(info["last-generated-id"]);
-  let length = 0;
-  for await (const page of pagesUpTo(lastId, (from, count) =>
-    ask(["XRANGE", key, from, String(lastId), "COUNT", count]),
-  )) {
-    for (const [id, texts] of page) sink.entry({ id: idOf(id), texts: texts as Buffer[] });
-    length += page.length;
-    await onPage();
-  }
-  // If the stream is deleted, paging simply ends. Detect that with XINFO, which then returns an error or
-  // describes a new stream.
-  const after = replyFieldsOf(await ask(["XINFO", "STREAM", key]));
-  if (Number(after["entries-added"]) < Number(info["entries-added"]))
-    throw new KvorumError(
-      "ERR",
-      "the stream was deleted and recreated while it was read: run the command again",
-    );
   // Redis before 7.0 reports neither `entries-added` nor `max-deleted-entry-id`.
-  const added = (info["entries-added"] ?? length) as number | bigint;
+  const added = (info["entries-added"] ?? -1) as number | bigint;
   const hasIdempotentIds = Number(info["iids-tracked"]) > 0;
-  sink.end({ lastId, deletedId: idOf(info["max-deleted-entry-id"]), added, groups, hasIdempotentIds });
+  return { lastId, deletedId: idOf(info["max-deleted-entry-id"]), added, groups, hasIdempotentIds };
 }
 
 async function readGroup(ask: SendCommand, key: Buffer, info: ReplyFields): Promise<GroupValue> {

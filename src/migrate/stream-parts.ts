@@ -1,13 +1,34 @@
+import { KvorumError } from "../base/errors.ts";
 import { StreamId } from "../base/stream-id.ts";
-import { encodeDump } from "../rdb/dump.ts";
+import { encodeDump, finishDump } from "../rdb/dump.ts";
+import { Output } from "../rdb/output.ts";
 import type { GroupValue, StreamEntry, StreamSink, StreamState } from "../rdb/value.ts";
-import { redis8Version } from "../rdb/version.ts";
+import { type RdbVersion, redis8Version } from "../rdb/version.ts";
+import { ValueWriter } from "../rdb/write-value.ts";
 
 /** The limits per part: the number of entries, consumers and pending entries, and the approximate size. */
 const partElementsMax = 2_000;
 const partBytesMax = 262_144; // 256 KiB
 
-type SendPart = (payload: Buffer, isLast: boolean, state: StreamState) => void;
+export type SendPart = (payload: Buffer, isLast: boolean, state: StreamState) => void;
+
+/** Encodes a stream as a single DUMP payload, for Redis and Valkey, which have no XRESTORE. */
+export function wholeStream(version: RdbVersion, send: SendPart): StreamSink {
+  const out = new Output();
+  const stream = new ValueWriter(out, version).stream();
+  return {
+    entry: (entry) => stream.entry(entry),
+    end(state) {
+      if (version !== redis8Version && state.groups.some(({ released }) => released.length > 0))
+        throw new KvorumError(
+          "ERR",
+          "entries released by XNACK need Redis 8.8 in the destination: claim them first",
+        );
+      stream.end(state);
+      send(finishDump(out, version), true, state);
+    },
+  };
+}
 
 /**
  * Splits a stream into DUMP payloads. The first one is for RESTORE, and the others are appended with

@@ -155,6 +155,13 @@ export const programLimits = {
   benchSecondsMax: 86_400,
   /** Maximum number of keys in `kvorum bench`. Creating and deleting this many takes less than a minute. */
   benchKeysMax: 1_000_000,
+  /**
+   * Maximum memory for one set of key names in `kvorum import --follow`, such as the changed keys or the streams.
+   * It holds a million names of 20 bytes.
+   */
+  followedNamesBytesMax: 100_663_296, // 96 MiB
+  /** How long `kvorum import --follow` tries to reconnect. It allows for a failover or a restart. */
+  followRetryMsMax: 60_000,
   /** Maximum number of lines in the interactive shell's history. */
   historyLines: 1_000,
   /** Lines longer than this are not saved in the shell history. */

@@ -1,12 +1,13 @@
-import { KvorumError } from "../../base/errors.ts";
-import { ClusterKeys } from "../../migrate/cluster-keys.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
+import { DestinationKeys } from "../../migrate/destination-keys.ts";
 import { watchingEvictions } from "../../migrate/evictions.ts";
+import { openSource } from "../../migrate/open-source.ts";
 import type { SourceOptions } from "../../migrate/redis/redis-source.ts";
 import { ImportReport } from "../../migrate/report.ts";
-import { openSource } from "../../migrate/source.ts";
 import { visible } from "../../remote/escape.ts";
 import type { Target } from "../../remote/target.ts";
 import { ReportedError } from "../failure.ts";
+import { FollowConsole } from "../follow-console.ts";
 import { write } from "../print/output.ts";
 import { PhaseBars } from "../print/progress.ts";
 import { Interruption } from "../shell/interruption.ts";
@@ -16,6 +17,8 @@ export interface ImportOptions extends SourceOptions {
   readonly isVerifying: boolean;
   /** Whether to delete the keys that exist only in the cluster (--delete). */
   readonly isMirror: boolean;
+  readonly isFollowing: boolean;
+  readonly finishFile: string | undefined;
   readonly skipsUsers: boolean;
   readonly skipsFunctions: boolean;
   readonly asJson: boolean;
@@ -27,10 +30,16 @@ export interface ImportOptions extends SourceOptions {
  */
 export async function runImport(name: string, options: ImportOptions): Promise<void> {
   const { target, isVerifying, isMirror, skipsUsers, skipsFunctions } = options;
-  const cluster = new ClusterKeys(target);
+  const cluster = new DestinationKeys(target);
   const report = new ImportReport();
   const bars = new PhaseBars();
   const source = openSource({ name, options, isMirror, skipsUsers, skipsFunctions, cluster, report, bars });
+  if (options.isFollowing && source.follow === undefined)
+    throw new UsageError(
+      "--follow needs a redis:// source: import without --follow, stop the application's writes, then import again with --delete",
+    );
+  const control = options.isFollowing ? new FollowConsole(options.finishFile, options.asJson) : undefined;
+  const copy = (): Promise<void> => (control === undefined ? source.copy() : source.follow!(control));
   let reason: string | undefined;
   const interruption = new Interruption(() => {
     reason = isVerifying
@@ -41,11 +50,14 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
   });
   const startMs = performance.now();
   try {
-    await (isVerifying ? source.compare() : watchingEvictions(cluster, report, () => source.copy()));
+    control?.start();
+    await cluster.connect();
+    await (isVerifying ? source.compare() : watchingEvictions(cluster, report, copy));
   } catch (error) {
     throw reason === undefined ? error : new KvorumError("ERR", reason, { cause: error });
   } finally {
     bars.stop();
+    control?.stop();
     interruption.stop();
     source.close("the import is over");
     await cluster.close();
@@ -54,20 +66,10 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
 }
 
 async function printReport(report: ImportReport, options: ImportOptions, seconds: number): Promise<void> {
-  const {
-    copied,
-    again,
-    same,
-    removed,
-    expired,
-    libraries,
-    users,
-    roles,
-    notes,
-    skipped,
-    troubles,
-    problemCount,
-  } = report;
+  const { copied, again, same, removed, expired, libraries, users, roles, skipped, troubles, problemCount } =
+    report;
+  // With --follow, users are transferred more than once.
+  const notes = [...new Set(report.notes)];
   const { isVerifying, asJson } = options;
   if (asJson) {
     const counts = isVerifying

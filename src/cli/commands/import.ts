@@ -10,6 +10,8 @@ export function addImportCommand(program: Command): void {
     .description("Copy a running Redis or etcd, an RDB file or an AOF into a cluster")
     .option("--verify", "compare key by key and report differences, without copying")
     .option("--delete", "also delete keys that are not in the source")
+    .option("--follow", "keep copying changes until Enter, SIGUSR2 or --finish-file; needs --delete")
+    .option("--finish-file <FILE>", "with --follow, finish when this file is created")
     .option("--no-users", "do not copy or compare users and roles")
     .option("--no-functions", "do not copy or compare function libraries")
     .option("--json", "print a summary as JSON")
@@ -30,10 +32,11 @@ export function addImportCommand(program: Command): void {
 const examples = `
 The source is an RDB file, an AOF or its directory, or redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]; rediss:// for TLS.
 An etcd source is etcd://[USER:PASSWORD@]HOST[:PORT]; etcds:// for TLS.
-If the source is a cluster, specify any of its nodes.
+If the source is a cluster, specify any of its nodes. To roll back, name kvorum as the source and Redis or Valkey with -c.
 
 Examples:
   kvorum import redis://10.0.0.5:6379 -c 127.0.0.1:6379
+  kvorum import redis://10.0.0.5:6379 -c 127.0.0.1:6379 --follow --delete
   kvorum import etcd://10.0.0.5:2379 -c 127.0.0.1:6379
   kvorum import /var/lib/redis/appendonlydir
   kvorum import dump.rdb
@@ -42,6 +45,8 @@ Examples:
 interface ImportCommandOptions extends Readonly<Record<string, unknown>> {
   readonly verify?: true;
   readonly delete?: true;
+  readonly follow?: true;
+  readonly finishFile?: string;
   readonly users: boolean;
   readonly functions: boolean;
   readonly json?: true;
@@ -54,6 +59,13 @@ interface ImportCommandOptions extends Readonly<Record<string, unknown>> {
 
 async function importKeys(source: string, options: ImportCommandOptions): Promise<void> {
   if (options.verify && options.delete) throw new UsageError("--verify changes nothing: omit --delete");
+  if (options.verify && options.follow) throw new UsageError("--verify compares once: omit --follow");
+  if (options.follow && !options.delete)
+    throw new UsageError(
+      "--follow deletes the keys that are only in the destination: add --delete to confirm",
+    );
+  if (options.finishFile !== undefined && !options.follow)
+    throw new UsageError("--finish-file needs --follow");
   const { runImport } = await import("./import-run.ts");
   const { sourceUser: username, sourcePassword, cacert, cert, key } = options;
   const password = sourcePassword ?? readVariable(process.env, "KVORUM_SOURCE_PASSWORD")?.value;
@@ -68,6 +80,8 @@ async function importKeys(source: string, options: ImportCommandOptions): Promis
     target: wholeTargetOf(options),
     isVerifying: options.verify === true,
     isMirror: options.delete === true,
+    isFollowing: options.follow === true,
+    finishFile: options.finishFile,
     skipsUsers: !options.users,
     skipsFunctions: !options.functions,
     asJson: options.json === true,

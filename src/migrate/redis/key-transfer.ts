@@ -1,8 +1,9 @@
+import { systemClock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
-import { isRecentDump, isStreamDump } from "../../rdb/dump.ts";
+import { dialectOfDump, isRecentDump, isStreamDump } from "../../rdb/dump.ts";
 import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
-import { checkDatabase, mirroredDatabases, refusalToEmpty } from "../databases.ts";
+import { checkDatabase, mirroredDatabases, refusalToEmpty, totalOf } from "../databases.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, groupsOf } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
@@ -35,12 +36,25 @@ export interface KeySource {
   writes(): Promise<string | undefined>;
 }
 
+/** What `KeyTransfer.update` did with one key. */
+export interface KeyUpdate {
+  readonly key: Buffer;
+  /** "none" if the key exists on neither side. */
+  readonly action: "copied" | "same" | "removed" | "none";
+  /** Why the action failed, or "". */
+  readonly problem: string;
+  readonly isStream: boolean;
+  /** How long the action took if the value was read in pages, otherwise 0. */
+  readonly largeValueMs: number;
+}
+
 /** Copies the keys of a store to the cluster, or compares them. */
 export class KeyTransfer {
   readonly #parts: SourceParts;
   readonly #source: KeySource;
   readonly #leased: SourceLeases | undefined;
   readonly #inFlight = new InFlightWrites();
+  readonly #readers = new Map<number, SendCommand>();
 
   constructor(parts: SourceParts, source: KeySource, leased?: SourceLeases) {
     this.#parts = parts;
@@ -104,6 +118,71 @@ export class KeyTransfer {
     await this.#forEachClusterOnlyKey(async (db, key) => report.add(onlyThere, db, key));
   }
 
+  /**
+   * Replaces each of these distinct keys with its current value in the source, or deletes it if the source has
+   * none. With `isComparing`, equal keys are not written. Resolves when all writes are acknowledged.
+   */
+  async update(
+    db: number,
+    keys: readonly Buffer[],
+    isComparing: boolean,
+    onUpdate: (update: KeyUpdate) => void,
+  ): Promise<void> {
+    const source = this.readerOf(db);
+    const groups = (await groupsOf(source, keys)).values();
+    const read = async (): Promise<void> => {
+      for (const group of groups) {
+        const [found, there] = isComparing
+          ? await this.#findBoth(db, group, source)
+          : [await findKeys(source, group), undefined];
+        for (const [i, key] of group.keys.entries()) {
+          const from = found[i]!;
+          const update = isAbsent(from) ? this.#remove(db, key) : this.#replace(db, key, from, there?.[i]);
+          this.#inFlight.add(bytesOf(from), update.then(onUpdate));
+          if (group.isLarge) await update;
+        }
+        await this.#inFlight.waitForCapacity();
+      }
+    };
+    await Promise.all(Array.from({ length: readers }, read));
+    await this.#inFlight.end();
+  }
+
+  /** Returns a function that sends key commands to a database of the source, on shared connections. */
+  readerOf(db: number): SendCommand {
+    const reader = this.#readers.get(db) ?? this.#openReader(db);
+    this.#readers.set(db, reader);
+    return reader;
+  }
+
+  #openReader(db: number): SendCommand {
+    const ask = this.#source.open(db);
+    return this.#leased?.withDeadlines(db, ask) ?? ask;
+  }
+
+  async #replace(db: number, key: Buffer, from: DumpedKey, there: DumpedKey | undefined): Promise<KeyUpdate> {
+    const source = this.readerOf(db);
+    const { dump, deadline } = from;
+    const startMs = isTooLarge(dump) ? systemClock.monotonicMs() : undefined;
+    const isStream =
+      Buffer.isBuffer(dump) && dialectOfDump(dump, dump.length) !== undefined
+        ? isStreamDump(dump, 0, dump.length)
+        : String(await source(["TYPE", key])) === "stream";
+    const isSame =
+      there?.deadline === deadline && (await this.#difference(db, key, from, there, source)) === "";
+    const problem = isSame ? "" : await this.#write(db, key, from, source);
+    const largeValueMs = startMs === undefined ? 0 : systemClock.monotonicMs() - startMs;
+    return { key, action: isSame ? "same" : "copied", problem, isStream, largeValueMs };
+  }
+
+  async #remove(db: number, key: Buffer): Promise<KeyUpdate> {
+    const { cluster } = this.#parts;
+    // Most such keys have expired or belong to another database, and a read is cheaper than a replicated write.
+    const reply = (await cluster.ask(db, ["EXISTS", key])) === 0 ? 0 : await cluster.ask(db, ["DEL", key]);
+    const problem = reply instanceof ReplyError ? reply.message : "";
+    return { key, action: reply === 0 ? "none" : "removed", problem, isStream: false, largeValueMs: 0 };
+  }
+
   async #databases(): Promise<Databases> {
     const databases = await this.#source.databases();
     for (const db of databases.keys()) checkDatabase(db);
@@ -122,8 +201,7 @@ export class KeyTransfer {
     for (const db of databases.keys()) {
       const pages = noted(this.#source.keys(db), db, names);
       const read = async (): Promise<void> => {
-        const open = this.#source.open(db);
-        const ask = this.#leased?.withDeadlines(db, open) ?? open;
+        const ask = this.#openReader(db);
         for await (const page of shared(pages))
           for (const group of await groupsOf(ask, page)) {
             await work(db, group, ask);
@@ -163,17 +241,19 @@ export class KeyTransfer {
   /** Writes a key to the cluster. Resolves with an error message, or with "" on success. */
   async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
     const ask = this.#askCluster(db);
+    const { rdbVersion } = this.#parts.cluster;
     if (dump instanceof ReplyError && !isTooLarge(dump)) return dump.message;
     if (Buffer.isBuffer(dump) && !mayHaveIdempotentIds(dump)) {
       const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
       const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);
       if (!(reply instanceof ReplyError)) return "";
       // The cluster may not read this RDB version. The value is then converted, or read in pages.
-      if (!isTooLarge(reply) && !isRecentDump(dump, 0, dump.length)) return reply.message;
+      const mayBeTooNew = rdbVersion !== undefined || isRecentDump(dump, 0, dump.length);
+      if (!isTooLarge(reply) && !mayBeTooNew) return reply.message;
     }
     let problem = "";
     const inFlight = new InFlightWrites();
-    const writer = new KeyWriter(inFlight, this.#parts.report);
+    const writer = new KeyWriter(inFlight, this.#parts.report, rdbVersion);
     writer.setDestination({
       ask,
       key,
@@ -219,14 +299,11 @@ export class KeyTransfer {
   /** Deletes the keys that were copied but have since been deleted from the source. */
   async #removeGone(names: Spool): Promise<void> {
     const { cluster, report } = this.#parts;
-    const asks = new Map<number, SendCommand>();
     for await (const page of names.pages()) {
       for (let at = 0; at < page.length; at += namesAtOnce) {
         await Promise.all(
           page.slice(at, at + namesAtOnce).map(async ([db, key]) => {
-            const ask = asks.get(db) ?? this.#source.open(db);
-            asks.set(db, ask);
-            if ((await ask(["EXISTS", key])) !== 0) return;
+            if ((await this.readerOf(db)(["EXISTS", key])) !== 0) return;
             if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
           }),
         );
@@ -272,10 +349,6 @@ async function* noted(
 /** Lets several readers consume one generator without closing it when one of them stops. */
 function shared<T>(items: AsyncGenerator<T, void, undefined>): AsyncIterable<T> {
   return { [Symbol.asyncIterator]: () => ({ next: () => items.next() }) };
-}
-
-function totalOf(databases: Databases): number {
-  return [...databases.values()].reduce((sum, keys) => sum + keys, 0);
 }
 
 /**

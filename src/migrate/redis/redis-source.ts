@@ -1,26 +1,16 @@
 import { formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError, UsageError } from "../../base/errors.ts";
-import { type Connection, connect } from "../../client/connection/connection.ts";
 import { ConnectionError, KvClientError } from "../../client/errors.ts";
 import { type Settings, settingsOf } from "../../client/options/options.ts";
 import { systemClock } from "../../platform/clock.ts";
-import { systemDialer, type TlsOptions } from "../../platform/net/net-connect.ts";
+import type { TlsOptions } from "../../platform/net/net-connect.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import { visible } from "../../remote/escape.ts";
 import { ClusterKeys, type Databases, type SendCommand } from "../cluster-keys.ts";
-import { isShardedIn } from "../cluster-shards.ts";
-import { pagesOf } from "../key-pages.ts";
+import { isShardedIn, shardsOf } from "../cluster-shards.ts";
+import { databasesIn, infoField } from "./info.ts";
 import type { KeySource } from "./key-transfer.ts";
-import { RedisLink } from "./redis-link.ts";
-import { SlotOwners } from "./slot-owners.ts";
-
-/**
- * The inactivity timeout. It is long because Redis may be busy with a large value or another client's
- * command.
- */
-const silenceMs = 120_000;
-const connectMs = 5_000;
+import { RedisNodes, refusalOf } from "./redis-nodes.ts";
 
 /** Credentials and TLS options for the source, in addition to those in its URL. */
 export interface SourceOptions {
@@ -35,13 +25,10 @@ export class RedisSource implements KeySource {
   readonly address: string;
   /** The reply to INFO, as of the last call of `databases`. */
   info = "";
+  readonly nodes: RedisNodes;
   readonly #settings: Settings;
   /** The database given in the URL, if any. */
   readonly #db: number | undefined;
-  readonly #owners: SlotOwners;
-  /** Connections by database number, for commands that do not address a single key. */
-  readonly #links = new Map<number, RedisLink>();
-  readonly #connections = new Set<Connection>();
   /** Whether the server is older than Redis 7.0 and therefore has PTTL but not PEXPIRETIME. */
   #isOld = false;
   /**
@@ -52,18 +39,23 @@ export class RedisSource implements KeySource {
 
   /**
    * `url` is redis://[USER:PASSWORD@]HOST:PORT[/DATABASE], or rediss://… for TLS. Throws `UsageError` if it
-   * is invalid.
+   * is invalid. `address` selects another node of the same cluster.
    */
-  constructor(url: string, options: SourceOptions) {
+  constructor(url: string, options: SourceOptions, address?: string) {
     this.#settings = readSettings(url, options);
-    this.address = formatAddress(this.#settings.seeds[0]!);
+    this.address = address ?? formatAddress(this.#settings.seeds[0]!);
     this.#db = /^\w+:\/\/[^/]+\/\d/.test(url) ? this.#settings.database : undefined;
-    this.#owners = new SlotOwners(this.address);
+    this.nodes = new RedisNodes(this.address, this.#settings);
   }
 
   /** Whether all databases are copied rather than a single one. */
   get isWhole(): boolean {
     return this.#db === undefined;
+  }
+
+  /** Whether a database is among those to copy. */
+  includes(db: number): boolean {
+    return this.isWhole || db === this.#db;
   }
 
   get isKvorum(): boolean {
@@ -76,40 +68,68 @@ export class RedisSource implements KeySource {
    */
   async databases(): Promise<Databases> {
     const first = this.#db ?? 0;
-    const info = String(await this.#valid(first, ["INFO"]));
+    const info = String(await this.nodes.askOrThrow(first, ["INFO"]));
     this.info = info;
     const { seeds, username, password, tls } = this.#settings;
     this.#isOld = Number(/^redis_version:(\d+)/m.exec(info)?.[1]) < 7;
     if (this.isKvorum && (tls === undefined || isShardedIn(info)))
-      this.#kvorum ??= new ClusterKeys({ addresses: seeds, username, password, db: 0, tls }, this.address);
-    else if (/^cluster_enabled:1/m.test(info) && !this.isKvorum)
-      this.#owners.learn(
-        await this.#valid(first, ["CLUSTER", "SLOTS"]),
-        await this.call(first, ["CLUSTER", "NODES"]),
+      this.#kvorum ??= new ClusterKeys(
+        { addresses: [parseAddress(this.address)!, ...seeds.slice(1)], username, password, db: 0, tls },
+        this.address,
       );
+    else if (/^cluster_enabled:1/m.test(info) && !this.isKvorum) await this.nodes.discover(first);
     // Do not rely on INFO here: the member that answered it may lag behind the others.
     if (this.#db === undefined && this.#kvorum !== undefined) return this.#kvorum.databases();
     if (isShardedIn(info)) return new Map([[first, await this.#kvorum!.size(first)]]);
     // The INFO of a proxy or Sentinel has no keyspace section. Do not mistake that for an empty server.
     const hasKeyspace = /^(?:# Keyspace|db\d+:)/m.test(info);
     const words = this.#db === undefined && hasKeyspace ? ["INFO", "keyspace"] : ["DBSIZE"];
-    const databases = new Map<number, number>();
-    for (const reply of await this.#askAll(first, words)) {
-      if (reply instanceof ReplyError) throw this.#refusal(reply, words);
-      const sizes = typeof reply === "number" ? [[first, reply] as const] : databasesIn(String(reply));
-      for (const [db, keys] of sizes) databases.set(db, keys + (databases.get(db) ?? 0));
-    }
-    return databases;
+    const replies = await this.nodes.askAll(first, words);
+    for (const reply of replies) if (reply instanceof ReplyError) throw refusalOf(this.address, words, reply);
+    if (words[0] === "INFO") return databasesIn(replies.map(String));
+    return new Map([[first, replies.reduce((sum: number, keys) => sum + Number(keys), 0)]]);
   }
 
-  /** Sends a command without a key. Resolves with the reply, which may be any error. */
+  /**
+   * Returns one node of each shard that receives all its writes, and text that changes when slots move. Call
+   * `databases` first.
+   */
+  async topology(): Promise<{ readonly primaries: readonly string[]; readonly slots: string }> {
+    if (!this.isKvorum) {
+      if (infoField(this.info, "cluster_enabled") === "1") await this.nodes.discover(0);
+      return { primaries: this.nodes.owners.nodes, slots: this.nodes.owners.layout };
+    }
+    const shards = await shardsOf((db, words) => this.call(db, words), this.address);
+    const primaries = shards.map(({ shard, members, leader }) => {
+      const member = members.find(({ id }) => id === leader) ?? members[0];
+      if (member === undefined)
+        throw new ConnectionError("UNREACHABLE", `the members of shard ${shard} are not known`);
+      // The port for cluster clients reports only the changes of its own shard.
+      return member.clusterClient ?? member.client;
+    });
+    return {
+      primaries: shards.length === 0 ? [this.address] : primaries,
+      slots: shards.map(({ shard }) => shard).join(),
+    };
+  }
+
+  /** The addresses at which the same cluster can be reached, as of the last call of `databases`. */
+  get otherNodes(): readonly string[] {
+    if (!this.isKvorum) return this.nodes.owners.nodes;
+    const members = this.info.matchAll(
+      /^(?:slave\d+:ip=|master_host:)([^,\s]+)(?:,port=|\s+master_port:)(\d+)/gm,
+    );
+    return [...members].map(([, host, port]) => formatAddress({ host: host!, port: Number(port) }));
+  }
+
+  /** Sends a command on a shared connection. Resolves with the reply, which may be any error. */
   call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
-    return this.#kvorum?.call(db, words) ?? this.#linkOf(db).ask(words);
+    return this.#kvorum?.call(db, words) ?? this.nodes.link(db).ask(words);
   }
 
   /** Sends a command to every primary, because each Redis Cluster primary has its own users and functions. */
   async callNodes(words: readonly RequestArgument[]): Promise<Reply[]> {
-    return this.#kvorum === undefined ? this.#askAll(this.#db ?? 0, words) : [await this.call(0, words)];
+    return this.#kvorum === undefined ? this.nodes.askAll(this.#db ?? 0, words) : [await this.call(0, words)];
   }
 
   /**
@@ -119,12 +139,12 @@ export class RedisSource implements KeySource {
   open(db: number): SendCommand {
     const kvorum = this.#kvorum;
     if (kvorum !== undefined) return (words) => kvorum.ask(db, words);
-    const link = this.#newLink(db);
+    const link = this.nodes.newLink(db);
     return async (words) => {
       if (words[0] === "PEXPIRETIME" && this.#isOld) return deadlineFrom(await link.ask(["PTTL", words[1]!]));
       const reply = await link.ask(words);
       const isRefused = reply instanceof ReplyError && fatalErrors.test(reply.message);
-      if (isRefused && !optionalCommands.has(String(words[0]))) throw this.#refusal(reply, words);
+      if (isRefused && !optionalCommands.has(String(words[0]))) throw refusalOf(this.address, words, reply);
       return reply;
     };
   }
@@ -139,9 +159,8 @@ export class RedisSource implements KeySource {
       yield* kvorum.keys(db);
       return;
     }
-    const link = this.#linkOf(db);
-    for (const node of this.#owners.nodes) yield* pagesOf((words) => link.askNode(node, words));
-    if (this.isKvorum && isShardedIn(String(await this.#valid(db, ["INFO"]))))
+    yield* this.nodes.keys(db);
+    if (this.isKvorum && isShardedIn(String(await this.nodes.askOrThrow(db, ["INFO"]))))
       throw new KvorumError(
         "ERR",
         `${this.address} was split into shards while its keys were listed: run the command again`,
@@ -154,7 +173,7 @@ export class RedisSource implements KeySource {
    */
   async writes(): Promise<string | undefined> {
     if (this.#kvorum !== undefined) return undefined;
-    const answers = await this.#askAll(this.#db ?? 0, ["INFO", "persistence"]);
+    const answers = await this.nodes.askAll(this.#db ?? 0, ["INFO", "persistence"]);
     const counters = answers.map((text) => String(text).match(writeCounters) ?? []);
     const isKnown = counters.every((found) => found.length === 3 && found.join().includes("in_progress:0"));
     return isKnown ? counters.join() : undefined;
@@ -162,48 +181,7 @@ export class RedisSource implements KeySource {
 
   close(reason: string): void {
     this.#kvorum?.destroy(reason);
-    for (const connection of this.#connections) connection.destroy(new ConnectionError("CLOSED", reason));
-    this.#connections.clear();
-  }
-
-  async #valid(db: number, words: readonly RequestArgument[]): Promise<Reply> {
-    const reply = await this.#linkOf(db).ask(words);
-    if (reply instanceof ReplyError) throw this.#refusal(reply, words);
-    return reply;
-  }
-
-  #askAll(db: number, words: readonly RequestArgument[]): Promise<Reply[]> {
-    return Promise.all(this.#owners.nodes.map((node) => this.#linkOf(db).askNode(node, words)));
-  }
-
-  #linkOf(db: number): RedisLink {
-    const link = this.#links.get(db) ?? this.#newLink(db);
-    this.#links.set(db, link);
-    return link;
-  }
-
-  #newLink(db: number): RedisLink {
-    return new RedisLink(this.#owners, (address) => this.#connect(address, db));
-  }
-
-  async #connect(address: string, db: number): Promise<Connection> {
-    const { username, password, tls } = this.#settings;
-    const { host, port } = parseAddress(address)!;
-    const setup = db === 0 ? [] : [["SELECT", db]];
-    const options = { host, port, username, password, tls, setup, bulkForm: "bytes" as const };
-    const times = { connectMs, callMs: 0, silenceMs };
-    const outside = { dialer: systemDialer, clock: systemClock };
-    try {
-      const connection = await connect({ ...options, ...times, name: "kvorum-import" }, outside);
-      this.#connections.add(connection);
-      return connection;
-    } catch (error) {
-      throw explainConnectionError(error, address);
-    }
-  }
-
-  #refusal({ message }: ReplyError, [command]: readonly unknown[]): KvorumError {
-    return new KvorumError("ERR", `${this.address} refuses ${command}: ${visible(message)}`);
+    this.nodes.close(reason);
   }
 }
 
@@ -222,27 +200,12 @@ function readSettings(url: string, { username, password, tls }: SourceOptions): 
   }
 }
 
-function explainConnectionError(error: unknown, address: string): unknown {
-  if (!(error instanceof ConnectionError) || error.code !== "REFUSED") return error;
-  const advice = error.message.startsWith("NOAUTH")
-    ? "requires a password: set KVORUM_SOURCE_PASSWORD, or pass --source-password"
-    : `refuses this client: ${visible(error.message)}`;
-  return new ConnectionError("REFUSED", `${address} ${advice}`);
-}
-
-/** Parses the key count of each non-empty database from INFO. */
-function databasesIn(info: string): Databases {
-  return new Map(
-    [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, db, keys]) => [Number(db), Number(keys)]),
-  );
-}
-
 /**
  * Returns the replication ID from an INFO reply. It is shared by all members of a kvorum cluster, and by a
  * Redis primary and its replicas.
  */
 export function replicationIdIn(info: string): string | undefined {
-  return /^master_replid:(\w+)/m.exec(info)?.[1];
+  return infoField(info, "master_replid");
 }
 
 /** Converts a PTTL reply to an absolute expiry time. Negative values and errors pass through. */

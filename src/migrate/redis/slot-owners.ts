@@ -22,6 +22,12 @@ export class SlotOwners {
     return this.#owners === undefined ? [this.home] : [...new Set([...this.#owners, ...this.#importing])];
   }
 
+  /** Text that changes whenever a slot moves or the primaries change. */
+  get layout(): string {
+    const starts = this.#owners?.flatMap((node, slot, all) => (node === all[slot - 1] ? [] : [slot, node]));
+    return [starts, this.#importing.toSorted()].join();
+  }
+
   of(key: Buffer): string {
     return this.#owners === undefined ? this.home : this.#owners[keySlot(key)]!;
   }

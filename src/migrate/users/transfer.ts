@@ -13,7 +13,13 @@ import {
   shown,
   usersIn,
 } from "./accounts.ts";
-import { passwordsOf, permissionsOf, type Translation, translate } from "./translate.ts";
+import {
+  passwordsOf,
+  permissionsInRedis70,
+  permissionsOf,
+  type Translation,
+  translate,
+} from "./translate.ts";
 
 const allPermissions: string = permissionsOf(UserRules.from(defaultRules));
 
@@ -43,11 +49,36 @@ export async function transferAccounts(
   }
   const existing = new Map([...usersIn(list)].map(([name, rules]) => [name, translate(rules).user]));
   const isProtected =
-    !isOpen(existing.get(defaultUser)!) || hasRequirepass(await cluster.call(0, requirepass));
+    !isOpen(existing.get(defaultUser)!) ||
+    (cluster.isKvorum && hasRequirepass(await cluster.call(0, requirepass)));
   const transfer = new UserTransfer(parts, existing, roles, accounts.hasPasswords, isProtected);
   for (const [name, wanted] of users) {
     const problem = await transfer.run(name, wanted, mode);
     if (problem !== "") report.addNamed("user", problem, shown(name));
+  }
+}
+
+/**
+ * Deletes the users that this import has created and that the source has changed or deleted since `earlier`.
+ * A deleted user that the cluster had before the import is only reported.
+ */
+export async function removeOutdatedUsers(
+  earlier: RulesByName,
+  current: RulesByName,
+  { cluster, report }: SourceParts,
+): Promise<void> {
+  for (const [name, rules] of earlier) {
+    if (current.get(name)?.join(" ") === rules.join(" ")) continue;
+    const user = Buffer.from(name, "latin1");
+    const created = report.users.indexOf(shown(name));
+    if (created >= 0 && (await cluster.call(0, ["ACL", "DELUSER", user])) === 1)
+      report.users.splice(created, 1);
+    else if (!current.has(name) && (await cluster.call(0, ["ACL", "GETUSER", user])) !== null)
+      report.addNamed(
+        "user",
+        "users that the source no longer has (remove them with ACL DELUSER)",
+        shown(name),
+      );
   }
 }
 
@@ -64,7 +95,8 @@ async function transferRoles(
   for (const [name, ranges] of roles) {
     const found = existing.get(name);
     let problem = "";
-    if (list instanceof ReplyError)
+    if (!cluster.isKvorum) problem = "roles of the etcd API, which Redis and Valkey lack (see --no-users)";
+    else if (list instanceof ReplyError)
       problem = `roles not transferred: ${isUnsupported(list) ? "upgrade all members" : list.message}`;
     else if (found !== undefined && found.toSorted().join() !== ranges.toSorted().join())
       problem = "roles with other permissions in the cluster (delete them there, then repeat the import)";
@@ -120,6 +152,8 @@ class UserTransfer {
     const refusal = this.#refusalOf(name, wanted.user);
     if (refusal !== "") return refusal;
     if (mode === "compare") return "users missing in the cluster";
+    if (!cluster.isKvorum && [...wanted.user.passwords].some(isSalted))
+      return "users with a salted password hash, which Redis and Valkey cannot use (create them there with ACL SETUSER)";
     const words = [name, ...wanted.rules].map((word) => Buffer.from(word, "latin1"));
     const reply = await cluster.call(0, ["ACL", "SETUSER", ...words]);
     if (reply instanceof ReplyError) return `users that the cluster refuses (${reply.message})`;
@@ -138,7 +172,7 @@ class UserTransfer {
   #refusalOf(name: string, user: UserRules): string {
     if (this.#isProtected && user.isOn && user.needsNoPassword)
       return "users without a password, which would open the cluster to everybody (create them with ACL SETUSER)";
-    if (this.#isProtected && name === root)
+    if (this.#isProtected && name === root && this.#parts.cluster.isKvorum)
       return "users that would replace the default user as root in etcd's API (create them with ACL SETUSER)";
     if (shown(name) === this.#parts.cluster.certifiedName)
       return "users that would restrict the certificate of this import (create them with ACL SETUSER)";
@@ -148,12 +182,12 @@ class UserTransfer {
   }
 
   #compare(name: string, wanted: UserRules, found: UserRules): string {
-    if (permissionsOf(wanted) !== permissionsOf(found)) return `users with other permissions ${toReplace}`;
+    const describe = this.#parts.cluster.rdbVersion === 10 ? permissionsInRedis70 : permissionsOf;
+    if (describe(wanted) !== describe(found)) return `users with other permissions ${toReplace}`;
     if (!this.#hasPasswords) return passwordsOf(found) === "" ? needsPassword : "";
     if (passwordsOf(wanted) === passwordsOf(found)) return "";
     const hashes = [wanted, found].map(({ passwords }) => [...passwords]);
-    const isSalted = hashes.flat().some((hash) => hash.startsWith("scrypt-"));
-    if (!isSalted || hashes[0]!.length !== hashes[1]!.length)
+    if (!hashes.flat().some(isSalted) || hashes[0]!.length !== hashes[1]!.length)
       return `users with other passwords ${toReplace}`;
     this.#parts.report.notes.push(
       `user ${shown(name)}: keeps its password in the cluster, which cannot be compared with the source's`,
@@ -170,6 +204,10 @@ class UserTransfer {
       this.#parts.report.notes.push(this.#isProtected ? keepsPassword : hasNoPassword);
     return "";
   }
+}
+
+function isSalted(hash: string): boolean {
+  return hash.startsWith("scrypt-");
 }
 
 /** Whether a user has all permissions and needs no password. */

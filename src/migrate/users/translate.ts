@@ -1,7 +1,8 @@
 import { unknownIn } from "../../engine/state/users/permissions.ts";
 import { SelectorRules } from "../../engine/state/users/selector-rules.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
-import { commandNamed } from "../../protocol/commands/table.ts";
+import { categoriesOf } from "../../protocol/commands/categories.ts";
+import { commandNamed, commands } from "../../protocol/commands/table.ts";
 
 /** A source user's ACL rules, translated for kvorum. */
 export interface Translation {
@@ -46,6 +47,28 @@ export function permissionsOf({ isOn, selectors, grants }: UserRules): string {
   return [isOn ? "on" : "off", root, ...others.map((text) => `(${text})`), ...[...grants.keys()].sort()].join(
     " ",
   );
+}
+
+/**
+ * Like `permissionsOf`, but with the commands that the rules allow in Redis 7.0. That release lists equivalent
+ * rules in an arbitrary order, instead of those that it was given.
+ */
+export function permissionsInRedis70({ isOn, selectors }: UserRules): string {
+  const known = commands.filter(
+    ({ since, children }) => Number.parseFloat(since) <= 7 && children.length === 0,
+  );
+  const effects = selectors.map(({ keyText, channelText, allowsCommands, commands: rules }) => {
+    const allowed = known.map((command) => {
+      const { fullName } = command;
+      const names = [fullName, fullName.split("|")[0], ...categoriesOf(command).map((name) => `@${name}`)];
+      return rules.findLast((rule) => names.includes(rule.slice(1)))?.startsWith("+") ?? allowsCommands;
+    });
+    const firstArguments = rules.filter(
+      (rule) => rule.includes("|") && commandNamed(rule.slice(1)) === undefined,
+    );
+    return [keyText, channelText, allowed, firstArguments.sort()];
+  });
+  return JSON.stringify([isOn, effects]);
 }
 
 /** Returns a user's password hashes as a string for comparison. */

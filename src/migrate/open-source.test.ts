@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { UsageError } from "../base/errors.ts";
-import { ClusterKeys } from "./cluster-keys.ts";
+import { DestinationKeys } from "./destination-keys.ts";
+import { openSource } from "./open-source.ts";
 import { ImportReport } from "./report.ts";
-import { openSource } from "./source.ts";
 
 const wrong: readonly (readonly [name: string, message: RegExp])[] = [
   [
@@ -17,7 +17,7 @@ const wrong: readonly (readonly [name: string, message: RegExp])[] = [
 for (const [name, message] of wrong)
   test(`${name} is rejected with a hint at the correct form`, async () => {
     // No connection is attempted, because the name is already invalid.
-    const cluster = new ClusterKeys({ addresses: [], username: undefined, password: undefined, db: 0 });
+    const cluster = new DestinationKeys({ addresses: [], username: undefined, password: undefined, db: 0 });
     const parts = {
       name,
       options: {},

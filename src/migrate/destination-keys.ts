@@ -1,0 +1,85 @@
+import { pause, systemClock } from "../platform/clock.ts";
+import type { Reply } from "../protocol/reply.ts";
+import type { RequestArgument } from "../protocol/request-encoder.ts";
+import type { RdbVersion } from "../rdb/version.ts";
+import type { Target } from "../remote/target.ts";
+import { ClusterKeys } from "./cluster-keys.ts";
+import { RedisDestination } from "./redis/redis-destination.ts";
+import { replicationIdIn } from "./redis/redis-source.ts";
+
+const pollMs = 50;
+
+/** The destination of an import: a kvorum cluster or, for a rollback, Redis or Valkey. */
+export class DestinationKeys extends ClusterKeys {
+  readonly #target: Target;
+  #redis: RedisDestination | undefined;
+  #pendingCalls = 0;
+
+  constructor(target: Target) {
+    super(target);
+    this.#target = target;
+  }
+
+  /** Detects the server type. Until then, the destination is treated as kvorum. */
+  async connect(): Promise<void> {
+    const info = String(await this.call(0, ["INFO", "server"]));
+    if (!info.includes("redis_version:") || info.includes("kvorum_version:")) return;
+    await super.close();
+    this.#redis = await RedisDestination.open(this.#target);
+  }
+
+  /** Recovers from a failure. Waits for all pending writes, which could otherwise overwrite later ones. */
+  async reconnect(): Promise<void> {
+    while (this.#pendingCalls > 0) await pause(systemClock, pollMs);
+    if (this.#redis === undefined) return;
+    this.#redis.nodes.close("reconnecting");
+    this.#redis = await RedisDestination.open(this.#target, this.#redis.nodes.owners.nodes);
+  }
+
+  get isKvorum(): boolean {
+    return this.#redis === undefined;
+  }
+
+  /** The format in which Redis or Valkey accepts values; undefined for kvorum, which accepts all. */
+  get rdbVersion(): RdbVersion | undefined {
+    return this.#redis?.rdbVersion;
+  }
+
+  /** Returns the replication IDs. Those of Redis change with a restart or failover, which may lose writes. */
+  async replicationIds(): Promise<string[]> {
+    const words = ["INFO", "replication"];
+    const infos = this.isKvorum ? [await this.ask(0, words)] : await this.callShards(words);
+    return infos.flatMap((info) => replicationIdIn(String(info)) ?? []).sort();
+  }
+
+  override async call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    this.#pendingCalls++;
+    try {
+      return await (this.#redis?.call(db, words) ?? super.call(db, words));
+    } finally {
+      this.#pendingCalls--;
+    }
+  }
+
+  override callShards(words: readonly RequestArgument[]): Promise<Reply[]> {
+    return this.#redis?.nodes.askAll(0, words) ?? super.callShards(words);
+  }
+
+  override keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
+    return this.#redis?.nodes.keys(db) ?? super.keys(db);
+  }
+
+  override size(db: number): Promise<number> {
+    return this.#redis?.size(db) ?? super.size(db);
+  }
+
+  override close(): Promise<void> {
+    this.#redis?.nodes.close("the import is over");
+    return super.close();
+  }
+
+  override destroy(reason: string): void {
+    this.#redis?.nodes.close(reason);
+    super.destroy(reason);
+  }
+}

@@ -1,0 +1,26 @@
+/** The operator's side of `kvorum import --follow`. */
+export interface FollowControl {
+  /** Whether the operator has stopped the application's writes and asked the import to finish. */
+  readonly isFinishRequested: boolean;
+  /** Called several times per second, except during a full pass and the finish. */
+  status(status: FollowStatus): void;
+  notice(message: string): void;
+}
+
+export interface FollowStatus {
+  /** The number of keys that have changed and are not copied yet. */
+  readonly pendingKeys: number;
+  /** The age of the oldest such change, excluding those of `largeKeys`. */
+  readonly lagMs: number;
+  /** An estimate of how long a finish would take now. */
+  readonly finishMs: number;
+  /** The number of keys that could not be copied. */
+  readonly failedKeys: number;
+  /** The quoted names of large keys that keep changing, and whose next copy is postponed. */
+  readonly largeKeys: readonly string[];
+}
+
+/** Changes may have been missed, so all keys must be compared again. */
+export class ResyncError extends Error {
+  override readonly name = "ResyncError";
+}

@@ -1,0 +1,138 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { KvorumError } from "../../base/errors.ts";
+import { systemClock } from "../../platform/clock.ts";
+import { quoted, visible } from "../../remote/escape.ts";
+import type { MetadataTransfer } from "../redis/metadata-transfer.ts";
+import type { RedisSource } from "../redis/redis-source.ts";
+import type { SourceParts } from "../source.ts";
+import type { ChangeFeed } from "./change-feed.ts";
+import { type FollowControl, type FollowStatus, ResyncError } from "./contract.ts";
+import { batchKeys, KeyMirror } from "./key-mirror.ts";
+import { keyOf } from "./key-names.ts";
+import { backoffFactor } from "./pending-keys.ts";
+import { writesDuring } from "./write-detector.ts";
+
+/** The wait for more changes after an incomplete batch, and for writes that are in flight at the finish request. */
+const idleMs = 50;
+/** The minimum interval between checks for changes that have no invalidation. */
+const checkMs = 1_000;
+/** How long the source must receive no write before the import reports success. */
+const quietMs = 1_000;
+
+interface SessionParts extends SourceParts {
+  readonly source: RedisSource;
+  readonly feed: ChangeFeed;
+  readonly metadata: MetadataTransfer;
+  readonly control: FollowControl;
+}
+
+/** One attempt to copy all keys, follow their changes and finish. It fails if it may have missed a change. */
+export class FollowSession {
+  readonly #parts: SessionParts;
+  readonly #mirror: KeyMirror;
+  #destinationIds: string | undefined;
+
+  constructor(parts: SessionParts) {
+    this.#parts = parts;
+    this.#mirror = new KeyMirror(parts, parts.source, parts.feed);
+  }
+
+  async run(): Promise<void> {
+    const { source, metadata, report, control } = this.#parts;
+    await this.#checkTopology();
+    const leases = await metadata.prepare(source);
+    await this.#mirror.copyAll();
+    await metadata.transfer(source, leases);
+    // Show the problems while the operator can still fix them without downtime. The finish finds those that remain.
+    this.#mirror.reportFailures();
+    for (const line of [...report.lines, ...report.skipped]) control.notice(`not copied: ${visible(line)}`);
+    await this.#follow();
+    await this.#finish();
+  }
+
+  async #follow(): Promise<void> {
+    const { control } = this.#parts;
+    let nextCheckMs = 0;
+    let streamsMs = 0;
+    while (!control.isFinishRequested) {
+      if (systemClock.monotonicMs() >= nextCheckMs) {
+        await this.#checkTopology();
+        const startMs = systemClock.monotonicMs();
+        await this.#mirror.compareStreams();
+        streamsMs = systemClock.monotonicMs() - startMs;
+        nextCheckMs = startMs + Math.max(checkMs, streamsMs * backoffFactor);
+      }
+      const startMs = systemClock.monotonicMs();
+      const copied = await this.#mirror.copyBatch();
+      control.status(this.#status(systemClock.monotonicMs() - startMs, streamsMs));
+      if (copied < batchKeys) await sleep(idleMs);
+    }
+  }
+
+  async #finish(): Promise<void> {
+    const { source, feed, control } = this.#parts;
+    const mirror = this.#mirror;
+    control.notice("finishing");
+    await sleep(idleMs);
+    const isShared = [...(await feed.poll()).databases.keys()].some((db) => !source.includes(db));
+    const written = isShared
+      ? await this.#finishSharedSource()
+      : await writesDuring(feed, source, () => Promise.all([this.#copyRemaining(), sleep(quietMs)]));
+    if (written !== "")
+      throw new KvorumError(
+        "ERR",
+        `writes to the source have not stopped (${written} changed), so the copy is incomplete: run the import again, and stop all writers before you finish it`,
+      );
+    await mirror.drain();
+    await this.#checkTopology();
+    mirror.reportFailures();
+  }
+
+  /**
+   * Other applications may continue to write to the databases that are not copied. Neither invalidations nor
+   * statistics name a database, so this detects writes by comparing values. Returns "" if there were none.
+   */
+  async #finishSharedSource(): Promise<string> {
+    const { feed, report } = this.#parts;
+    await feed.sync();
+    await this.#copyRemaining();
+    const before = report.again + report.removed;
+    await sleep(quietMs);
+    await feed.sync();
+    await this.#mirror.compareStreams();
+    await this.#mirror.drain({ isComparing: true });
+    const changed = report.again + report.removed - before;
+    return changed === 0 ? "" : `${changed} keys`;
+  }
+
+  async #copyRemaining(): Promise<void> {
+    const { source, metadata, report } = this.#parts;
+    report.clearProblems();
+    this.#mirror.retryFailures();
+    await this.#mirror.compareStreams();
+    await this.#mirror.drain();
+    await metadata.refresh(source);
+  }
+
+  async #checkTopology(): Promise<void> {
+    await this.#parts.feed.checkSlots();
+    const ids = (await this.#parts.cluster.replicationIds()).join();
+    this.#destinationIds ??= ids;
+    if (ids !== this.#destinationIds)
+      throw new ResyncError("the destination has restarted or changed a primary");
+  }
+
+  /** The arguments are the durations of the last batch and of the last comparison of streams. */
+  #status(batchMs: number, streamsMs: number): FollowStatus {
+    const { size, lagMs, postponed } = this.#parts.feed.pending;
+    const largeMs = postponed.reduce((sum, { copyMs }) => sum + copyMs, 0);
+    const workMs = Math.ceil(size / batchKeys) * batchMs + streamsMs + largeMs;
+    return {
+      pendingKeys: size,
+      lagMs: Math.round(lagMs),
+      finishMs: Math.round(2 * idleMs + Math.max(quietMs, workMs)),
+      failedKeys: this.#mirror.failedKeys,
+      largeKeys: postponed.map(({ name }) => quoted(keyOf(name))),
+    };
+  }
+}

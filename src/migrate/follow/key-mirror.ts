@@ -1,0 +1,201 @@
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { checkDatabase, mirroredDatabases, totalOf } from "../databases.ts";
+import { KeyTransfer, type KeyUpdate } from "../redis/key-transfer.ts";
+import type { RedisSource } from "../redis/redis-source.ts";
+import type { SourceParts } from "../source.ts";
+import type { ChangeFeed } from "./change-feed.ts";
+import { KeyNames, keyOf, nameOf } from "./key-names.ts";
+import { hasSameStreamState } from "./stream-state.ts";
+
+/** The number of keys that are copied, and of streams that are compared, at a time. */
+export const batchKeys = 4_000;
+const batchStreams = 200;
+/** A full pass also copies changed keys once their names use this fraction of their memory limit. */
+const backlogUsage = 0.1;
+
+interface BatchOptions {
+  /** Whether large keys are copied before their backoff has elapsed. */
+  readonly includesPostponed?: boolean;
+  /** Whether only keys that differ are written. */
+  readonly isComparing?: boolean;
+}
+
+/**
+ * Makes the keys of the destination equal to those of the source. Calls must not overlap: each batch is written
+ * before the next one is read, so an old value cannot overwrite a newer one.
+ */
+export class KeyMirror {
+  readonly #parts: SourceParts;
+  readonly #source: RedisSource;
+  readonly #feed: ChangeFeed;
+  readonly #transfer: KeyTransfer;
+  /** The selected databases that have had keys on either side. An invalidation may refer to any of them. */
+  readonly #databases = new Set<number>();
+  #writableDatabases: readonly number[] = [];
+  /** The streams, and the errors of keys that could not be copied. Both are indexed by `idOf`. */
+  readonly #streams = new KeyNames<true>();
+  readonly #failures = new KeyNames<string>();
+  /** The source's count of stream commands before the last comparison of streams. */
+  #streamCommands: number | undefined;
+
+  constructor(parts: SourceParts, source: RedisSource, feed: ChangeFeed) {
+    this.#parts = parts;
+    this.#source = source;
+    this.#feed = feed;
+    this.#transfer = new KeyTransfer(parts, source);
+  }
+
+  get failedKeys(): number {
+    return this.#failures.size;
+  }
+
+  /** The full pass: deletes the keys that only the destination has, and copies all that differ. */
+  async copyAll(): Promise<void> {
+    const { cluster, bars } = this.#parts;
+    const source = this.#source;
+    this.#writableDatabases = await mirroredDatabases(cluster);
+    const sizes = await source.databases();
+    const filled = [...(await cluster.databases()).keys()].filter(
+      (db) => source.includes(db) && this.#writableDatabases.includes(db),
+    );
+    this.#addDatabases([...sizes.keys(), ...filled]);
+    await bars.begin("copying");
+    for (const db of filled)
+      for await (const keys of batchesOf(cluster.keys(db))) {
+        const ask = this.#transfer.readerOf(db);
+        const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));
+        await this.#update(
+          db,
+          keys.filter((_, i) => found[i] !== 1),
+          "copied",
+        );
+        await this.#limitBacklog();
+      }
+    let done = 0;
+    for (const db of sizes.keys())
+      for await (const keys of batchesOf(source.keys(db))) {
+        await this.#update(db, keys, "copied", filled.includes(db));
+        await this.#limitBacklog();
+        done += keys.length;
+        bars.update(done, Math.max(done, totalOf(sizes)));
+      }
+    bars.stop();
+  }
+
+  /** Copies one batch of changed keys, and returns their number. */
+  async copyBatch({ includesPostponed = false, isComparing = false }: BatchOptions = {}): Promise<number> {
+    const keys = this.#feed.pending.take(batchKeys, includesPostponed).map(keyOf);
+    // List the databases after taking the names, one of which may be the first key of its database.
+    this.#addDatabases((await this.#feed.poll()).databases.keys());
+    for (const db of this.#databases) await this.#update(db, keys, "again", isComparing);
+    return keys.length;
+  }
+
+  /** Copies all keys that are pending at the time of the call. */
+  async drain({ isComparing = false }: Pick<BatchOptions, "isComparing"> = {}): Promise<void> {
+    for (let left = this.#feed.pending.size; left > 0; left -= batchKeys)
+      await this.copyBatch({ includesPostponed: true, isComparing });
+  }
+
+  /** Marks the streams whose consumer groups differ as pending, because Redis sends no invalidations for those. */
+  async compareStreams(): Promise<void> {
+    const { streamCommands } = await this.#feed.poll();
+    if (streamCommands === this.#streamCommands) return;
+    this.#streamCommands = streamCommands;
+    const compare = async ([db, name]: KeyId): Promise<void> => {
+      const isSame = await hasSameStreamState(keyOf(name), this.#transfer.readerOf(db), (words) =>
+        this.#parts.cluster.ask(db, words),
+      );
+      if (!isSame) this.#feed.pending.add(name);
+    };
+    const ids = [...this.#streams.keys()];
+    for (let at = 0; at < ids.length; at += batchStreams)
+      await Promise.all(
+        ids
+          .slice(at, at + batchStreams)
+          .map(parseId)
+          .map(compare),
+      );
+  }
+
+  /** Marks the keys that could not be copied as pending. */
+  retryFailures(): void {
+    for (const id of this.#failures.keys()) this.#feed.pending.add(parseId(id)[1]);
+  }
+
+  reportFailures(): void {
+    for (const [id, problem] of this.#failures) {
+      const [db, name] = parseId(id);
+      this.#parts.report.add(problem, db, keyOf(name));
+    }
+  }
+
+  async #limitBacklog(): Promise<void> {
+    if (this.#feed.pending.usage > backlogUsage) await this.drain();
+  }
+
+  #addDatabases(databases: Iterable<number>): void {
+    for (const db of databases) {
+      if (!this.#source.includes(db)) continue;
+      checkDatabase(db);
+      if (!this.#writableDatabases.includes(db))
+        throw new KvorumError(
+          "ERR",
+          `the source has keys in database ${db}, which the destination reserves for etcd clients: change etcd-database, or name another database in the source URL`,
+        );
+      this.#databases.add(db);
+    }
+  }
+
+  async #update(
+    db: number,
+    keys: readonly Buffer[],
+    counter: "copied" | "again",
+    isComparing: boolean = false,
+  ): Promise<void> {
+    await this.#transfer.update(db, keys, isComparing, (update) => {
+      this.#remember(db, update);
+      const { action, problem } = update;
+      if (problem === "" && action !== "none") this.#parts.report[action === "copied" ? counter : action]++;
+    });
+    if (this.#streams.usage + this.#failures.usage > 1)
+      throw new KvorumError(
+        "ERR",
+        `the names of ${this.#streams.size} streams and ${this.#failures.size} keys that cannot be copied exceed ${limits.followedNamesBytesMax} bytes: import without --follow`,
+      );
+  }
+
+  #remember(db: number, { key, problem, isStream, largeValueMs }: KeyUpdate): void {
+    const id = idOf([db, nameOf(key)]);
+    if (isStream) this.#streams.set(id, true);
+    else this.#streams.delete(id);
+    if (problem === "") this.#failures.delete(id);
+    else this.#failures.set(id, problem);
+    if (largeValueMs > 0) this.#feed.pending.postpone(nameOf(key), largeValueMs);
+  }
+}
+
+type KeyId = readonly [db: number, name: string];
+
+function idOf([db, name]: KeyId): string {
+  return String.fromCharCode(db) + name;
+}
+
+function parseId(id: string): KeyId {
+  return [id.charCodeAt(0), id.slice(1)];
+}
+
+/** Joins SCAN pages into batches without duplicates. */
+async function* batchesOf(
+  pages: AsyncIterable<readonly Buffer[]>,
+): AsyncGenerator<Buffer[], void, undefined> {
+  const batch = new Map<string, Buffer>();
+  for await (const page of pages) {
+    for (const key of page) batch.set(nameOf(key), key);
+    if (batch.size < batchKeys) continue;
+    yield [...batch.values()];
+    batch.clear();
+  }
+  yield [...batch.values()];
+}

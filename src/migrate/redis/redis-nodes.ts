@@ -1,0 +1,106 @@
+import { parseAddressOrPath } from "../../base/address.ts";
+import { KvorumError } from "../../base/errors.ts";
+import { type Connection, type ConnectionOptions, connect } from "../../client/connection/connection.ts";
+import { ConnectionError } from "../../client/errors.ts";
+import { systemClock } from "../../platform/clock.ts";
+import { systemDialer } from "../../platform/net/net-connect.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import { visible } from "../../remote/escape.ts";
+import { pagesOf } from "../key-pages.ts";
+import { RedisLink } from "./redis-link.ts";
+import { SlotOwners } from "./slot-owners.ts";
+
+/**
+ * `silenceMs` is long because Redis may be busy with a large value or another client's command. The heartbeat
+ * prevents its `timeout` setting from closing idle connections.
+ */
+const timeouts = { connectMs: 5_000, callMs: 0, silenceMs: 120_000, heartbeatMs: 1_000 } as const;
+
+type Login = Pick<ConnectionOptions, "username" | "password" | "tls">;
+
+/** Direct connections to a standalone server, or to the primaries of a Redis Cluster. Nothing is retried. */
+export class RedisNodes {
+  readonly owners: SlotOwners;
+  readonly #login: Login;
+  readonly #links = new Map<number, RedisLink>();
+  readonly #connections = new Set<Connection>();
+  #closed: ConnectionError | undefined;
+
+  constructor(address: string, { username, password, tls }: Login) {
+    this.owners = new SlotOwners(address);
+    this.#login = { username, password, tls };
+  }
+
+  /** Reads the slot map of a Redis Cluster. */
+  async discover(db: number): Promise<void> {
+    const slots = await this.askOrThrow(db, ["CLUSTER", "SLOTS"]);
+    this.owners.learn(slots, await this.link(db).ask(["CLUSTER", "NODES"]));
+  }
+
+  /** Returns the shared connections to a database. */
+  link(db: number): RedisLink {
+    const link = this.#links.get(db) ?? this.newLink(db);
+    this.#links.set(db, link);
+    return link;
+  }
+
+  newLink(db: number): RedisLink {
+    const setup = db === 0 ? [] : [["SELECT", db]];
+    return new RedisLink(this.owners, (address) => this.connect(address, { setup }));
+  }
+
+  async askOrThrow(db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    const reply = await this.link(db).ask(words);
+    if (reply instanceof ReplyError) throw refusalOf(this.owners.home, words, reply);
+    return reply;
+  }
+
+  /** Sends a command to every primary. The replies may be errors. */
+  askAll(db: number, words: readonly RequestArgument[]): Promise<Reply[]> {
+    return Promise.all(this.owners.nodes.map((node) => this.link(db).askNode(node, words)));
+  }
+
+  /** Lists the keys of a database on all primaries, page by page. */
+  async *keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
+    for (const node of this.owners.nodes) yield* pagesOf((words) => this.link(db).askNode(node, words));
+  }
+
+  async connect(
+    address: string,
+    options: Pick<ConnectionOptions, "setup" | "name" | "onPush" | "onClosed">,
+  ): Promise<Connection> {
+    const server = { ...parseAddressOrPath(address)!, ...this.#login, ...timeouts };
+    const connection = await connect(
+      { ...server, bulkForm: "bytes", name: "kvorum-import", ...options },
+      { dialer: systemDialer, clock: systemClock },
+    ).catch((error: unknown) => {
+      throw explainConnectionError(error, address);
+    });
+    this.#connections.add(connection);
+    if (this.#closed !== undefined) connection.destroy(this.#closed);
+    return connection;
+  }
+
+  /** Rejects all pending and future commands. */
+  close(reason: string): void {
+    this.#closed ??= new ConnectionError("CLOSED", reason);
+    for (const connection of this.#connections) connection.destroy(this.#closed);
+  }
+}
+
+export function refusalOf(
+  address: string,
+  [command]: readonly unknown[],
+  { message }: ReplyError,
+): KvorumError {
+  return new KvorumError("ERR", `${address} refuses ${command}: ${visible(message)}`);
+}
+
+function explainConnectionError(error: unknown, address: string): unknown {
+  if (!(error instanceof ConnectionError) || error.code !== "REFUSED") return error;
+  const advice = error.message.startsWith("NOAUTH")
+    ? "requires a password: set KVORUM_SOURCE_PASSWORD, or pass --source-password"
+    : `refuses this client: ${visible(error.message)}`;
+  return new ConnectionError("REFUSED", `${address} ${advice}`);
+}

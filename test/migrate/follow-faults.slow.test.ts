@@ -1,0 +1,106 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
+import { freePort, redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { until } from "../support/until.ts";
+import { Following, Load, Store } from "./following.ts";
+import { startCluster } from "./redis-cluster.ts";
+
+test("nothing is missed if the importer, its connections and the leader are killed", redis, async () => {
+  const ids = ["n1", "n2", "n3"];
+  await using server = await startRedis();
+  await using cluster = await Cluster.start(...ids);
+  using theirs = new Store(server);
+  for (const isBack of [false, true]) {
+    const leader = await cluster.leader("n1");
+    const follower = ids.find((id) => id !== leader)!;
+    using ours = new Store(cluster.addressOf(follower));
+    const [from, to] = isBack ? [ours, theirs] : [theirs, ours];
+    const load = new Load(from);
+    await load.progress();
+    await using killed = new Following(from, to);
+    await killed.caughtUp();
+    await killed.running.kill();
+    // The source URL names the leader, so the import must continue at another member.
+    await using following = new Following(isBack ? { address: cluster.clientsOf(leader) } : from, to);
+    await following.caughtUp();
+    await theirs.call("CLIENT KILL TYPE normal");
+    await following.caughtUp("comparing all keys again");
+    await cluster.kill(leader);
+    await cluster.leader(follower, leader);
+    if (isBack) await following.caughtUp("comparing all keys again");
+    cluster.start(leader);
+    await cluster.logs(leader, /follows \S+ in term/);
+    await load.progress();
+    await load.stop();
+    await following.finishAndVerify();
+  }
+});
+
+test("a failover in a Redis Cluster is followed", redis, async () => {
+  const nodes = await startCluster(redis.path, "--repl-diskless-sync-delay", "0");
+  await using first = nodes[0];
+  await using _second = nodes[1];
+  const bus = await freePort();
+  await using third = await startRedis("--cluster-enabled", "yes", "--cluster-port", String(bus));
+  await using node = await LiveServer.start();
+  using primary = new Store(first);
+  using replica = new Store(third);
+  using ours = new Store(node);
+  const id = String(await primary.call("CLUSTER MYID"));
+  await primary.run("SET b 1", `CLUSTER MEET 127.0.0.1 ${third.port} ${bus}`);
+  await until(async () => /cluster_state:ok/.test(String(await replica.call("CLUSTER INFO"))), 50);
+  await replica.call(`CLUSTER REPLICATE ${id}`);
+  await until(async () => (await replica.call("DBSIZE")) === 1, 50);
+  await using following = new Following(primary, ours);
+  await following.caughtUp();
+  await first[Symbol.asyncDispose]();
+  await replica.call("CLUSTER FAILOVER TAKEOVER");
+  await following.caughtUp("comparing all keys again");
+  await replica.call("SET b 2");
+  const { code, stderr } = await following.finish();
+  assert.deepEqual([code, String(await ours.call("GET b"))], [0, "2"], stderr);
+});
+
+test("FLUSHALL, FLUSHDB and SWAPDB are followed in both directions", redis, async () => {
+  await using server = await startRedis();
+  await using node = await LiveServer.start();
+  using theirs = new Store(server);
+  using ours = new Store(node);
+  for (const [from, to] of [
+    [theirs, ours],
+    [ours, theirs],
+  ] as const) {
+    await from.call("SET a 1");
+    await using following = new Following(from, to);
+    await following.caughtUp();
+    await from.call("FLUSHALL");
+    await following.caughtUp("invalidated all keys");
+    assert.equal(await to.call("DBSIZE"), 0);
+    await from.run("SET b 1", "SWAPDB 0 1", "SET c 1", "FLUSHDB", "SET d 1");
+    await following.caughtUp("comparing all keys again");
+    await from.call("SWAPDB 1 2");
+    await following.finishAndVerify();
+    assert.equal(await to.call("EXISTS b", 2), 1);
+  }
+});
+
+test("a source that restarts without its data does not empty the destination", redis, async () => {
+  await using server = await startRedis();
+  await using node = await LiveServer.start();
+  using theirs = new Store(server);
+  using ours = new Store(node);
+  await theirs.call("MSET a 1 b 2 c 3");
+  await using following = new Following(theirs, ours);
+  await following.caughtUp();
+  following.running.pause();
+  await server[Symbol.asyncDispose]();
+  await using _restarted = await startRedis("--port", String(server.port));
+  using application = new Store(server);
+  await application.call("SET new 1");
+  following.running.resume();
+  const { code, stderr } = await following.running.ended;
+  assert.match(stderr, /has restarted with 1 of 3 keys/);
+  assert.deepEqual([code, await ours.call("EXISTS a b c")], [1, 3]);
+});
