@@ -1,6 +1,11 @@
 import { KvorumError } from "../../base/errors.ts";
+import type { KvClient } from "../../client/api/client.ts";
 import { KvClientError } from "../../client/errors.ts";
+import { systemClock } from "../../platform/clock.ts";
+import { retry } from "../../platform/retry.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import { openClient } from "../../remote/cluster-client.ts";
+import { clusterStatus } from "../../remote/cluster-status.ts";
 import type { Target } from "../../remote/target.ts";
 
 /**
@@ -8,9 +13,12 @@ import type { Target } from "../../remote/target.ts";
  * it takes over.
  */
 const defaultTimeoutMs = 15_000;
+const backoff = { minMs: 50, maxMs: 500 };
+/** The errors after which a command was not executed, but may succeed later. */
+const transientCodes: readonly string[] = ["NOT_LEADER", "CLUSTERDOWN", "BUSY", "LOADING", "UNREACHABLE"];
 
 /**
- * Sends a command that only the leader can execute, following redirects from any node. Retries while there is
+ * Sends a command to the leader of the target's shard, following redirects from any node. Retries while there is
  * no leader or it is busy. Rejects with `KvorumError` if the command is refused.
  */
 export async function callLeader(
@@ -20,12 +28,34 @@ export async function callLeader(
 ): Promise<void> {
   const client = await openClient(target, { timeoutMs: Math.max(1, waitMs), silenceMs: defaultTimeoutMs });
   try {
-    await client.send(words);
+    // A user may be denied the status. Any other problem is reported when the command is sent.
+    const status = await clusterStatus(target).catch(() => undefined);
+    if ((status?.sharding?.own ?? homeShard) === homeShard) await client.send(words);
+    else await sendToShard(client, target, words, waitMs);
   } catch (error) {
     throw error instanceof KvClientError ? refusal(error) : error;
   } finally {
     await client.close();
   }
+}
+
+/** Looks up the leader for each attempt, because `KvClient` sends all commands without keys to shard 0. */
+function sendToShard(
+  client: KvClient,
+  target: Target,
+  words: readonly string[],
+  timeoutMs: number,
+): Promise<void> {
+  const retriesAfter = (error: unknown): boolean =>
+    error instanceof KvClientError && transientCodes.includes(error.code);
+  const options = { timeoutMs, backoff, retriesAfter, keepsAlive: true, finishesAttempt: true };
+  return retry(systemClock, options, async () => {
+    const { members, leader } = await clusterStatus(target);
+    const node = members.find(({ id, report }) => id === leader && report !== undefined)?.address;
+    if (!node) throw new KvClientError("UNREACHABLE", "the shard has no leader that can be reached");
+    using lease = await client.acquire({ node });
+    await lease.send(words, { timeout: defaultTimeoutMs });
+  });
 }
 
 function refusal(error: KvClientError): KvorumError {
