@@ -20,7 +20,9 @@ test(
     const kept = join(server.path, "backups", "a folder");
     mkdirSync(kept);
     writeFileSync(join(kept, "notes.txt"), "of somebody else");
-    const own = (): string[] => readdirSync(kept).filter((name) => /^n1-.*\.kvorum$/.test(name));
+    const empty = ["write-test", "n1-1999-01-01T00-00-00.000Z.kvorum"];
+    for (const name of empty) writeFileSync(join(kept, name), "");
+    const own = (): string[] => readdirSync(kept).filter((name) => /^n1-2.*\.kvorum$/.test(name));
     // More data than fits in one part of a multipart upload.
     const long = randomBytes(4_500_000).toString("hex");
     {
@@ -35,7 +37,7 @@ test(
         await new Promise((resolve) => setTimeout(resolve, 50));
       assert.match(String(await client.call("INFO", "persistence")), /^backup_last_status:ok\r$/m);
     }
-    assert.ok(readdirSync(kept).includes("notes.txt"));
+    for (const name of ["notes.txt", ...empty]) assert.ok(readdirSync(kept).includes(name), name);
     const newest = own().sort().at(-1);
     const data = join(folder.path, "restored");
     const restore = (name: string) =>
