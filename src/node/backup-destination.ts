@@ -6,7 +6,7 @@ import { writeNewFile } from "../log/new-file.ts";
 import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
 import type { Clock } from "../platform/clock.ts";
-import type { Disk, DiskFile } from "../platform/disk/disk.ts";
+import type { Disk, DiskFile, ReadableFile } from "../platform/disk/disk.ts";
 import { S3Bucket } from "../platform/s3/bucket.ts";
 import { parseS3Location, type S3Access, s3KeysMissing } from "../platform/s3/location.ts";
 import type { HeldSnapshot } from "../replica/contract.ts";
@@ -25,6 +25,9 @@ export interface BackupDestination {
     throwIfClosed: () => void,
     isOwn: (name: string) => boolean,
   ): Promise<SnapshotMeta>;
+  /** Writes a file atomically, replacing one with the same name. */
+  put(name: string, content: Buffer): Promise<void>;
+  open(name: string): Promise<ReadableFile>;
   remove(name: string): Promise<void>;
   /** Aborts operations in flight. */
   close(): void;
@@ -76,6 +79,21 @@ class BackupDirectory implements BackupDestination {
     });
   }
 
+  async put(name: string, content: Buffer): Promise<void> {
+    await this.#disk.makeDirectory(this.#path);
+    await writeNewFile({
+      disk: this.#disk,
+      file: join(this.#path, name),
+      isForced: true,
+      fill: (out) => writeTo(out, [content], 0),
+      check: async () => {},
+    });
+  }
+
+  open(name: string): Promise<ReadableFile> {
+    return this.#disk.open(join(this.#path, name), { mode: "read" });
+  }
+
   remove(name: string): Promise<void> {
     return removeIfExists(this.#disk, join(this.#path, name));
   }
@@ -117,6 +135,16 @@ class BackupBucket implements BackupDestination {
       return readBackup(snapshot, at, into);
     });
     return meta;
+  }
+
+  put(name: string, content: Buffer): Promise<void> {
+    return this.#bucket.upload(`${this.#folder}${name}`, content.length, async (at, into) =>
+      into.subarray(0, content.copy(into, 0, at)),
+    );
+  }
+
+  open(name: string): Promise<ReadableFile> {
+    return this.#bucket.open(`${this.#folder}${name}`);
   }
 
   remove(name: string): Promise<void> {
