@@ -54,6 +54,11 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} cannot write backups" }
+      - alert: KvorumLogArchiveFailed
+        expr: kvorum_log_archive_ok == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} cannot archive its log" }
       - alert: KvorumBackupIsOld
         # Twice the default backup-interval.
         expr: time() - kvorum_backup_time_seconds > 2 * 86400

@@ -123,7 +123,8 @@ export const storage: readonly Mutant[] = [
     point: 10,
     foundBy: ["simulator"],
     file: "replica/snapshots/snapshotter.js",
-    right: "await log.compact(this.isShort ? await store.keepNewest() : store.oldestIndex);",
+    right:
+      "await log.compact(await (this.isShort ? store.keepNewest() : history.compactableIndex(store.oldestIndex)));",
     wrong: "await log.compact(this.#parts.member.appliedIndex);",
   },
   {

@@ -242,6 +242,7 @@ export class NodeProcess {
     const { identity, knobs } = this.node.options;
     const directory = await DataDirectory.open({
       ...{ disk, clock, random, directory: dataPath, nodeId: this.id, cluster: identity },
+      retention: { windowMs: 5_000, bytesMax: 16 * knobs.segmentBytes },
       logger: silentLogger,
     });
     await this.#watchDirectory(directory);

@@ -280,13 +280,21 @@ function aboutDisk(text: MetricsText, server: ServerContext): void {
   const { persistence, unavailability } = server.replica;
   if (persistence === undefined) return;
   const { logWriteTimes } = persistence;
-  const { scheduledBackups } = server.parts;
+  const { scheduledBackups, logArchive } = server.parts;
   text
     .gauge("kvorum_disk_ok", "Whether the disk is healthy.", [persistence.diskState === "ok"])
     .gauge("kvorum_disk_full", "Whether writes are rejected for lack of disk space.", [
       unavailability === diskAlmostFull || unavailability === diskFull,
     ])
     .gauge("kvorum_log_bytes", "Size of the log on disk.", [persistence.logBytes])
+    .gauge("kvorum_log_retained_bytes", "Size of the files kept for point-in-time recovery.", [
+      persistence.retainedBytes,
+    ])
+    .gauge(
+      "kvorum_recoverable_from_time_seconds",
+      "Earliest time that can be recovered from the data directory, in Unix seconds.",
+      [persistence.recoverableFromMs / 1000],
+    )
     .gauge("kvorum_snapshot_time_seconds", "When the last snapshot was finished, in Unix seconds.", [
       lastSaveMs(server) / 1000,
     ])
@@ -301,6 +309,13 @@ function aboutDisk(text: MetricsText, server: ServerContext): void {
         scheduledBackups.lastMs / 1000,
       ])
       .gauge("kvorum_backup_ok", "Whether the last backup succeeded.", [scheduledBackups.isOk]);
+  if (logArchive !== undefined)
+    text
+      .gauge("kvorum_log_archive_ok", "Whether the log is being archived.", [logArchive.isOk])
+      .gauge("kvorum_log_archive_lag_seconds", "Time since the log archive was last complete.", [
+        logArchive.lagMs / 1000,
+      ])
+      .counter("kvorum_log_archive_gaps_total", "Gaps in the log archive.", [logArchive.gaps]);
   if (logWriteTimes !== undefined)
     text.histogram("kvorum_log_write_duration_seconds", "Latency of log writes to disk.", [logWriteTimes]);
 }

@@ -45,6 +45,7 @@ export class LocalAlarms {
       voterAlarm(server),
       ...differenceAlarms(server),
       backupAlarm(server),
+      archiveAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
       sessionAlarm(server),
@@ -202,6 +203,13 @@ function backupAlarm({ parts: { scheduledBackups } }: ServerContext): Alarm | un
   const last = lastMs > 0 ? ` The last successful one is from ${new Date(lastMs).toISOString()}.` : "";
   const detail = `The last scheduled backup failed or has not finished.${last} See the member's log for the reason.`;
   return { severity: "warning", summary: "backups are failing", detail };
+}
+
+function archiveAlarm({ parts: { logArchive } }: ServerContext): Alarm | undefined {
+  if (logArchive === undefined || logArchive.isOk) return undefined;
+  const detail =
+    "Writes continue, but the latest ones cannot be restored from backup-dir. See the member's log for the reason.";
+  return { severity: "warning", summary: "log archiving is failing", detail };
 }
 
 function snapshotAlarm({ replica }: ServerContext): Alarm | undefined {

@@ -30,6 +30,10 @@ export function refusalsOf(config: NodeConfig): string[] {
   }
   if (config.backups !== undefined && isS3(config.backups.directory) && config.backups.access === undefined)
     refusals.push(`backup-dir (${sources["backup-dir"]}): ${s3KeysMissing}`);
+  if (config.backups === undefined && server.backupLogIntervalMs)
+    refusals.push(
+      `backup-log-interval (${sources["backup-log-interval"]}): the archive needs a destination; set backup-dir`,
+    );
   if (server.redisMode === "standalone" && server.redirect === "moved")
     refusals.push(
       `redirect (${sources.redirect}): a standalone master never replies MOVED; leave out redirect or redis-mode (${sources["redis-mode"]})`,

@@ -90,8 +90,10 @@ function toConfig(
             access: isS3(values.backupDirectory) ? s3AccessOf(environment) : undefined,
             everyMs: values.backupIntervalMs,
             keep: values.backupsKept,
+            ...(values.backupLogIntervalMs > 0 && { logEveryMs: values.backupLogIntervalMs }),
           },
     snapshotLogBytes: values.snapshotLogBytes,
+    retention: { windowMs: values.logRetentionMs, bytesMax: values.logRetentionBytes },
     insecure: values.insecure,
     loglevel: values.loglevel,
     server:

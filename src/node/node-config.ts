@@ -1,4 +1,5 @@
 import type { Address } from "../base/address.ts";
+import type { RetentionSettings } from "../log/retention/retention.ts";
 import type { LogLevel } from "../platform/logger.ts";
 import type { ServerSettings } from "../settings/settings.ts";
 import type { ClusterLinkConfig } from "./cluster-link.ts";
@@ -59,6 +60,8 @@ export interface NodeConfig {
   readonly backups: BackupPlan | undefined;
   /** The log size above which a snapshot is taken automatically; 0 disables automatic snapshots. */
   readonly snapshotLogBytes: number;
+  /** What the data directory keeps for point-in-time recovery; absent disables it. */
+  readonly retention?: RetentionSettings;
   readonly insecure: boolean;
   /**
    * Whether --reset-default-user was given. It exists only as a command-line flag, so that it cannot be left

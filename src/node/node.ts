@@ -13,6 +13,7 @@ import { LivenessThread } from "../peers/liveness/liveness-thread.ts";
 import type { PeerNetwork, RequestHandler } from "../peers/network.ts";
 import { stayAwake } from "../platform/awake.ts";
 import type { Disk } from "../platform/disk/disk.ts";
+import { MemoryDisk } from "../platform/disk/disk-memory.ts";
 import { type Logger, nonThrowing } from "../platform/logger.ts";
 import { type Platform, systemPlatform } from "../platform/platform.ts";
 import type { Config as RaftConfig } from "../raft/config.ts";
@@ -20,6 +21,7 @@ import type { MemberChanges, Replica } from "../replica/contract.ts";
 import { DurableMember } from "../replica/durable-member.ts";
 import { loading, unknownInTime } from "../replica/errors.ts";
 import { MemoryReplica } from "../replica/memory.ts";
+import type { LogHistory } from "../replica/snapshots/log-history.ts";
 import { tickMs } from "../replica/tick.ts";
 import { SentinelServer } from "../sentinel/server.ts";
 import { type RuntimeAccess, watchAccess } from "../server/access/port-access.ts";
@@ -32,6 +34,7 @@ import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
 import { needsMemberTls } from "./config-checks.ts";
 import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
+import { LogArchiver } from "./log-archiver.ts";
 import type { Removal } from "./membership.ts";
 import { becomeMemoryShard } from "./memory-shard.ts";
 import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
@@ -134,19 +137,22 @@ export async function startNode(
       throw error;
     })
     .finally(() => opening.cancel());
-  const backups =
-    config.backups &&
-    new ScheduledBackups(config.backups, {
-      ...platform,
-      logger,
-      replica: storage.replica,
-      nodeId: config.id,
-    });
+  const backupParts = { ...platform, logger, replica: storage.replica, nodeId: config.id };
+  const backups = config.backups && new ScheduledBackups(config.backups, backupParts);
+  const archiver =
+    backups && config.backups?.logEveryMs !== undefined
+      ? new LogArchiver(config.backups, config.backups.logEveryMs, {
+          ...backupParts,
+          backups,
+          history: storage.history,
+        })
+      : undefined;
   const server = new Server(
     {
       replica: storage.replica,
       clock: platform.clock,
       net: tls?.net ?? platform.net,
+      dialer: platform.dialer,
       logger,
       relay: config.memory ? undefined : storage.network,
       nodeId: config.id,
@@ -160,6 +166,7 @@ export async function startNode(
       runId: platform.random.bytes(20).toString("hex"),
       process: platform.process,
       scheduledBackups: backups,
+      logArchive: archiver,
       health,
       tls: tls?.info,
       checkTls:
@@ -224,6 +231,7 @@ export async function startNode(
     await http?.close();
     await etcd?.close();
     await sentinel?.close();
+    await archiver?.close(false);
     await backups?.close();
     await server.close();
     await storage.close(false);
@@ -247,6 +255,7 @@ export async function startNode(
     const awake = stayAwake();
     try {
       health.close();
+      if (ending === undefined) await archiver?.beginShutdown();
       if (ending === undefined) await storage.handOver();
       if (ending === undefined) await shards?.requests.askOwn("depart", {});
       else if (ending.removal !== undefined) {
@@ -259,6 +268,7 @@ export async function startNode(
       await backups?.close();
       await server.close();
       shards?.close();
+      await archiver?.close(ending === undefined || ending.removal !== undefined);
       await storage.close(saves);
       // The HTTP port closes last, so that health checks report the shutdown until it is complete.
       await metrics?.close();
@@ -307,6 +317,8 @@ export async function startNode(
 interface Storage {
   readonly replica: Replica;
   readonly network: PeerNetwork | undefined;
+  /** Returns the applied log; undefined during startup and with --memory. */
+  readonly history: () => LogHistory | undefined;
   /** Returns the cluster id, or "" if there is none or it is not known yet. */
   readonly clusterId: () => string;
   readonly wasFoundedAlone?: boolean;
@@ -368,6 +380,7 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
     network,
     clusterId: () => network?.self.cluster ?? "",
     joinedAt: () => undefined,
+    history: () => undefined,
     isNew: true,
     async listen(_clientPort, others) {
       clusterClient = others.clusterClient;
@@ -398,6 +411,8 @@ async function durable(
     directory: config.data,
     nodeId: config.id,
     ...(listed.size > 0 || join !== undefined ? { cluster: "unbound" } : {}),
+    // An embedded node without a data directory would retain the files in memory.
+    retention: disk instanceof MemoryDisk ? undefined : config.retention,
     clock,
     random,
     logger,
@@ -443,6 +458,7 @@ async function durable(
   const durable: DurableMember = new DurableMember(engine, directory, clock, logger, {
     fsync: config.fsync,
     snapshotLogBytes: config.snapshotLogBytes,
+    isArchived: config.backups?.logEveryMs !== undefined,
     writeTimeoutMs: config.writeTimeoutMs,
     writeQuorum: config.writeQuorum,
     stateCheckIntervalMs: config.stateCheckIntervalMs ?? 0,
@@ -463,6 +479,7 @@ async function durable(
   return {
     replica: durable.replica,
     network: link.network,
+    history: () => durable.history,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
     wasFoundedAlone: !directory.identity.isUnbound && directory.identity.founders === undefined,
     isNew: directory.identity.isUnbound === true,

@@ -21,6 +21,8 @@ export interface BackupPlan {
   readonly everyMs: number;
   /** How many of this node's backups are kept. */
   readonly keep: number;
+  /** The interval at which the log is archived; absent if it is not. */
+  readonly logEveryMs?: number;
 }
 
 export interface BackupParts {
@@ -37,6 +39,9 @@ export interface BackupParts {
  */
 export class ScheduledBackups implements BackupState {
   lastMs = 0;
+  /** The names of this node's backups after the last check, oldest first; undefined before the first listing. */
+  names: readonly string[] | undefined;
+  #isRequested = false;
   /** Whether the last periodic check failed to list the destination, write a backup or delete one. */
   #hasFailed = false;
   /** When the first backup became due, in Unix milliseconds. */
@@ -77,6 +82,16 @@ export class ScheduledBackups implements BackupState {
     return !this.#hasFailed && this.#parts.clock.wallMs() - dueMs <= Math.max(everyMs, checkMs);
   }
 
+  /** Makes a backup due now. Does nothing during a check, so callers repeat it until `names` has a suitable one. */
+  request(): void {
+    if (this.#work !== undefined || this.#isRequested || this.#isClosed) return;
+    this.#isRequested = true;
+    // After a failure, the retry is already scheduled.
+    if (this.#hasFailed) return;
+    this.#timer.cancel();
+    this.#timer = this.#checkAfter(0);
+  }
+
   /** Stops the schedule, aborts a backup in progress and waits for it to end. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -96,20 +111,24 @@ export class ScheduledBackups implements BackupState {
       const isStarting =
         unavailability === loading || (unavailability === undefined && status?.leaderId === undefined);
       if (isStarting && waitMs > startPollMs) this.#timer = this.#checkWhenServing(waitMs - startPollMs);
-      else this.#work = this.#check();
+      else this.#beginCheck();
     });
   }
 
   #checkAfter(delayMs: number): Timer {
-    return this.#parts.clock.after(Math.min(delayMs, this.#plan.everyMs), () => {
-      this.#work = this.#check();
+    return this.#parts.clock.after(Math.min(delayMs, this.#plan.everyMs), () => this.#beginCheck());
+  }
+
+  #beginCheck(): void {
+    this.#work = this.#check().finally(() => {
+      this.#work = undefined;
     });
   }
 
   async #check(): Promise<void> {
     const { clock, logger } = this.#parts;
     const { directory, everyMs } = this.#plan;
-    if (this.#isJoiningSplit()) {
+    if (this.isJoiningSplit()) {
       this.#startedMs = clock.wallMs();
       this.#timer = this.#checkAfter(startPollMs);
       return;
@@ -133,7 +152,7 @@ export class ScheduledBackups implements BackupState {
    * Whether this node was started for a split and its shard has no slots yet. A backup of its copy of the parent
    * would postpone the first backup of the new shard by a whole interval.
    */
-  #isJoiningSplit(): boolean {
+  isJoiningSplit(): boolean {
     const { replica, nodeId } = this.#parts;
     const about = replica.status?.configuration.members.find(({ id }) => id === nodeId)?.about ?? "";
     const { parent } = replica.store.shard.ownership;
@@ -156,13 +175,14 @@ export class ScheduledBackups implements BackupState {
     // Ignore backups dated far in the future: they were created while the clock was wrong.
     const last = (await this.#backups()).findLast(({ atMs }) => atMs - nowMs < everyMs);
     this.lastMs = last?.atMs ?? 0;
-    if (last !== undefined && nowMs - last.atMs < everyMs) return;
+    if (last !== undefined && nowMs - last.atMs < everyMs && !this.#isRequested) return;
     const name = backupName(nodeId, nowMs);
     const keys = await this.#write(name).catch((error: unknown) => {
       if (!isNotCurrent(error)) this.#retryMs = retryMsFor(replica.store.residentBytes);
       throw error;
     });
     this.lastMs = nowMs;
+    this.#isRequested = false;
     this.#unpruned = name;
     logger.info(`backup ${name}: ${keys.reduce((sum, count) => sum + count, 0)} keys`);
   }
@@ -174,7 +194,7 @@ export class ScheduledBackups implements BackupState {
     const isOwn = (found: string): boolean => timeIn(found, this.#parts.nodeId) !== undefined;
     try {
       // The node may have become a learner of a split while it waited for the snapshot.
-      if (this.#isJoiningSplit()) throw new KvorumError("CLUSTERDOWN", "this node's shard has no slots yet");
+      if (this.isJoiningSplit()) throw new KvorumError("CLUSTERDOWN", "this node's shard has no slots yet");
       const { keys } = await this.#destination.write(name, snapshot, () => this.#throwIfAborted(), isOwn);
       return keys;
     } finally {
@@ -203,13 +223,17 @@ export class ScheduledBackups implements BackupState {
   /** Deletes the oldest backups beyond the `keep` limit, but only if the destination lists the new backup. */
   async #prune(): Promise<void> {
     if (this.#unpruned === undefined) return;
-    const names = (await this.#backups()).map(({ name }) => name);
-    const old = names.slice(0, names.indexOf(this.#unpruned) + 1).slice(0, -this.#plan.keep);
-    for (const name of old) {
+    const { keep, everyMs, logEveryMs } = this.#plan;
+    const all = await this.#backups();
+    const old = all.slice(0, all.findIndex(({ name }) => name === this.#unpruned) + 1).slice(0, -keep);
+    for (const [at, { name, atMs }] of old.entries()) {
+      // Up to `keep` backups that the archive has requested do not shorten the period that the schedule covers.
+      if (logEveryMs !== undefined && old.length - at <= keep && this.lastMs - atMs < keep * everyMs) break;
       this.#throwIfSuspect();
       await this.#destination.remove(name).catch((error: unknown) => {
         throw new Error(`${this.#unpruned} was written, but ${name} cannot be deleted: ${textOf(error)}`);
       });
+      this.names = this.names?.filter((other) => other !== name);
     }
     this.#unpruned = undefined;
   }
@@ -220,7 +244,9 @@ export class ScheduledBackups implements BackupState {
       const atMs = timeIn(name, this.#parts.nodeId);
       return atMs === undefined ? [] : [{ name, atMs }];
     });
-    return found.sort((a, b) => a.atMs - b.atMs);
+    found.sort((a, b) => a.atMs - b.atMs);
+    this.names = found.map(({ name }) => name);
+    return found;
   }
 }
 

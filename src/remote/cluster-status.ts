@@ -31,6 +31,8 @@ export interface NodeReport {
   readonly fsync: string;
   readonly logBytes: number;
   readonly dataBytes: number;
+  /** The earliest time that can be recovered from its data directory, in Unix ms; absent if it reports none. */
+  readonly recoverableFromMs?: number;
 }
 
 export interface MemberStatus {
@@ -236,6 +238,7 @@ function answerOf(fields: Fields): StatusReply {
     last: number("last"),
     logBytes: number("log_bytes"),
     dataBytes: number("data_bytes"),
+    recoverableFromMs: number("recoverable_from_ms"),
     writeQuorum: number("write_quorum"),
     // Releases before 0.2.0 report no alarms, only the error with which they refuse commands.
     alarms:
@@ -264,6 +267,7 @@ function reportOf(answer: StatusReply): NodeReport {
     logBytes,
     dataBytes,
     ...(notReady && { notReady }),
+    ...(answer.recoverableFromMs && { recoverableFromMs: answer.recoverableFromMs }),
   };
 }
 

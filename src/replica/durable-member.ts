@@ -28,6 +28,7 @@ import {
 import { Loader } from "./loader.ts";
 import type { Member } from "./member.ts";
 import { electSoon, type Fork } from "./members/fork.ts";
+import type { LogHistory } from "./snapshots/log-history.ts";
 import { noChecks } from "./state-check/guard.ts";
 import { EngineStore } from "./store.ts";
 import { Supervisor, type SupervisorParts } from "./supervisor.ts";
@@ -94,6 +95,11 @@ export class DurableMember implements Persistence, FailureHandler {
   /** The running member. Only to be used after recovery. */
   get member(): Member {
     return this.supervisor.member;
+  }
+
+  /** The applied part of the log; undefined during recovery. A split replaces the object. */
+  get history(): LogHistory | undefined {
+    return this.#supervisor?.history;
   }
 
   /** Recovers, then serves clients. Rejects with KvorumError if the directory is damaged or belongs to another node. */
@@ -199,6 +205,14 @@ export class DurableMember implements Persistence, FailureHandler {
     return this.#loader.log?.bytes ?? 0;
   }
 
+  get retainedBytes(): number {
+    return this.#parts.directory.retention.bytes;
+  }
+
+  get recoverableFromMs(): number {
+    return Math.ceil(this.#parts.directory.retention.oldest?.wallMs ?? 0);
+  }
+
   get logWriteTimes(): Histogram | undefined {
     return this.#loader.log?.writeTimes;
   }
@@ -236,6 +250,7 @@ export class DurableMember implements Persistence, FailureHandler {
     const { logger } = this.#parts;
     reached(isEnough ? "disk-space-recovered" : "disk-almost-full");
     this.#isShortOfSpace = !isEnough;
+    this.#parts.directory.retention.isLowOnSpace = !isEnough;
     if (isEnough) logger.info("the disk has free space again: writes are accepted");
     else logger.error("the disk is almost full: writes that add data are rejected until space is freed");
     this.#supervisor?.maintenance.spaceChanged(isEnough);

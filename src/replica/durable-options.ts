@@ -14,6 +14,8 @@ export interface DurableOptions {
    * instead. 0 disables automatic snapshots.
    */
   readonly snapshotLogBytes: number;
+  /** Whether compaction waits for the log archive. */
+  readonly isArchived?: boolean;
   /** Maximum size of a log segment in bytes. By default the log chooses it. */
   readonly segmentBytes?: number;
   /** Time after which a write that is not known to be committed fails with UNKNOWN_OUTCOME. Default: 5 s. */

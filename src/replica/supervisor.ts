@@ -19,6 +19,7 @@ import { Member } from "./member.ts";
 import { type Fork, isAboutToFork, takeFork } from "./members/fork.ts";
 import { CatchUp } from "./snapshots/catch-up.ts";
 import { DiskMaintenance } from "./snapshots/disk-maintenance.ts";
+import { LogHistory } from "./snapshots/log-history.ts";
 import { SnapshotPacer } from "./snapshots/pacer.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
@@ -50,6 +51,7 @@ const noPeers: Peers = { send() {}, listen() {}, setMembers() {} };
 export class Supervisor implements SnapshotInstaller {
   readonly member: Member;
   readonly snapshotter: Snapshotter;
+  readonly history: LogHistory;
   readonly guard: StateGuard;
   readonly maintenance: DiskMaintenance;
   readonly #parts: SupervisorParts;
@@ -93,6 +95,14 @@ export class Supervisor implements SnapshotInstaller {
         onFrozen: () => this.#leaveIfFounder(),
       },
     });
+    this.history = new LogHistory({
+      engine,
+      member,
+      directory,
+      log,
+      clock,
+      isArchived: options.isArchived ?? false,
+    });
     const snapshotter = new Snapshotter({
       engine,
       member,
@@ -104,6 +114,7 @@ export class Supervisor implements SnapshotInstaller {
       clusterId,
       hashKey,
       store: directory.snapshots,
+      history: this.history,
       pendingBytesMax: bufferLimit(options, limits.imagePendingBytesMax),
       awaitImage: () => this.guard.check.hurry(),
     });
@@ -191,6 +202,7 @@ export class Supervisor implements SnapshotInstaller {
   tick(): void {
     const { condition, persistence, engine, directory, clock } = this.#parts;
     this.#logVersion();
+    if (condition.diskFailure === undefined && !this.member.consensus.isLoadingSnapshot) this.history.tick();
     if (!condition.hasFailed) this.guard.tick();
     if (condition.diskFailure !== undefined || this.snapshotter.refusal !== undefined) return;
     if (this.member.consensus.isLoadingSnapshot) return;
@@ -223,6 +235,7 @@ export class Supervisor implements SnapshotInstaller {
     if (!takesSnapshot || !maySave || persistence.entriesSinceSave <= 0) return;
     reached("saved-at-end");
     await snapshotter.save(true).catch(() => {});
+    await this.history.prune();
   }
 
   /** Ends the member and its background tasks, if the split that was just frozen names this node. */
@@ -248,7 +261,10 @@ export class Supervisor implements SnapshotInstaller {
     this.member.install();
     await this.snapshotter.abort("a newer state came from the leader");
     const state = await this.#parts.loader.loadReceived(index);
-    if (this.isCorrupt) await this.guard.repair.finish(index);
+    if (this.isCorrupt) {
+      await this.#parts.directory.retention.clear("their snapshots may contain corrupt data");
+      await this.guard.repair.finish(index);
+    }
     this.#parts.logger.info(`loaded the leader's snapshot up to entry ${index}`);
     this.member.installed(state);
   }

@@ -168,6 +168,15 @@ export interface BackupState {
   readonly isOk: boolean;
 }
 
+export interface ArchiveState {
+  /** The time since the archive last contained every acknowledged write, or since startup if it has not yet. */
+  readonly lagMs: number;
+  /** False after a failed attempt, during a gap, and while the archive is overdue. */
+  readonly isOk: boolean;
+  /** How often since startup entries have left the log before they were archived. */
+  readonly gaps: number;
+}
+
 /** What this node knows about the health of each member, itself included. */
 export interface HealthView {
   alarmsOf(id: string): readonly Alarm[];
@@ -206,6 +215,7 @@ export interface ServerParts {
   readonly process: HostProcess;
   /** The state of scheduled backups; undefined if none are configured. */
   readonly scheduledBackups?: BackupState | undefined;
+  readonly logArchive?: ArchiveState | undefined;
   /**
    * The health of all members; undefined for a server that is not part of a complete node, as in the
    * simulator.

@@ -221,6 +221,23 @@ export const storageLimits = {
   /** Maximum size of a metadata file (identity, term and vote, snapshot manifest). They need far less. */
   smallFileBytesMax: 65_536, // 64 KiB
 
+  /**
+   * The default limit of the retained log, as a fraction of the space that would be free without it. Members that
+   * share a disk thus reduce each other's limits.
+   */
+  retentionDiskShare: 0.25,
+  /** The default limit if the file system does not report its free space. */
+  retentionFallbackBytes: 1_073_741_824, // 1 GiB
+  /** The default limit is at least this many times the largest retained snapshot, so that it fits with its log. */
+  retentionSnapshotFactor: 4,
+  /** Retention leaves this much disk space free, plus twice the size of the data. It is enough for four segments. */
+  retentionFreeBytesMin: 268_435_456, // 256 MiB
+  /** The retained history expires in about this many steps, each of which needs a snapshot. */
+  retentionSteps: 4,
+  /** The log that compaction keeps for an unavailable archive, or twice the size of the data if that is more. */
+  archiveBacklogBytes: 1_073_741_824, // 1 GiB
+  /** How long a shutdown waits for the archive. It is half of the time that Docker allows by default. */
+  archiveCloseMsMax: 5_000,
   /** A file of the log archive ends with the entry that reaches this size. It is built and read in memory. */
   archiveFileBytes: 4_194_304, // 4 MiB
   /** Maximum number of entries in one such file, each of which is an object on the JavaScript heap. */

@@ -4,7 +4,7 @@ import { type Health, healthFrom, type Problem } from "../../base/health.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { type ClusterStatus, clusterStatus } from "../../remote/cluster-status.ts";
 import type { Target } from "../../remote/target.ts";
-import { healthOf, problemLines, tableText } from "./status-text.ts";
+import { healthOf, problemLines, recoveryLines, tableText } from "./status-text.ts";
 
 /** A shard with the status of its members, or with the reason why none of them has replied. */
 export type ShardStatus = Pick<ShardInfo, "shard" | "first" | "last"> &
@@ -53,7 +53,9 @@ export function shardsText(shards: readonly ShardStatus[], notes: readonly strin
   const health = healthOfShards(shards);
   const summary =
     health.severity === "ok" ? [`All ${shards.length} shards are healthy.`] : problemLines(health, colors);
-  return `${[...tables, ...notes, ...summary].join("\n")}\n`;
+  const reachable = shards.flatMap((one) => ("status" in one ? [one.status] : []));
+  const recovery = reachable.length === shards.length ? recoveryLines(reachable) : [];
+  return `${[...tables, ...recovery, ...notes, ...summary].join("\n")}\n`;
 }
 
 function healthOfShards(shards: readonly ShardStatus[]): Health {

@@ -9,6 +9,7 @@ export function statusText(cluster: ClusterStatus, colors: Colors): string {
     tableText(cluster, colors),
     "",
     ...sentences(cluster, health),
+    ...recoveryLines([cluster]),
     ...problemLines(health, colors),
   ];
   return `${lines.join("\n")}\n`;
@@ -23,6 +24,17 @@ export function tableText(cluster: ClusterStatus, colors: Colors): string {
     return problem !== undefined ? colors.red(line) : id === cluster.leader ? colors.bold(line) : line;
   });
   return lines.join("\n");
+}
+
+/** Describes how far back the data directories reach. Each shard needs one member, so the best of each counts. */
+export function recoveryLines(shards: readonly ClusterStatus[]): string[] {
+  const fromMs = ({ report }: MemberStatus): number => report?.recoverableFromMs ?? Number.POSITIVE_INFINITY;
+  const earliestMs = Math.max(...shards.map(({ members }) => Math.min(...members.map(fromMs))));
+  if (!Number.isFinite(earliestMs)) return [];
+  const members = shards.flatMap((shard) => shard.members);
+  const ids = members.filter((member) => fromMs(member) <= earliestMs).map(({ id }) => id);
+  const where = ids.length === members.length ? "" : ` on ${ids.join(", ")}`;
+  return [`Point-in-time recovery reaches back to ${new Date(earliestMs).toISOString()}${where}.`];
 }
 
 export function problemLines({ problems }: Health, colors: Colors): string[] {

@@ -23,6 +23,9 @@ export interface ArchiveFile {
   readonly entries: readonly Entry[];
 }
 
+/** An archive file could be read, but its content is invalid. */
+export class ArchiveDamage extends KvorumError {}
+
 const magic = "kvorumla";
 const format = 1;
 const prefixBytes = 16;
@@ -148,5 +151,5 @@ async function readStart(file: ReadableFile, bytesMax: number): Promise<Buffer> 
 }
 
 function damaged(path: string, reason: string): KvorumError {
-  return new KvorumError("ERR", `the archive file ${path} is damaged: ${reason}`);
+  return new ArchiveDamage("ERR", `the archive file ${path} is damaged: ${reason}`);
 }

@@ -7,10 +7,12 @@ import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Disk, DiskLock } from "../../platform/disk/disk.ts";
 import { RetryingDisk } from "../../platform/disk/retrying-disk.ts";
+import { noTrash } from "../../platform/disk/trash.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
 import type { EntryId } from "../../raft/types.ts";
 import { isCode, isOutOfSpace } from "../file-helpers.ts";
+import { Retention, type RetentionSettings } from "../retention/retention.ts";
 import { SnapshotStore } from "../snapshots/snapshots.ts";
 import { releaseSpace } from "../wal/ballast.ts";
 import { Wal, type WalOptions } from "../wal/wal.ts";
@@ -29,6 +31,8 @@ export interface DataDirectoryParts {
    * with `bind`. If absent, the node bootstraps a new cluster.
    */
   readonly cluster?: ClusterIdentity | "unbound" | undefined;
+  /** What to keep for point-in-time recovery. Default: nothing. */
+  readonly retention?: RetentionSettings | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -43,6 +47,7 @@ export type LogOptions = Pick<
 /** The data directory of a node, locked by this process. */
 export class DataDirectory {
   readonly snapshots: SnapshotStore;
+  readonly retention: Retention;
   /** Commands in the log that must not be executed, as set by an operator with `kvorum skip`. */
   readonly skipped: readonly SkippedCommand[];
   /**
@@ -67,6 +72,7 @@ export class DataDirectory {
     lock: DiskLock,
     identity: Identity,
     snapshots: SnapshotStore,
+    retention: Retention,
     skipped: readonly SkippedCommand[],
   ) {
     this.skipped = skipped;
@@ -75,6 +81,7 @@ export class DataDirectory {
     this.#lock = lock;
     this.#identity = identity;
     this.snapshots = snapshots;
+    this.retention = retention;
   }
 
   get identity(): Identity {
@@ -102,7 +109,16 @@ export class DataDirectory {
         `${directory} is not locked against nodes in other containers: ${lock.weakness}; never start two on it`,
       );
     try {
-      const trash = given.disk.openTrash && (await given.disk.openTrash(directory, clock));
+      const trash = given.disk.openTrash ? await given.disk.openTrash(directory, clock) : noTrash;
+      // Retention has a disk wrapper of its own, so that it never waits for itself to free space.
+      const retention = new Retention(given.retention ?? { windowMs: 0, bytesMax: 0 }, {
+        disk: new RetryingDisk(given.disk, clock, logger),
+        trash,
+        logger,
+        directory,
+      });
+      if (given.retention !== undefined)
+        for (const user of [disk, logDisk]) user.onNoSpace(() => retention.clear("the disk is full"));
       const opened = await retryOnNoSpace(disk, directory, () =>
         openIdentity(disk, directory, parts.nodeId, parts.random, parts.cluster),
       );
@@ -113,12 +129,13 @@ export class DataDirectory {
         parts.clock,
         parts.logger,
         trash,
+        (path) => retention.retain(path),
       );
       refuseForeign(directory, identity, snapshots);
       const hardState = (await readHardState(disk, directory)) ?? "none";
       for (const { term } of snapshots.all) refuseStaleHardState(directory, hardState, term, "a snapshot");
       const skipped = await readSkipped(disk, directory);
-      const result = new DataDirectory(parts, logDisk, lock, identity, snapshots, skipped);
+      const result = new DataDirectory(parts, logDisk, lock, identity, snapshots, retention, skipped);
       result.corruptAt = await readCorruptionMark(disk, directory);
       return result;
     } catch (error) {
@@ -169,6 +186,7 @@ export class DataDirectory {
         ...options,
         disk,
         trash: this.snapshots.trash,
+        retain: (path, resetIndex) => this.retention.retain(path, resetIndex),
         directory,
         clusterId: Buffer.from(this.identity.clusterId, "hex"),
         hardState,
@@ -228,6 +246,7 @@ export class DataDirectory {
   }
 
   async close(): Promise<void> {
+    await this.retention.settled();
     await this.snapshots.trash.close();
     await this.#lock.release();
   }

@@ -4,10 +4,11 @@ import type { Disk } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import type { EntryId } from "../../raft/types.ts";
 import { listIfExists } from "../file-helpers.ts";
+import { retainedFolder } from "../retention/retained-files.ts";
 import { Wal, type WalOptions } from "../wal/wal.ts";
 
 /** Subdirectories of a data directory that hold the WAL and the snapshots. */
-export const stateFolders: readonly string[] = ["wal", "snapshots"];
+export const stateFolders: readonly string[] = ["wal", "snapshots", retainedFolder];
 
 /**
  * Removes the log and all snapshots; durable when this resolves. identity.json must already mark them as

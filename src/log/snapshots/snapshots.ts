@@ -9,6 +9,7 @@ import type { EntryId } from "../../raft/types.ts";
 import { readSmallFile, replaceSmallFile } from "../directory/small-file.ts";
 import { isNewer } from "../fault.ts";
 import { isOutOfSpace, removeIfExists } from "../file-helpers.ts";
+import { isRetainedName } from "../retention/retained-files.ts";
 import { HeldSnapshot } from "./held-snapshot.ts";
 import {
   type ChunkVisitor,
@@ -24,6 +25,9 @@ export const manifest = "manifest.json";
 const format = 1;
 /** Maximum number of snapshots to retain: the newest, and one to fall back to. */
 const retainedMax = 2;
+
+/** May move a superseded snapshot elsewhere before it is removed. Never rejects. */
+type Retain = (path: string) => Promise<void>;
 
 /** A snapshot listed in the manifest. */
 interface ManifestEntry {
@@ -44,6 +48,9 @@ export class SnapshotStore {
   readonly #clock: Clock;
   /** The snapshots listed in the manifest, newest first. */
   #kept: readonly ManifestEntry[];
+  /** The snapshots that have left the manifest but are still in the directory, by file name. */
+  readonly #superseded = new Map<string, SnapshotMeta>();
+  readonly #retain: Retain | undefined;
   /** Reference counts by file name, for the files being read or written. Cleanup must not remove them. */
   readonly #pins = new Map<string, number>();
   /** Snapshots found to be corrupt. They are removed as soon as a new snapshot is committed. */
@@ -59,7 +66,9 @@ export class SnapshotStore {
     clock: Clock,
     kept: readonly ManifestEntry[],
     trash: Trash,
+    retain: Retain | undefined,
   ) {
+    this.#retain = retain;
     this.trash = trash;
     this.#disk = disk;
     this.directory = directory;
@@ -77,6 +86,7 @@ export class SnapshotStore {
     clock: Clock,
     logger: Logger,
     trash: Trash = noTrash,
+    retain?: Retain,
   ): Promise<SnapshotStore> {
     await disk.makeDirectory(directory);
     const names = await snapshotNames(disk, directory);
@@ -91,7 +101,7 @@ export class SnapshotStore {
         logger.error(`${message}; there is another one`);
       }
     }
-    const store = new SnapshotStore(disk, directory, clock, kept, trash);
+    const store = new SnapshotStore(disk, directory, clock, kept, trash, retain);
     await store.#removeOthers();
     return store;
   }
@@ -104,6 +114,11 @@ export class SnapshotStore {
   /** The headers of all retained snapshots, newest first. */
   get all(): readonly SnapshotMeta[] {
     return this.#kept.map(({ meta }) => meta);
+  }
+
+  /** The headers of the snapshots in the directory that are not known to be damaged, including superseded ones. */
+  get intact(): readonly SnapshotMeta[] {
+    return [...this.all, ...this.#superseded.values()].filter((meta) => !this.isDamaged(meta));
   }
 
   /**
@@ -303,6 +318,8 @@ export class SnapshotStore {
   async #write(kept: readonly ManifestEntry[]): Promise<void> {
     const snapshots = kept.map(({ file }) => file);
     await replaceSmallFile(this.#disk, this.directory, manifest, { format, snapshots });
+    for (const { file, meta } of this.#kept) this.#superseded.set(file, meta);
+    for (const { file } of kept) this.#superseded.delete(file);
     this.#kept = kept;
     await this.#removeOthers();
   }
@@ -331,9 +348,14 @@ export class SnapshotStore {
     }
   }
 
-  /** Removes a file that the manifest does not list. If a crash undoes that, startup removes it without reading it. */
-  #discard(name: string): Promise<void> {
+  /** Removes a file that the manifest does not list. If a crash undoes that, startup repeats it. */
+  async #discard(name: string): Promise<void> {
     const path = join(this.directory, name);
+    // A snapshot after the newest one was never committed, or has failed to load.
+    const isOlder = isRetainedName(name) && name < (this.#kept[0]?.file ?? "");
+    const isDamaged = this.isDamaged(this.#superseded.get(name));
+    this.#superseded.delete(name);
+    if (isOlder && !isDamaged) await this.#retain?.(path);
     return this.trash.discard(path, () => removeIfExists(this.#disk, path));
   }
 }

@@ -13,6 +13,8 @@ import type { EntryId } from "../../raft/types.ts";
  *                └a┘ dead  └──b──┘
  */
 export class Runs {
+  /** The index that was last passed to `reset`. */
+  resetIndex = 0;
   /** The first and the last index of the log; first = last + 1 if it is empty. */
   firstIndex = 1;
   lastIndex = 0;
@@ -110,6 +112,7 @@ export class Runs {
 
   /** Empties the log and restarts it after `base`. `sequence` is the sequence number of the base record. */
   reset(base: EntryId, sequence: number): void {
+    this.resetIndex = base.index;
     this.#dropRunsFrom(0);
     this.#isNew = false;
     this.#baseSequence = sequence;

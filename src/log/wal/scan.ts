@@ -17,6 +17,8 @@ export interface ScanOptions {
   readonly disk: Disk;
   /** The data directory. */
   readonly directory: string;
+  /** The folder with the segments. Defaults to the WAL folder of `directory`. */
+  readonly folder?: string;
   /** The cluster to which the log must belong; if absent, that of the first segment. */
   readonly clusterId?: Buffer | undefined;
   /**
@@ -131,8 +133,8 @@ class Scan implements ScannedLog {
   }
 
   async run(): Promise<void> {
-    const { disk, directory, clusterId, afterSegment = "" } = this.#options;
-    const segmentList = await SegmentList.read(disk, walDirectory(directory), clusterId, afterSegment);
+    const { disk, directory, folder = walDirectory(directory), clusterId, afterSegment = "" } = this.#options;
+    const segmentList = await SegmentList.read(disk, folder, clusterId, afterSegment);
     const { segments, totalBytes, broken } = segmentList;
     this.segments = segments;
     this.#totalBytes = totalBytes;

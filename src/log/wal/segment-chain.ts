@@ -10,6 +10,8 @@ import { encodeSegmentHeader, segmentHeaderBytes, segmentName } from "./segment-
 export interface SegmentChainOptions {
   readonly disk: Disk;
   readonly trash?: Trash;
+  /** May move a compacted segment elsewhere before it is removed. Never rejects. */
+  readonly retain?: (path: string) => Promise<void> | undefined;
   readonly random: Random;
   /** Directory that contains the segment files. */
   readonly directory: string;
@@ -117,10 +119,11 @@ export class SegmentChain {
    * later sync may not cover it.
    */
   async dropBefore(sequence: number, onDrop: (firstSequence: number) => void): Promise<void> {
-    const { disk, trash = noTrash } = this.#options;
+    const { disk, trash = noTrash, retain } = this.#options;
     while (this.segments.length > 1 && this.segments[0]!.lastSequence < sequence) {
       const segment = this.segments.shift()!;
       onDrop(this.segments[0]!.firstSequence);
+      if (!segment.isDamaged) await retain?.(segment.path);
       try {
         await trash.discard(segment.path, async () => {
           await removeIfExists(disk, segment.path);

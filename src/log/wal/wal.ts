@@ -22,6 +22,8 @@ import { Writer } from "./writer.ts";
 export interface WalOptions {
   readonly disk: Disk;
   readonly trash?: Trash;
+  /** See `Retention.retain`. Called for each intact segment that compaction removes. */
+  readonly retain?: (path: string, resetIndex: number) => Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -63,6 +65,16 @@ export interface WalOptions {
    */
   readonly onSpace?: (isEnough: boolean) => void;
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void;
+}
+
+/** Where the log begins. */
+export interface LogStart {
+  readonly firstIndex: number;
+  /** The file of the first segment, and the salt of the segment before it. */
+  readonly path: string;
+  readonly previousSalt: number;
+  /** The index of the last base record that this process has read or written; 0 if there was none. */
+  readonly resetIndex: number;
 }
 
 /**
@@ -114,6 +126,7 @@ export class Wal {
         directory: walDirectory(options.directory),
         segmentBytesMax: options.segmentBytes ?? limits.logSegmentBytesMax,
         ballastBytes: options.ballastBytes ?? 0,
+        retain: (path) => options.retain?.(path, runs.resetIndex),
         onWritten: () => this.#written(),
         onFailed: options.onFailed,
         onSpace: options.onSpace ?? (() => {}),
@@ -121,6 +134,12 @@ export class Wal {
       segments,
       durableSequence,
     );
+  }
+
+  get start(): LogStart {
+    const { path, header } = this.#writer.firstSegment;
+    const { firstIndex, resetIndex } = this.#runs;
+    return { firstIndex, path, previousSalt: header.previousSalt, resetIndex };
   }
 
   get firstIndex(): number {

@@ -104,6 +104,16 @@ export interface NodeSettings {
    */
   readonly snapshotLogSize?: OptionValue<"snapshotLogBytes">;
   /**
+   * `log-retention SECONDS`: keep the log and snapshots for point-in-time recovery this far back; 0:
+   * disabled, and retained files are deleted
+   */
+  readonly logRetention?: OptionValue<"logRetentionMs">;
+  /**
+   * `log-retention-size BYTES`: size limit of the files kept for log-retention, for each shard; 0: derived
+   * from the free disk space
+   */
+  readonly logRetentionSize?: OptionValue<"logRetentionBytes">;
+  /**
    * `backup-dir DIR`: write scheduled backups to this directory, preferably on another disk, or to
    * s3://BUCKET/FOLDER; empty: disabled
    */
@@ -112,6 +122,11 @@ export interface NodeSettings {
    * `backup-interval SECONDS`: time between scheduled backups
    */
   readonly backupInterval?: OptionValue<"backupIntervalMs">;
+  /**
+   * `backup-log-interval SECONDS`: archive the committed log to backup-dir at this interval, for
+   * point-in-time recovery; 0: disabled
+   */
+  readonly backupLogInterval?: OptionValue<"backupLogIntervalMs">;
   /**
    * `backup-keep COUNT`: number of this node's backups to keep; older ones are deleted
    */

@@ -28,6 +28,11 @@ export class RetryingDisk implements Disk {
     this.#retryPolicy = new RetryPolicy(clock, logger, msMax);
   }
 
+  /** Sets the function that is called when a call runs out of space. The call is repeated if it returns a promise. */
+  onNoSpace(freeSpace: () => Promise<void> | undefined): void {
+    this.#retryPolicy.freeSpace = freeSpace;
+  }
+
   /** Caps the retry time of all calls at `limits.diskRetryMsMax` from now on. */
   limitRetries(): void {
     this.#retryPolicy.msMax = Math.min(this.#retryPolicy.msMax, limits.diskRetryMsMax);
@@ -123,6 +128,11 @@ class RetryingFile implements DiskFile {
       void this.#writeAgain();
       return;
     }
+    const freed = error && this.#retryPolicy.freeSpaceAfter(error);
+    if (freed !== undefined) {
+      void freed.then(() => this.#file.write(this.#parts, this.#position, this.#written));
+      return;
+    }
     const done = this.#done;
     this.#parts = noParts;
     done(error);
@@ -153,6 +163,7 @@ class RetryingFile implements DiskFile {
 
 class RetryPolicy {
   msMax: number;
+  freeSpace: (() => Promise<void> | undefined) | undefined;
   readonly #clock: Clock;
   readonly #logger: Logger;
 
@@ -174,9 +185,17 @@ class RetryPolicy {
     return task().catch(async (error: unknown) => {
       if (!(error instanceof DiskError)) throw error;
       if (this.shouldRetry(error, waitedMs)) return this.call(task, onRetryError, await this.wait(waitedMs));
+      const freed = this.freeSpaceAfter(error);
+      if (freed !== undefined) return freed.then(() => this.call(task, onRetryError, waitedMs));
       if (waitedMs === 0) throw error;
       return onRetryError(error);
     });
+  }
+
+  /** Frees disk space if that can help after `error`, or returns undefined. A failed sync must not be repeated. */
+  freeSpaceAfter({ code, call }: DiskError): Promise<void> | undefined {
+    const lacksSpace = code === "ENOSPC" || code === "EDQUOT";
+    return lacksSpace && call !== "syncDirectory" ? this.freeSpace?.() : undefined;
   }
 
   /** Whether to retry a call that failed with `error` and has already waited `waitedMs`. */

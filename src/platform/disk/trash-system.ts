@@ -52,6 +52,12 @@ class SystemTrash implements Trash {
       await truncate(path, stats.size).catch(ignore);
   }
 
+  async move(from: string, to: string, moveFile: () => Promise<void>): Promise<void> {
+    const stats = await lstat(from, { bigint: true }).catch(ignore);
+    await moveFile();
+    if (stats !== undefined && stats.ctimeNs === stats.mtimeNs) await this.renamed(to);
+  }
+
   async discard(path: string, remove: () => Promise<void>): Promise<void> {
     const folder = await this.#createFolderFor(path).catch(ignore);
     if (folder === undefined) return remove();

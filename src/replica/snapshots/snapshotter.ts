@@ -12,6 +12,7 @@ import type { Logger } from "../../platform/logger.ts";
 import type { ReplayCost } from "../apply/replay-cost.ts";
 import type { HeldSnapshot } from "../contract.ts";
 import type { Member } from "../member.ts";
+import type { LogHistory } from "./log-history.ts";
 import type { SnapshotPacer } from "./pacer.ts";
 import { stateMetaOf } from "./state-meta.ts";
 
@@ -22,6 +23,7 @@ export interface SnapshotterParts {
   readonly cost: ReplayCost;
   readonly pacer: SnapshotPacer;
   readonly store: SnapshotStore;
+  readonly history: LogHistory;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly clusterId: string;
@@ -150,8 +152,10 @@ export class Snapshotter {
    * damaged. On an almost full disk, only the newest snapshot and the log after it are kept.
    */
   async dropLog(): Promise<void> {
-    const { store, log } = this.#parts;
-    await log.compact(this.isShort ? await store.keepNewest() : store.oldestIndex);
+    const { store, log, history } = this.#parts;
+    await log.compact(
+      await (this.isShort ? store.keepNewest() : history.compactableIndex(store.oldestIndex)),
+    );
   }
 
   /**

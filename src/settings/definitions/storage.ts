@@ -34,6 +34,20 @@ export class StorageSettings {
     scope: "start",
     help: "take a snapshot when the log is larger than both this and the data; 0: only on request",
   };
+  readonly logRetentionMs: Definition<number> = {
+    name: "log-retention",
+    type: types.seconds(0, 31_536_000),
+    default: "3600",
+    scope: "start",
+    help: "keep the log and snapshots for point-in-time recovery this far back; 0: disabled, and retained files are deleted",
+  };
+  readonly logRetentionBytes: Definition<number> = {
+    name: "log-retention-size",
+    type: types.bytes,
+    default: "0",
+    scope: "start",
+    help: "size limit of the files kept for log-retention, for each shard; 0: derived from the free disk space",
+  };
   readonly backupDirectory: Definition<string> = {
     name: "backup-dir",
     type: types.directoryOrBucket,
@@ -47,6 +61,13 @@ export class StorageSettings {
     default: "86400",
     scope: "start",
     help: "time between scheduled backups",
+  };
+  readonly backupLogIntervalMs: Definition<number> = {
+    name: "backup-log-interval",
+    type: types.seconds(0, 86_400),
+    default: "0",
+    scope: "start",
+    help: "archive the committed log to backup-dir at this interval, for point-in-time recovery; 0: disabled",
   };
   readonly backupsKept: Definition<number> = {
     name: "backup-keep",

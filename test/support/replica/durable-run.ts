@@ -4,6 +4,7 @@ import { encodeArguments } from "../../../src/engine/executor/transaction.ts";
 import type { PagePool } from "../../../src/engine/storage/memory/pages.ts";
 import { DataDirectory } from "../../../src/log/directory/data-directory.ts";
 import type { ClusterIdentity } from "../../../src/log/directory/identity.ts";
+import type { RetentionSettings } from "../../../src/log/retention/retention.ts";
 import { type Clock, systemClock, type Timer } from "../../../src/platform/clock.ts";
 import type { Disk } from "../../../src/platform/disk/disk.ts";
 import { type Logger, silentLogger } from "../../../src/platform/logger.ts";
@@ -22,6 +23,7 @@ import { DurableMember } from "../../../src/replica/durable-member.ts";
 import type { DurableOptions } from "../../../src/replica/durable-options.ts";
 
 export interface RunOptions extends Partial<DurableOptions> {
+  readonly retention?: RetentionSettings;
   readonly clock?: Clock;
   readonly random?: Random;
   readonly nodeId?: string;
@@ -58,6 +60,7 @@ export class DurableRun {
       directory: options.directory ?? "/data",
       nodeId: options.nodeId ?? "n1",
       cluster: options.identity,
+      retention: options.retention,
       clock,
       random,
       logger,

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defaultBytesMax, type History, planRetention, type RetainedFile, type RetentionBounds } from "./plan.ts";
+
+/** Eight segments of ten entries, each followed by a snapshot. Entry N is written at time N. */
+const files: readonly RetainedFile[] = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((n): RetainedFile[] => [
+  { kind: "segment", name: `log${n}`, bytes: 100, firstIndex: 10 * n - 9, salt: n, previousSalt: n - 1 },
+  { kind: "snapshot", name: `s${10 * n}`, bytes: 100, index: 10 * n, wallMs: 10 * n },
+]);
+
+function plan(bounds: Partial<RetentionBounds>, history: Partial<History> = {}): string {
+  const { kept, oldest } = planRetention(
+    { files, log: { firstIndex: 81, previousSalt: 8 }, snapshots: [{ index: 90, wallMs: 90 }], resetIndex: 0, ...history },
+    { nowMs: 100, windowMs: 1000, bytesMax: 1e6, ...bounds },
+  );
+  return [`from ${oldest?.index}:`, ...kept.map(({ name }) => name)].join(" ");
+}
+
+test("the history starts at the last base before the window, and has few snapshots", () => {
+  assert.equal(plan({}), "from 0: s10 s80 log1 log2 log3 log4 log5 log6 log7 log8");
+  assert.equal(plan({ nowMs: 125, windowMs: 80 }), "from 40: s40 s60 s80 log5 log6 log7 log8");
+  assert.equal(plan({ nowMs: 1089 }), "from 80: s80");
+  assert.equal(plan({ nowMs: 1090 }), "from 90:");
+});
+
+test("the byte limit moves the start of the history", () => {
+  assert.equal(plan({ bytesMax: 700 }), "from 40: s40 s60 s80 log5 log6 log7 log8");
+  assert.equal(plan({ bytesMax: 0 }), "from 90:");
+});
+
+test("nothing before a missing segment is kept", () => {
+  assert.equal(plan({}, { files: files.filter(({ name }) => name !== "log6") }), "from 60: s60 s80 log7 log8");
+});
+
+test("the reported history starts at the snapshot that replaced the log", () => {
+  assert.match(plan({}, { resetIndex: 50 }), /^from 50: s10 s50 s80 log1 /);
+});
+
+test("the snapshot before a mass deletion is kept, and sets the default limit", () => {
+  const flushed = files.map((file) => (file.name === "s40" ? { ...file, bytes: 5000 } : file));
+  assert.match(plan({}, { files: flushed }), / s40 /);
+  assert.deepEqual([defaultBytesMax(files, 10_000), defaultBytesMax(flushed, 10_000)], [2500, 20_000]);
+});

@@ -1,0 +1,117 @@
+import { limits } from "../../base/limits.ts";
+
+/** A state from which the log can be replayed: a snapshot, or the empty state at index 0. */
+export interface Base {
+  readonly index: number;
+  /** The wall time of the last entry that it contains. */
+  readonly wallMs: number;
+}
+
+interface RetainedSnapshot extends Base {
+  readonly kind: "snapshot";
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** Where a segment begins, and its link to the previous segment. */
+interface SegmentStart {
+  readonly firstIndex: number;
+  readonly previousSalt: number;
+}
+
+interface RetainedSegment extends SegmentStart {
+  readonly kind: "segment";
+  readonly name: string;
+  readonly bytes: number;
+  readonly salt: number;
+}
+
+export type RetainedFile = RetainedSnapshot | RetainedSegment;
+
+/** Everything in a data directory from which an earlier state can be rebuilt. */
+export interface History {
+  /** The retained files, sorted by name. */
+  readonly files: readonly RetainedFile[];
+  /** The log in wal/ and the snapshots in snapshots/, which retention never deletes. */
+  readonly log: SegmentStart;
+  readonly snapshots: readonly Base[];
+  /** The index of the last snapshot that has replaced the log. Entries before it are missing. */
+  readonly resetIndex: number;
+}
+
+export interface RetentionBounds {
+  readonly nowMs: number;
+  readonly windowMs: number;
+  readonly bytesMax: number;
+}
+
+export interface RetentionPlan {
+  readonly kept: readonly RetainedFile[];
+  /** The oldest remaining base from which the log is complete. */
+  readonly oldest: Base | undefined;
+}
+
+const emptyState: Base = { index: 0, wallMs: Number.NEGATIVE_INFINITY };
+
+/**
+ * Selects the files to keep: the newest base from before the time window, all later segments, and a few later
+ * snapshots. If they exceed the byte limit, the history begins at a later base.
+ */
+export function planRetention(history: History, bounds: RetentionBounds): RetentionPlan {
+  const { files, log, resetIndex } = history;
+  const chain = chainOf(history);
+  const firstIndex = chain.reduce((least, segment) => Math.min(least, segment.firstIndex), log.firstIndex);
+  const segmentsAfter = ({ index }: Base): RetainedSegment[] =>
+    chain.slice([...chain, log].findLastIndex((segment) => segment.firstIndex <= index + 1));
+  const bases = [emptyState, ...history.snapshots, ...files.filter((file) => file.kind === "snapshot")]
+    .filter(({ index }) => index + 1 >= firstIndex)
+    .sort((a, b) => a.index - b.index);
+
+  /** Whether a snapshot is worth keeping as a later start of the history. */
+  function isUseful(snapshot: RetainedSnapshot, previous: Base, next: Base | undefined): boolean {
+    // The snapshot before a mass deletion is the most likely to be needed. That shows once its successor is retained.
+    if (next === undefined || !isRetained(next) || next.bytes < snapshot.bytes / 2) return true;
+    const logBytes = bytesOf(segmentsAfter(previous)) - bytesOf(segmentsAfter(snapshot));
+    return (
+      (previous.index < resetIndex && snapshot.index >= resetIndex) ||
+      next.wallMs - previous.wallMs > bounds.windowMs / limits.retentionSteps ||
+      logBytes >= bounds.bytesMax / limits.retentionSteps
+    );
+  }
+
+  while (bases.length > 1 && bases[1]!.wallMs <= bounds.nowMs - bounds.windowMs) bases.shift();
+  for (; bases.length > 0; bases.shift()) {
+    const chosen: Base[] = [];
+    for (const [at, base] of bases.entries())
+      if (at === 0 || !isRetained(base) || isUseful(base, chosen.at(-1)!, bases[at + 1])) chosen.push(base);
+    const kept = [...chosen.filter(isRetained), ...segmentsAfter(bases[0]!)];
+    if (bytesOf(kept) <= bounds.bytesMax)
+      return { kept, oldest: chosen.find(({ index }) => index >= resetIndex) };
+  }
+  return { kept: [], oldest: undefined };
+}
+
+/** Returns the default byte limit. It does not depend on the current data, which a mistake may have deleted. */
+export function defaultBytesMax(files: readonly RetainedFile[], availableBytes: number): number {
+  const share = Number.isFinite(availableBytes)
+    ? availableBytes * limits.retentionDiskShare
+    : limits.retentionFallbackBytes;
+  const sizes = files.filter(({ kind }) => kind === "snapshot").map(({ bytes }) => bytes);
+  return Math.max(share, limits.retentionSnapshotFactor * Math.max(0, ...sizes));
+}
+
+export function bytesOf(files: readonly RetainedFile[]): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/** Returns the retained segments that lead up to the log without a missing file, oldest first. */
+function chainOf({ files, log }: History): RetainedSegment[] {
+  const chain: RetainedSegment[] = [];
+  for (const file of files.toReversed())
+    if (file.kind === "segment" && file.salt === (chain.at(-1) ?? log).previousSalt) chain.push(file);
+  return chain.reverse();
+}
+
+function isRetained(base: Base): base is RetainedSnapshot {
+  return "name" in base;
+}
