@@ -312,7 +312,7 @@ export class SimDisk implements Disk {
   }
 }
 
-const microtasks: Turns = {
+export const microtasks: Turns = {
   nextTurn: (task) => queueMicrotask(task),
   after: (delayMs, task) => systemClock.after(delayMs, task),
 };

@@ -45,6 +45,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "vote-forgotten-by-loser": { seconds: 10, clients: 1, ...noPrograms },
   "linearizable-reads-stale": { seconds: 4 },
   "log-not-synced": { seconds: 6, clients: 2, ...noPrograms },
+  "recovery-includes-the-mistake": { seconds: 3, ...noPrograms },
   "keys-survive-lease": { seconds: 5 },
   "acknowledged-comes-again": { seconds: 5 },
   "served-without-confirmation": { seconds: 5, voters: 3, faults: [], clients: 1 },

@@ -175,4 +175,22 @@ export const storage: readonly Mutant[] = [
     right: "this.becomeProbe();\n        this.isProbeSent = true;",
     wrong: "this.becomeProbe();",
   },
+  {
+    name: "recovery-includes-the-mistake",
+    bug: "Point-in-time recovery also applies the entry before which it must stop.",
+    rule: "A replay rebuilds the state that the members had at its target (src/backups/README.md).",
+    foundBy: ["simulator"],
+    file: "backups/replay/replay.js",
+    right: "index >= target.beforeIndex",
+    wrong: "index > target.beforeIndex",
+  },
+  {
+    name: "recovery-replays-replaced-entries",
+    bug: "Point-in-time recovery keeps the entries that a later leader has replaced.",
+    rule: "A WAL record replaces the entry with its index and all later ones (src/log/README.md).",
+    foundBy: ["simulator"],
+    file: "backups/replay/log-index.js",
+    right: "this.#truncateAfter(index - 1);",
+    wrong: "",
+  },
 ];

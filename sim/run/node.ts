@@ -71,7 +71,7 @@ export interface Met {
 }
 
 /** The paths of a node's data directory and of its vote file. */
-const dataPath = "/data";
+export const dataPath = "/data";
 export const votePath: string = `${dataPath}/hard-state`;
 
 /** The state of a node that outlives its processes, for the simulator's use. */

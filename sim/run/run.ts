@@ -26,6 +26,7 @@ import { drawPrograms, Programs } from "./programs/programs.ts";
 import { Progress, StandStill } from "./progress.ts";
 import { votersOf } from "./raft-observer.ts";
 import { Recorder } from "./recorder.ts";
+import { checkRecovery } from "./recovery.ts";
 import {
   ActionSource,
   describeWorkload,
@@ -181,6 +182,9 @@ export class SimRun {
     this.#stopAll();
     this.#programs?.close();
     observeReached(undefined);
+    await checkRecovery(this.#seed, this.#nodes, this.#watch.checkers.states, this.world.faults).catch(
+      (error: Error) => this.#violations.add(`Point-in-time recovery fails: ${error.stack}`),
+    );
     return this.#result();
   }
 

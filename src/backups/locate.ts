@@ -1,11 +1,13 @@
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { UsageError } from "../base/errors.ts";
+import { archiveFolder, parseArchiveName } from "../log/archive/archive-name.ts";
 import { isCode } from "../log/file-helpers.ts";
 import { backupExtension } from "../log/snapshots/backup-name.ts";
 import { systemClock } from "../platform/clock.ts";
 import type { FileSource } from "../platform/disk/disk.ts";
 import { systemDisk } from "../platform/disk/disk-system.ts";
 import { S3Bucket } from "../platform/s3/bucket.ts";
+import { isS3Code } from "../platform/s3/errors.ts";
 import { isS3, parseS3Location, s3AccessOf, s3KeysMissing } from "../platform/s3/location.ts";
 import { filesOfSet, isFileOfSet } from "./set-names.ts";
 
@@ -17,19 +19,39 @@ export interface BackupLocation {
   readonly source: FileSource;
   /** The paths or URLs in the directory or set, or undefined if the location is a single file. */
   readonly files: readonly string[] | undefined;
+  /** The paths or URLs of the archived log files, if the location is a directory. */
+  readonly archive?: readonly string[];
 }
 
 /** Determines whether a path or S3 URL names a directory or a set of shard backups, and lists it if so. */
 export async function locateBackups(path: string): Promise<BackupLocation> {
   if (isS3(path)) return locateInBucket(path);
   try {
-    return { path, source: systemDisk, files: (await systemDisk.list(path)).map((name) => join(path, name)) };
+    return { path, source: systemDisk, files: await pathsIn(path), archive: await archiveIn(path) };
   } catch (error) {
     const set = isCode(error, "ENOENT") ? await filesOfSet(path) : [];
     if (set.length > 0) return { path, source: systemDisk, files: set };
     if (!isCode(error, "ENOTDIR")) throw error;
     return { path, source: systemDisk, files: undefined };
   }
+}
+
+async function pathsIn(directory: string): Promise<string[]> {
+  return (await systemDisk.list(directory)).map((name) => join(directory, name));
+}
+
+async function archiveIn(directory: string): Promise<string[]> {
+  try {
+    return (await pathsIn(join(directory, archiveFolder))).filter(isArchiveFile);
+  } catch (error) {
+    // Another program may own a file or folder with that name.
+    if (isCode(error, "ENOENT", "ENOTDIR", "EACCES")) return [];
+    throw error;
+  }
+}
+
+function isArchiveFile(path: string): boolean {
+  return parseArchiveName(basename(path)) !== undefined;
 }
 
 /** Objects are streamed from the bucket, so no disk space is needed for a local copy. */
@@ -42,11 +64,11 @@ async function locateInBucket(path: string): Promise<BackupLocation> {
   const bucket = new S3Bucket(location.bucket, access, systemClock);
   const root = `s3://${location.bucket}/`;
   const source: FileSource = { open: (url) => bucket.open(url.slice(root.length)) };
-  const keys = await (location.key.endsWith(backupExtension) ? keysOfSet : keysInFolder)(
-    bucket,
-    location.key,
-  );
-  return { path, source, files: keys?.map((key) => `${root}${key}`) };
+  const urlOf = (key: string): string => `${root}${key}`;
+  if (location.key.endsWith(backupExtension))
+    return { path, source, files: (await keysOfSet(bucket, location.key))?.map(urlOf) };
+  const folder = await keysInFolder(bucket, location.key);
+  return { path, source, files: folder?.files.map(urlOf), archive: folder?.archive.map(urlOf) ?? [] };
 }
 
 /** Returns the keys of the shards of the backup `key`, or undefined if `key` is to be read as an object. */
@@ -57,15 +79,22 @@ async function keysOfSet(bucket: S3Bucket, key: string): Promise<string[] | unde
   return set.length === 0 || keys.includes(key) ? undefined : set;
 }
 
-/** Returns the keys directly in the folder `key`, or undefined if `key` is to be read as an object. */
-async function keysInFolder(bucket: S3Bucket, key: string): Promise<string[] | undefined> {
+/** Returns the keys in the folder `key` and in its log archive, or undefined if `key` is to be read as an object. */
+async function keysInFolder(
+  bucket: S3Bucket,
+  key: string,
+): Promise<Record<"files" | "archive", string[]> | undefined> {
   const isFolder = key === "" || key.endsWith("/");
   const prefix = isFolder ? key : `${key}/`;
-  const keys = await bucket.list(prefix).catch((error: unknown) => {
-    // Credentials that may read an object need not be allowed to list the bucket.
-    if (!isFolder && String(error).includes("AccessDenied")) return [];
-    throw error;
-  });
-  if (!isFolder && keys.length === 0) return undefined;
-  return keys.filter((found) => /^[^/]+$/.test(found.slice(prefix.length)));
+  async function keysIn(folder: string, mayBeDenied: boolean): Promise<string[]> {
+    const objects = await bucket.listFolder(folder).catch((error: unknown) => {
+      if (mayBeDenied && isS3Code(error, "AccessDenied")) return [];
+      throw error;
+    });
+    return objects.map(({ name }) => `${folder}${name}`);
+  }
+  // Credentials that may read an object need not be allowed to list the bucket.
+  const files = await keysIn(prefix, !isFolder);
+  const archive = (await keysIn(`${prefix}${archiveFolder}/`, true)).filter(isArchiveFile);
+  return isFolder || files.length + archive.length > 0 ? { files, archive } : undefined;
 }

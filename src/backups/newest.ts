@@ -12,6 +12,7 @@ import { isCode } from "../log/file-helpers.ts";
 import { backupExtension, parseBackupName } from "../log/snapshots/backup-name.ts";
 import { readSnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import type { FileSource } from "../platform/disk/disk.ts";
+import { isS3Code } from "../platform/s3/errors.ts";
 import { formatOf } from "./format.ts";
 import type { BackupLocation } from "./locate.ts";
 
@@ -30,12 +31,11 @@ export async function chooseBackups(
   report: (lines: string[]) => Promise<void>,
 ): Promise<string[]> {
   if (files === undefined) return [path];
-  const found: (Backup | UnreadableBackup | undefined)[] = [];
-  for (const file of files) found.push(await inspect(source, file));
-  const backups = found.filter((one) => one !== undefined && "meta" in one);
+  const found = await inspectBackups(source, files);
+  const backups = found.filter((one) => "meta" in one);
   const candidates = ofLatestCluster(backups);
   const set = newestSet(candidates);
-  for (const one of found) if (one !== undefined && "error" in one) refuseIfNewer(one, set);
+  for (const one of found) if ("error" in one) refuseIfNewer(one, set);
   if (backups.length === 0)
     throw new KvorumError("ERR", `there is no backup in ${path}; subdirectories are not searched`);
   if (set === undefined) throw incomplete(path, candidates);
@@ -69,10 +69,14 @@ function isNewerThanSet({ meta }: Backup, set: readonly Backup[]): boolean {
   return meta.revision > set.findLast((one) => ownershipOf(one.meta).first <= first)!.meta.revision;
 }
 
-/** Whether any of the files is a backup, readable or not. */
-export async function containsBackup(source: FileSource, files: readonly string[]): Promise<boolean> {
-  for (const file of files) if ((await inspect(source, file)) !== undefined) return true;
-  return false;
+/** Reads the headers of the backups among `files`. */
+export async function inspectBackups(
+  source: FileSource,
+  files: readonly string[],
+): Promise<(Backup | UnreadableBackup)[]> {
+  const found: (Backup | UnreadableBackup | undefined)[] = [];
+  for (const file of files) found.push(await inspect(source, file));
+  return found.filter((one) => one !== undefined);
 }
 
 /** Reads the header of a backup. Resolves with undefined for a file that is no backup or is still being written. */
@@ -84,9 +88,11 @@ async function inspect(source: FileSource, file: string): Promise<Backup | Unrea
     return isBackup ? { file, meta: await readSnapshotMeta(source, file) } : undefined;
   } catch (error) {
     // A node may have deleted an old backup since the listing, and other users' files may be unreadable.
-    const isIrrelevant =
-      isCode(error, "EISDIR", "ENOENT") || (!hasExtension && isCode(error, "EACCES", "ENXIO"));
-    return isIrrelevant ? undefined : { file, error: error as Error };
+    const isGone = isCode(error, "EISDIR", "ENOENT") || isS3Code(error, "NoSuchKey");
+    const isDenied =
+      isCode(error, "EACCES", "ENXIO") ||
+      isS3Code(error, "AccessDenied", "InvalidObjectState", "InvalidRequest");
+    return isGone || (isDenied && !hasExtension) ? undefined : { file, error: error as Error };
   }
 }
 

@@ -1,17 +1,14 @@
 import { join } from "node:path";
-import { KvorumError } from "../base/errors.ts";
 import { mergeOffline } from "../engine/commands/shard/merge-offline.ts";
-import { Engine } from "../engine/engine.ts";
+import type { Engine } from "../engine/engine.ts";
 import { replaceWithBackup, requireEmptyDirectory } from "../log/check/restore.ts";
 import { type RestoreShardsOptions, verifySet } from "../log/check/restore-shards.ts";
 import type { Backup } from "../log/check/shard-set.ts";
 import { newIdentity, saveIdentity } from "../log/directory/identity.ts";
 import { removeIfExists } from "../log/file-helpers.ts";
-import { readSnapshotFile, type SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
-import type { SnapshotStore } from "../log/snapshots/snapshots.ts";
+import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
-import { loadSnapshot } from "../replica/snapshots/recovery.ts";
-import { type State, stateFile, writeState } from "../replica/snapshots/state-file.ts";
+import { loadState, type State, stateFile, writeState } from "../replica/snapshots/state-file.ts";
 import { stateMetaOf } from "../replica/snapshots/state-meta.ts";
 
 export interface RestoreMergedOptions extends RestoreShardsOptions {
@@ -51,7 +48,9 @@ async function mergeAll(
   onProgress: (part: number) => void,
 ): Promise<State> {
   const loadAt = (at: number): Promise<Engine> =>
-    load(options, set[at]!, (part) => onProgress((at + part) / set.length));
+    loadState(options.source ?? options.disk, set[at]!, options.clock, (part) =>
+      onProgress((at + part) / set.length),
+    );
   const engine = await loadAt(0);
   for (let at = 1; at < set.length; at++) {
     const source = await loadAt(at);
@@ -62,20 +61,6 @@ async function mergeAll(
   // The oldest backup determines how many revisions the cluster may have issued since.
   const createdWallMs = Math.min(...set.map(({ meta }) => meta.createdWallMs));
   return { engine, meta: { ...home, ...stateMetaOf(engine), createdWallMs } };
-}
-
-async function load(
-  { disk, source = disk, clock }: RestoreShardsOptions,
-  { file, meta }: Backup,
-  onProgress: (part: number) => void,
-): Promise<Engine> {
-  const engine = new Engine(meta.hashKey);
-  const read: SnapshotStore["read"] = async (_, onChunk) => {
-    if (JSON.stringify(await readSnapshotFile(source, file, onChunk, onProgress)) !== JSON.stringify(meta))
-      throw new KvorumError("ERR", `${file} was replaced during the restore: run the command again`);
-  };
-  await loadSnapshot(engine, { read }, meta, clock, onProgress);
-  return engine;
 }
 
 /** Adds the libraries that only the source has, or has in a newer version. */

@@ -18,6 +18,11 @@ export class States implements Checker {
     this.#committed = committed;
   }
 
+  /** The indexes whose state hash is known. */
+  get indexes(): LogIndex[] {
+    return [...this.#hashes.keys()];
+  }
+
   /** Checks the state hash of a node that has just applied this index. */
   applied(node: NodeId, index: LogIndex, hash: string): void {
     this.#compare(node, index, hash);

@@ -2,7 +2,9 @@ import { basename } from "node:path";
 import type { Command } from "commander";
 import { refuseOtherFormat } from "../../backups/format.ts";
 import { type BackupLocation, locateBackups } from "../../backups/locate.ts";
-import { chooseBackups, containsBackup } from "../../backups/newest.ts";
+import { chooseBackups, inspectBackups } from "../../backups/newest.ts";
+import { describeDamage, describeRanges, isoTime, rangesOf } from "../../backups/replay/history.ts";
+import { isDataDirectory, verifyHistory, withHistories } from "../../backups/replay/source.ts";
 import { contentsOf, verifyWithProgress } from "../../backups/verify.ts";
 import { KvorumError, UsageError } from "../../base/errors.ts";
 import {
@@ -47,21 +49,54 @@ async function check(path: string, options: CheckCommandOptions): Promise<void> 
     : checkDataDirectory(location, options);
 }
 
-/** Matches the names that only a data directory contains. */
-const memberFile = /^(?:identity\.json|hard-state|wal)$/;
-
 /** Whether a location is a file, is in a bucket, or is a directory with backups and no files of a node. */
-async function isBackupLocation({ path, source, files }: BackupLocation): Promise<boolean> {
+async function isBackupLocation(location: BackupLocation): Promise<boolean> {
+  const { path, source, files, archive = [] } = location;
   if (files === undefined || isS3(path)) return true;
-  const isDataDirectory = files.some((file) => memberFile.test(basename(file)));
-  return !isDataDirectory && containsBackup(source, files);
+  return (
+    !isDataDirectory(location) && (archive.length > 0 || (await inspectBackups(source, files)).length > 0)
+  );
 }
 
 /** Verifies a backup, or the newest set in a directory, as `kvorum restore` does before it writes anything. */
 async function checkBackup(location: BackupLocation, { repair, json }: CheckCommandOptions): Promise<void> {
   if (repair) throw new UsageError("--repair applies only to a data directory: a backup cannot be repaired");
+  const recovery = location.archive?.length ? await checkRecovery(location) : undefined;
+  if (recovery !== undefined)
+    await write(process.stdout, `${json ? JSON.stringify(recovery.json) : recovery.lines.join("\n")}\n`);
   for (const file of await chooseBackups(location, printNotes))
     await checkFile(location, file, json === true);
+  if (recovery !== undefined) refuseDamage(recovery);
+}
+
+interface RecoveryReport {
+  readonly lines: readonly string[];
+  readonly json: object;
+  readonly damage: readonly string[];
+}
+
+function refuseDamage({ damage }: RecoveryReport): void {
+  if (damage.length > 0)
+    throw new KvorumError("ERR", `files for point-in-time recovery are damaged: ${damage.join("; ")}`);
+}
+
+/** Verifies all files that point-in-time recovery can use, and reports the ranges that they cover. */
+function checkRecovery(location: BackupLocation): Promise<RecoveryReport> {
+  return withHistories(systemDisk, location, async (histories) => {
+    for (const history of histories) await verifyHistory(history);
+    const damage = describeDamage(histories);
+    const recoverable = histories.flatMap((history) =>
+      rangesOf(history).map(({ fromMs, untilMs, ...indexes }) => {
+        const { clusterId, shard } = history;
+        return { clusterId, shard, from: isoTime(fromMs), until: isoTime(untilMs), ...indexes };
+      }),
+    );
+    return {
+      lines: describeRanges(histories),
+      json: { recoverable, ...(damage.length > 0 && { state: "corrupt", damage }) },
+      damage,
+    };
+  });
 }
 
 async function checkFile({ source }: BackupLocation, file: string, json: boolean): Promise<void> {
@@ -83,22 +118,33 @@ async function checkFile({ source }: BackupLocation, file: string, json: boolean
 }
 
 /** Checks a data directory, and those of the other shards in it. */
-async function checkDataDirectory(
-  { path, files = [] }: BackupLocation,
-  options: CheckCommandOptions,
-): Promise<void> {
+async function checkDataDirectory(location: BackupLocation, options: CheckCommandOptions): Promise<void> {
+  const { path, files = [] } = location;
   const reports: (readonly [directory: string, report: DirectoryReport])[] = [];
   for (const directory of [path, ...(await shardDirectories(files))])
     reports.push([directory, await checkMember(directory, options.repair === true)]);
   const bad = reports.find(([, report]) => isBad(report))?.[1];
+  const recovery = await checkRecovery(location).catch(notRecoverable);
   const [home, ...shards] = reports.map((one) => asJson(...one));
-  const summary = { ...home, ...(bad && { state: bad.state }), ...(shards.length > 0 && { shards }) };
+  const summary = {
+    ...home,
+    ...recovery.json,
+    ...(bad && { state: bad.state }),
+    ...(shards.length > 0 && { shards }),
+  };
   const text =
     options.json === true
       ? `${JSON.stringify(summary, undefined, 2)}\n`
-      : reports.map((one) => tableOf(...one)).join("\n");
+      : reports.map((one) => tableOf(...one, one === reports.at(-1) ? recovery.lines : [])).join("\n");
   await write(process.stdout, text);
   if (bad !== undefined) throw new ReportedError(bad.state);
+  refuseDamage(recovery);
+}
+
+/** Reports a directory that cannot be a source at all, such as one whose identity is damaged. */
+function notRecoverable(error: unknown): RecoveryReport {
+  if (!(error instanceof KvorumError)) throw error;
+  return { lines: [`nothing is recoverable: ${error.message}`], json: { recoverable: [] }, damage: [] };
 }
 
 /** Returns the directories of shards among `files`. A member that was erased leaves only empty folders. */
@@ -146,12 +192,12 @@ function asJson(directory: string, { files, state }: DirectoryReport): object {
   return { directory, state, files };
 }
 
-/** Formats the report: one line per file, then a summary of the directory. */
-function tableOf(directory: string, report: DirectoryReport): string {
+/** Formats the report: one line per file, the recoverable ranges, then a summary of the directory. */
+function tableOf(directory: string, report: DirectoryReport, ranges: readonly string[]): string {
   const { files } = report;
   const width = Math.max(...files.map(({ file }) => file.length));
   const lines = files.map((file) => lineOf(file, width));
-  return [...lines, `${directory}: ${summaryOf(report)}`, ""].join("\n");
+  return [...lines, ...ranges, `${directory}: ${summaryOf(report)}`, ""].join("\n");
 }
 
 function lineOf({ file, state, text, offset, index }: FileReport, width: number): string {

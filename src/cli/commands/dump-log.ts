@@ -1,100 +1,154 @@
 import type { Command } from "commander";
-import { KvorumError, UsageError } from "../../base/errors.ts";
-import { entryKinds } from "../../log/entry.ts";
+import { type BackupLocation, locateBackups } from "../../backups/locate.ts";
+import { readArchiveHistories } from "../../backups/replay/archive-history.ts";
+import { CommandFilter } from "../../backups/replay/command-filter.ts";
+import { readBases } from "../../backups/replay/directory-history.ts";
+import { describeDamage, describeRanges, isSharded } from "../../backups/replay/history.ts";
+import { readAllEntries } from "../../backups/replay/read-entries.ts";
+import {
+  isDataDirectory,
+  type MemberDirectory,
+  ofCluster,
+  requireOneCluster,
+  withMembers,
+} from "../../backups/replay/source.ts";
+import { KvorumError } from "../../base/errors.ts";
+import { type StoredLog, scanStoredLog } from "../../log/check/stored-log.ts";
 import { startupError } from "../../log/fault.ts";
 import { describeTail } from "../../log/wal/recover.ts";
-import { type ScannedLog, scanLog, walDirectory } from "../../log/wal/scan.ts";
-import { systemDisk } from "../../platform/disk/disk-system.ts";
-import type { Entry } from "../../raft/types.ts";
-import { withDirectory } from "../data-directory.ts";
-import { jsonLines, type LogLines, textLines } from "../print/log-lines.ts";
-import { write } from "../print/output.ts";
+import { walDirectory } from "../../log/wal/scan.ts";
+import { systemDisk as disk } from "../../platform/disk/disk-system.ts";
+import { isS3 } from "../../platform/s3/location.ts";
+import { assertDirectoryExists } from "../data-directory.ts";
+import { parsePosition, parseTime, repeated } from "../log-options.ts";
+import { jsonLines, textLines } from "../print/log-lines.ts";
+import { LogPrinter, type LogSelection } from "../print/log-printer.ts";
+import { printNotes } from "../print/output.ts";
 
 export function addDumpLogCommand(program: Command): void {
   program
     .command("dump-log <directory>")
-    .description("Print the log of a data directory: one line per entry or command")
-    .option("--from <INDEX>", "the first entry to print", "1")
+    .description("Print or search the log of a data directory or a log archive")
+    .option("--command <NAME>", "only this command; can be repeated", repeated)
+    .option("--key <PATTERN>", "only commands on this key, or on keys that match; can be repeated", repeated)
+    .option("--since <TIME>", "the earliest time to print, in ISO 8601 with a time zone")
+    .option("--until <TIME>", "the latest time to print")
+    .option("--from <INDEX>", "the first entry to print; SHARD:INDEX also selects a shard", "1")
     .option("--to <INDEX>", "the last entry to print")
+    .option("--cluster-id <ID>", "the cluster to print, if an archive has several")
     .option("--json", "print one JSON object per line, with the commands in full")
     .addHelpText("after", help)
     .action(dumpLog);
 }
 
 const help = `
-Columns: index, term, kind, cluster time, [database], command. Long arguments are shortened, except with --json.
+Columns: index (or shard:index), term, kind, time, [database], command. Long arguments are shortened, except with --json.
 
-Example:
-  kvorum dump-log ./kvorum-data/n1 --from 1000 | head`;
+Examples:
+  kvorum dump-log ./kvorum-data/n1 --from 1000 | head
+  kvorum dump-log ./kvorum-data/n1 --command flushall --command flushdb
+  kvorum dump-log s3://backups/kvorum --key 'user:*' --since 2030-01-02T03:00:00Z`;
 
 interface DumpOptions {
+  readonly command?: readonly string[];
+  readonly key?: readonly string[];
+  readonly since?: string;
+  readonly until?: string;
   readonly from: string;
   readonly to?: string;
+  readonly clusterId?: string;
   readonly json?: true;
 }
 
-/** Output is flushed in chunks of about this many characters. */
-const chunkLength = 65_536;
+async function dumpLog(path: string, options: DumpOptions): Promise<void> {
+  const selection = selectionOf(options);
+  if (!isS3(path)) await assertDirectoryExists(path);
+  const location = await locateBackups(path);
+  if (isS3(path) || (location.archive?.length && !isDataDirectory(location)))
+    await dumpArchive(location, selection, options.clusterId);
+  else await withMembers(disk, location, (members) => dumpMembers(path, members, selection));
+}
 
-async function dumpLog(directory: string, options: DumpOptions): Promise<void> {
-  const from = indexOf("--from", options.from);
-  const to = options.to === undefined ? Number.POSITIVE_INFINITY : indexOf("--to", options.to);
-  const lines = options.json === true ? jsonLines : textLines;
-  const log = await withDirectory(directory, false, () => dump(directory, from, to, lines));
-  if (log.fault !== undefined) throw startupError(log.fault, directory);
-  if (log.segments.length === 0)
+function selectionOf({ command, key, since, until, from, to, json }: DumpOptions): LogSelection {
+  const first = parsePosition("--from", from);
+  const last = to === undefined ? undefined : parsePosition("--to", to);
+  return {
+    shard: first.shard ?? last?.shard,
+    from: first.index,
+    to: last?.index ?? Number.POSITIVE_INFINITY,
+    sinceMs: since === undefined ? Number.NEGATIVE_INFINITY : parseTime("--since", since),
+    untilMs: until === undefined ? Number.POSITIVE_INFINITY : parseTime("--until", until),
+    filter:
+      (command ?? key) && new CommandFilter(command?.flatMap((names) => names.split(",")) ?? [], key ?? []),
+    lines: json ? jsonLines : textLines,
+  };
+}
+
+function ofShard<T extends { readonly shard: number }>(logs: readonly T[], { shard }: LogSelection): T[] {
+  const found = logs.filter((log) => shard === undefined || log.shard === shard);
+  if (found.length === 0) throw new KvorumError("ERR", `there is no log of shard ${shard}`);
+  return found;
+}
+
+/** Prints all readable records, including replaced entries, and then reports any damage. */
+async function dumpMembers(
+  path: string,
+  members: readonly MemberDirectory[],
+  selection: LogSelection,
+): Promise<void> {
+  const logs: StoredLog[] = [];
+  for (const { shard, directory } of ofShard(members, selection)) {
+    const bases = await readBases(disk, directory, new Map());
+    const printer = new LogPrinter(selection, bases, members.length > 1 ? shard : undefined);
+    const log = await scanStoredLog({ disk, directory }, (record, bytes, at) => {
+      const { index, term, kind } = record;
+      return printer.print({ index, term, kind, payload: record.payload(bytes, at) });
+    });
+    await printer.flush();
+    if (log.torn !== undefined) await printNotes([`${describeTail(log.torn)}; the next start truncates it`]);
+    logs.push(log);
+  }
+  const [fault] = logs.flatMap(({ faults }) => faults);
+  if (fault !== undefined) throw startupError(fault, path);
+  if (logs.every(({ headers }) => headers.size === 0))
+    throw new KvorumError("ERR", `${path} holds no log: there is no segment in ${walDirectory(path)}`);
+}
+
+async function dumpArchive(
+  location: BackupLocation,
+  selection: LogSelection,
+  clusterId: string | undefined,
+): Promise<void> {
+  const all = ofCluster(await readArchiveHistories(location), clusterId);
+  const histories = all.filter(({ extents }) => extents.length > 0);
+  if (histories.length === 0)
     throw new KvorumError(
       "ERR",
-      `${directory} holds no log: there is no segment in ${walDirectory(directory)}`,
+      `${location.path} has no archived log: members write it with --backup-log-interval`,
     );
-  if (log.torn !== undefined)
-    await write(process.stderr, `kvorum: ${describeTail(log.torn)}; the next start truncates it\n`);
-}
-
-/**
- * Prints the log record by record, respecting backpressure from standard output. Stops at the first damaged
- * record.
- */
-async function dump(directory: string, from: number, to: number, lines: LogLines): Promise<ScannedLog> {
-  const out = new BufferedOutput();
-  let last = 0;
-  const log = await scanLog({
-    disk: systemDisk,
-    directory,
-    onRecord(record, bytes, at) {
-      const { index, term, kind } = record;
-      const isTruncated = index <= last && kind !== entryKinds.base;
-      last = index;
-      if (index < from || index > to) return undefined;
-      return print({ index, term, kind, payload: record.payload(bytes, at) }, isTruncated);
-    },
-  });
-  await out.flush();
-  return log;
-
-  async function print(entry: Entry, isTruncated: boolean): Promise<void> {
-    if (isTruncated) await out.add(lines.truncated(entry.index));
-    for (const line of lines.entry(entry)) await out.add(line);
+  requireOneCluster(histories);
+  const gaps: string[] = [];
+  for (const history of ofShard(histories, selection)) {
+    const { bases, shard } = history;
+    const printer = new LogPrinter(selection, bases, isSharded(histories) ? shard : undefined);
+    // Reading starts at a backup, which has the offset of wall time.
+    const start = bases.findLast(
+      ({ meta, wallMs }) => meta.index < selection.from || wallMs < selection.sinceMs,
+    );
+    let index = Math.max(start?.meta.index ?? 0, history.extents[0]!.previousIndex);
+    for await (const batch of readAllEntries(history, index)) {
+      if (batch[0]!.index > index + 1)
+        gaps.push(`entries ${index + 1} to ${batch[0]!.index - 1} are missing`);
+      for (const entry of batch) await printer.print(entry);
+      index = batch.at(-1)!.index;
+      if (index >= selection.to) break;
+    }
+    await printer.flush();
   }
-}
-
-/** Buffers lines and writes them to standard output in large chunks. */
-class BufferedOutput {
-  #piece = "";
-
-  async add(line: string): Promise<void> {
-    this.#piece += `${line}\n`;
-    if (this.#piece.length >= chunkLength) await this.flush();
-  }
-
-  async flush(): Promise<void> {
-    const piece = this.#piece;
-    this.#piece = "";
-    if (piece !== "") await write(process.stdout, piece);
-  }
-}
-
-function indexOf(option: string, text: string): number {
-  if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw new UsageError(`${option}: expected the index of an entry, got ${JSON.stringify(text)}`);
+  const problems = [...describeDamage(histories), ...gaps];
+  if (problems.length > 0)
+    throw new KvorumError(
+      "ERR",
+      `the archive is incomplete: ${[...problems, ...describeRanges(histories)].join("; ")}`,
+    );
 }

@@ -1,26 +1,34 @@
 import { type Command, Option } from "commander";
 import { refuseOtherFormat } from "../../backups/format.ts";
 import { locateBackups } from "../../backups/locate.ts";
-import { chooseBackups } from "../../backups/newest.ts";
+import { chooseBackups, inspectBackups } from "../../backups/newest.ts";
+import { isDataDirectory } from "../../backups/replay/source.ts";
+import { withStagedBackups } from "../../backups/replay/staging.ts";
 import { restoreMerged } from "../../backups/restore-merged.ts";
 import { keysText } from "../../backups/verify.ts";
 import { UsageError } from "../../base/errors.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
 import { restoreBackup } from "../../log/check/restore.ts";
-import { type RestoredShard, restoreShards } from "../../log/check/restore-shards.ts";
+import {
+  type RestoredShard,
+  type RestoreShardsOptions,
+  restoreShards,
+} from "../../log/check/restore-shards.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { expandPath } from "../../platform/disk/files.ts";
 import { systemRandom } from "../../platform/random.ts";
+import { repeated } from "../log-options.ts";
 import { ownCommand } from "../print/banner.ts";
 import { printNotes, write } from "../print/output.ts";
 import { progressBar } from "../print/progress.ts";
 import { shellQuote } from "../print/shell-quote.ts";
+import { type PointOptions, recoveryPointOf, replaySource } from "./restore-point.ts";
 
 export function addRestoreCommand(program: Command): void {
   program
-    .command("restore <backup>")
-    .description("Restore a backup, or the newest one in a directory, as the first node of a new cluster")
+    .command("restore <source>")
+    .description("Restore a backup, or the state at an earlier time, as the first node of a new cluster")
     .addOption(
       new Option("--data <DIR>", "the data directory, which must be empty or not exist")
         .env("KVORUM_DATA")
@@ -28,6 +36,13 @@ export function addRestoreCommand(program: Command): void {
         .makeOptionMandatory(),
     )
     .addOption(new Option("--id <ID>", "name of the node").env("KVORUM_ID").default("n1", "n1"))
+    .option("--until <TIME>", "replay the log up to this time, in ISO 8601 with a time zone")
+    .option(
+      "--before <INDEX>",
+      "replay the log, and stop before this entry; with shards, SHARD:INDEX,…",
+      repeated,
+    )
+    .option("--cluster-id <ID>", "the cluster to replay, if the source has several")
     .option("--shards <COUNT>", "1 merges all shards of the backup into an unsplit cluster")
     .option("--json", "print what was restored as JSON")
     .addHelpText("after", examples)
@@ -35,48 +50,74 @@ export function addRestoreCommand(program: Command): void {
 }
 
 const examples = `
+The source is a backup, or a directory or S3 folder, whose newest backup is used. With --until or --before, it is the
+data directory of a stopped member, or a backup directory with an archived log.
 For a sharded cluster, specify the name that was given to kvorum backup, or a directory with the backups of all shards.
 
 Examples:
   kvorum restore monday.kvorum --data ./kvorum-data/n1
   kvorum restore /backups --data ./kvorum-data/n1
   kvorum restore /backups --data ./kvorum-data/n1 --shards 1
-  kvorum restore s3://backups/kvorum --data ./kvorum-data/n1`;
+  kvorum restore s3://backups/kvorum --data ./kvorum-data/n1
+  kvorum restore ./kvorum-data/n1 --data ./recovered --until 2030-01-02T03:04:05Z
+  kvorum restore /backups --data ./recovered --before 4711`;
 
-interface RestoreCommandOptions {
-  readonly data: string;
+interface RestoreCommandOptions extends PointOptions {
   readonly id: string;
   readonly shards?: string;
   readonly json?: true;
 }
 
-async function restore(
-  path: string,
-  { data, id, shards: count, json }: RestoreCommandOptions,
-): Promise<void> {
+async function restore(path: string, command: RestoreCommandOptions): Promise<void> {
+  const { data, id } = command;
   if (!nodeIdPattern.test(id))
     throw new UsageError(`--id: expected ${nodeIdExpected}, got ${JSON.stringify(id)}`);
+  const point = recoveryPointOf(command);
   const location = await locateBackups(path);
-  const files = await chooseBackups(location, printNotes);
-  const file = files[0]!;
-  await refuseOtherFormat(location.source, file);
-  if (count !== undefined && count !== "1" && count !== String(files.length))
-    throw new UsageError(
-      `--shards: expected 1, or the backup's number of shards (${files.length}); for another number, use kvorum shard split or merge afterwards`,
+  const { source, files: listed } = location;
+  const options = { disk: systemDisk, clock: systemClock, random: systemRandom, directory: data, nodeId: id };
+  if (listed === undefined) await refuseOtherFormat(source, path);
+  if (point !== undefined) {
+    const { states, revisionMin } = await replaySource(location, point, command);
+    checkShardCount(command, states.length);
+    return withStagedBackups(options, states, (files) =>
+      restoreFiles({ ...options, files, revisionMin }, command, path),
     );
+  }
+  if (isDataDirectory(location) && (await inspectBackups(source, listed!)).length === 0)
+    throw new UsageError(`${path} is a data directory: specify --until TIME or --before INDEX`);
+  const files = await chooseBackups(location, printNotes);
+  checkShardCount(command, files.length);
+  if (location.archive?.length)
+    await printNotes(["the archived log may have later writes: to replay it, specify --until or --before"]);
+  return restoreFiles({ ...options, source, files }, command);
+}
+
+function checkShardCount({ shards }: RestoreCommandOptions, count: number): void {
+  if (shards !== undefined && shards !== "1" && shards !== String(count))
+    throw new UsageError(
+      `--shards: expected 1, or the backup's number of shards (${count}); for another number, use kvorum shard split or merge afterwards`,
+    );
+}
+
+/** Restores one backup of each shard and prints the result. For temporary files, `origin` is reported instead. */
+async function restoreFiles(
+  backups: RestoreShardsOptions,
+  { data, id, shards: count, json }: RestoreCommandOptions,
+  origin?: string,
+): Promise<void> {
+  const { files } = backups;
+  const file = files[0]!;
+  const jsonOf = ({ meta, ...member }: RestoredShard): object => ({
+    ...member,
+    file: origin ?? member.file,
+    ...meta,
+  });
   const bar = await progressBar("restoring");
-  const options = {
-    disk: systemDisk,
-    clock: systemClock,
-    random: systemRandom,
-    source: location.source,
-    directory: data,
-    nodeId: id,
-    onProgress: (part: number) => bar.update(part, 1),
-  };
+  const options = { ...backups, onProgress: (part: number) => bar.update(part, 1) };
   const start = `start it: ${ownCommand()} start --data ${shellQuote(data)}${id === "n1" ? "" : ` --id ${id}`}`;
   if (files.length > 1 && count !== "1") {
-    const shards = await restoreShards({ ...options, files }).finally(bar.stop);
+    const shards = await restoreShards(options).finally(bar.stop);
     const keys = keysText(shards.map(({ meta }) => meta));
     const text = `restored ${keys} of ${shards.length} shards into ${data}, as a new cluster\n${start} --shards ${shards.length}`;
     await write(process.stdout, `${json ? JSON.stringify({ shards: shards.map(jsonOf) }) : text}\n`);
@@ -85,7 +126,7 @@ async function restore(
   const conflicts: string[] = [];
   const restored =
     files.length > 1
-      ? restoreMerged({ ...options, files, onConflict: (text) => conflicts.push(text) })
+      ? restoreMerged({ ...options, onConflict: (text) => conflicts.push(text) })
       : restoreBackup({ ...options, file });
   const meta = await restored.finally(bar.stop);
   await printNotes(conflicts);
@@ -94,8 +135,4 @@ async function restore(
     process.stdout,
     `${json ? JSON.stringify(jsonOf({ file, directory: data, nodeId: id, meta })) : text}\n`,
   );
-}
-
-function jsonOf({ meta, ...member }: RestoredShard): object {
-  return { ...member, ...meta };
 }

@@ -1,13 +1,21 @@
-import { type LoggedCommand, loggedCommands } from "../../engine/executor/logged-commands.ts";
+import { isoTime } from "../../backups/replay/history.ts";
+import type { LoggedCommand } from "../../engine/executor/logged-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Entry } from "../../raft/types.ts";
 import { quoted } from "../../remote/escape.ts";
 import { json } from "./print-json.ts";
 
+interface ShownEntry {
+  readonly entry: Entry;
+  readonly wallMs: number;
+  /** Undefined if there is only one shard. */
+  readonly shard: number | undefined;
+}
+
 /** Formats log entries for `kvorum dump-log`. */
 export interface LogLines {
-  /** Returns one line per command in the entry, or a single line if it has no commands. */
-  entry(entry: Entry): Iterable<string>;
+  /** Returns the line for one command of an entry, or for an entry without commands. */
+  entry(shown: ShownEntry, command?: LoggedCommand): string;
   /** Returns the marker line printed before an entry that overwrites the log from `index` onward. */
   truncated(index: number): string;
 }
@@ -27,31 +35,22 @@ export const jsonLines: LogLines = {
   truncated: (index) => `{"truncated":${index}}`,
 };
 
-function* entryText(entry: Entry): Iterable<string> {
+function entryText({ entry, wallMs, shard }: ShownEntry, command?: LoggedCommand): string {
   const { index, term, payload } = entry;
-  const kind = kindOf(entry);
-  const head = `${index} ${term} ${kind}`;
-  if (!hasTime(entry)) {
-    yield payload.length === 0 ? head : `${head} (${payload.length} bytes)`;
-    return;
-  }
-  const dated = `${head} ${timeOf(payload)}`;
-  if (entry.kind === entryKinds.time) yield dated;
-  else for (const command of loggedCommands(payload)) yield `${dated} ${commandText(command)}`;
+  const head = `${shard === undefined ? "" : `${shard}:`}${index} ${term} ${kindOf(entry)}`;
+  if (!hasTime(entry)) return payload.length === 0 ? head : `${head} (${payload.length} bytes)`;
+  const dated = `${head} ${isoTime(wallMs)}`;
+  return command === undefined ? dated : `${dated} ${commandText(command)}`;
 }
 
-function* entryJson(entry: Entry): Iterable<string> {
+function entryJson({ entry, wallMs, shard }: ShownEntry, command?: LoggedCommand): string {
   const { index, term, payload } = entry;
-  const fields = `"index":${index},"term":${term},"kind":"${kindOf(entry)}"`;
-  if (!hasTime(entry)) {
-    yield payload.length === 0
-      ? `{${fields}}`
-      : `{${fields},"payload":{"base64":"${payload.toString("base64")}"}}`;
-    return;
-  }
-  const dated = `${fields},"time":"${timeOf(payload)}"`;
-  if (entry.kind === entryKinds.time) yield `{${dated}}`;
-  else for (const command of loggedCommands(payload)) yield `{${dated},${commandFields(command)}}`;
+  const fields = [`"index":${index},"term":${term},"kind":"${kindOf(entry)}"`];
+  if (shard !== undefined) fields.unshift(`"shard":${shard}`);
+  if (hasTime(entry)) fields.push(`"time":"${isoTime(wallMs)}"`);
+  else if (payload.length > 0) fields.push(`"payload":{"base64":"${payload.toString("base64")}"}`);
+  if (command !== undefined) fields.push(commandFields(command));
+  return `{${fields.join(",")}}`;
 }
 
 /** The name of the entry's kind in `entryKinds`. */
@@ -61,10 +60,6 @@ function kindOf({ kind }: Entry): string {
 
 function hasTime({ kind }: Entry): boolean {
   return kind === entryKinds.commands || kind === entryKinds.time;
-}
-
-function timeOf(payload: Buffer): string {
-  return new Date(payload.readDoubleLE(0)).toISOString();
 }
 
 function commandText({ db, words, watched }: LoggedCommand): string {

@@ -29,6 +29,8 @@ export interface RestoreOptions {
   /** The data directory to create. It must not exist or be empty. */
   readonly directory: string;
   readonly nodeId: string;
+  /** The lowest revision with which the new cluster may start. */
+  readonly revisionMin?: number;
   /** Called with the progress of the restore, 0 to 1. */
   readonly onProgress?: (part: number) => void;
 }
@@ -85,7 +87,7 @@ export async function replaceWithBackup(
   const identity = { ...newIdentity(nodeId, random, backup.hashKey), ...shared };
   await saveIdentity(disk, directory, { ...identity, ...mark });
   await clearClusterFiles(disk, directory);
-  const revision = backup.revision + revisionBump(backup, clock.wallMs());
+  const revision = Math.max(restoredRevision(backup, clock.wallMs()), options.revisionMin ?? 0);
   // The new cluster starts with only this node, so drop the old cluster's membership.
   const { configuration: _, configurationIndex: __, ...state } = backup;
   const meta: SnapshotMeta = {
@@ -102,14 +104,17 @@ export async function replaceWithBackup(
 }
 
 /**
- * Returns the amount by which a restore increases the revision. Clients use revisions as fencing tokens and
- * to resume watches, so new revisions must exceed all that were issued after the backup. The amount grows
+ * Returns the revision with which a restored backup starts. Clients use revisions as fencing tokens and
+ * to resume watches, so new revisions must exceed all that were issued after the backup. The increase grows
  * with the backup's age in ms, so a second restore of the same backup also exceeds the revisions of the
  * first. It is capped at half of the remaining revision range.
  */
-function revisionBump({ revision, createdWallMs }: SnapshotMeta, nowMs: number): number {
+export function restoredRevision(
+  { revision, createdWallMs }: Pick<SnapshotMeta, "revision" | "createdWallMs">,
+  nowMs: number,
+): number {
   const issued = Math.max(0, Math.floor(nowMs - createdWallMs)) * limits.restoreRevisionsPerMs;
-  return Math.min(limits.restoreRevisionsMin + issued, Math.floor((u48Max - revision) / 2));
+  return revision + Math.min(limits.restoreRevisionsMin + issued, Math.floor((u48Max - revision) / 2));
 }
 
 /**

@@ -83,13 +83,13 @@ async function isAlone(socketDirectory: string, name: string): Promise<boolean> 
   }
 }
 
-/** Returns the names of the other live sockets, and removes dead ones. */
+/** Returns the names of the other live sockets. A process that has its own also removes dead ones. */
 async function liveSockets(socketDirectory: string, own: string): Promise<string[]> {
   const found: string[] = [];
   for (const name of await readdir(socketDirectory)) {
     if (name === own || !/^LOCK\.[0-9a-f]{16}$/.test(name)) continue;
     if (await isListening(`${socketDirectory}/${name}`)) found.push(name);
-    else await unlink(`${socketDirectory}/${name}`).catch(() => {});
+    else if (own !== "") await unlink(`${socketDirectory}/${name}`).catch(() => {});
   }
   return found;
 }

@@ -2,7 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { readBatchTime } from "../../engine/executor/batch.ts";
+import { batchHeaderBytes, readBatchTime } from "../../engine/executor/batch.ts";
 import { finishLoading, loadSteps } from "../../engine/snapshot/chunk.ts";
 import { entryKinds } from "../../log/entry.ts";
 import { isNewer, newerKvorumWrote } from "../../log/fault.ts";
@@ -132,29 +132,35 @@ export async function replay(
   onProgress: (fraction: number) => void,
   isLast: () => boolean = () => false,
 ): Promise<number> {
-  async function nextTurn(): Promise<void> {
-    await yieldToEventLoop(clock);
-    applier.beginTurn();
-  }
   let next = base.index + 1;
   applier.beginTurn();
   while (next <= to) {
     for (const entry of await log.read(next, limits.replayBytes)) {
       if (entry.index > to) break;
-      refuseUnknown(entry);
-      try {
-        let isDone = activity.during(() => applier.beginEntry(entry));
-        for (; !isDone; isDone = activity.during(() => applier.resume())) await nextTurn();
-      } catch (error) {
-        throw error instanceof ApplyError ? error.inEntry(entry) : error;
-      }
+      for (const _ of replaySteps(entry, applier)) await nextTurn(applier, clock);
       if (isLast()) return entry.index;
       next = entry.index + 1;
-      if (applier.isTurnOver) await nextTurn();
+      if (applier.isTurnOver) await nextTurn(applier, clock);
     }
     onProgress((next - base.index - 1) / Math.max(1, to - base.index));
   }
   return to;
+}
+
+/** Applies an entry, and yields whenever a time slice ends. Throws KvorumError if it cannot be applied. */
+export function* replaySteps(entry: Entry, applier: Applier): Generator<void> {
+  refuseUnknown(entry);
+  try {
+    let isDone = activity.during(() => applier.beginEntry(entry));
+    for (; !isDone; isDone = activity.during(() => applier.resume())) yield;
+  } catch (error) {
+    throw error instanceof ApplyError ? error.inEntry(entry) : error;
+  }
+}
+
+async function nextTurn(applier: Applier, clock: Clock): Promise<void> {
+  await yieldToEventLoop(clock);
+  applier.beginTurn();
 }
 
 /**
@@ -173,9 +179,15 @@ const unknownKinds: readonly EntryKind[] = [entryKinds.system];
 export async function lastTimeAfter(log: Wal, index: number): Promise<number> {
   for (let at = log.lastIndex; at > index; at--) {
     const [entry] = await log.read(at, 0);
-    if (entry !== undefined && timedKinds.includes(entry.kind)) return readBatchTime(entry.payload);
+    const timeMs = entry && clusterTimeOf(entry);
+    if (timeMs !== undefined) return timeMs;
   }
   return 0;
+}
+
+/** Returns the cluster time of an entry, or undefined if entries of its kind have none. */
+export function clusterTimeOf({ kind, payload }: Entry): number | undefined {
+  return timedKinds.includes(kind) && payload.length >= batchHeaderBytes ? readBatchTime(payload) : undefined;
 }
 
 const timedKinds: readonly EntryKind[] = [

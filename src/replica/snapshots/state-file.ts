@@ -1,11 +1,20 @@
 import { join } from "node:path";
+import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import type { Engine } from "../../engine/engine.ts";
+import { Engine } from "../../engine/engine.ts";
 import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import type { RestoreOptions } from "../../log/check/restore.ts";
+import type { Backup } from "../../log/check/shard-set.ts";
 import { removeIfExists, withFile } from "../../log/file-helpers.ts";
-import { SnapshotFileWriter, type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
-import { yieldToEventLoop } from "../../platform/clock.ts";
+import {
+  readSnapshotFile,
+  SnapshotFileWriter,
+  type SnapshotMeta,
+} from "../../log/snapshots/snapshot-file.ts";
+import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
+import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
+import type { FileSource } from "../../platform/disk/disk.ts";
+import { loadSnapshot } from "./recovery.ts";
 
 /** The backup that is written into a data directory, and from which that directory is then restored. */
 export const stateFile = "recovery.kvorum";
@@ -15,12 +24,13 @@ export interface State {
   readonly meta: SnapshotMeta;
 }
 
-/** Writes recovery.kvorum atomically, through a temporary file. */
+/** Writes a state as a backup, atomically, through a temporary file. */
 export async function writeState(
   { disk, directory, clock }: Pick<RestoreOptions, "disk" | "directory" | "clock">,
   { engine, meta }: State,
+  name: string = stateFile,
 ): Promise<void> {
-  const path = join(directory, stateFile);
+  const path = join(directory, name);
   const partial = `${path}.partial`;
   await removeIfExists(disk, partial);
   await withFile(disk, partial, { mode: "create" }, async (file) => {
@@ -41,4 +51,20 @@ export async function writeState(
   });
   await disk.rename(partial, path);
   await disk.syncDirectory(directory);
+}
+
+/** Loads a snapshot or backup into a new engine. */
+export async function loadState(
+  source: FileSource,
+  { file, meta }: Backup,
+  clock: Clock,
+  onProgress: (part: number) => void = () => {},
+): Promise<Engine> {
+  const engine = new Engine(meta.hashKey);
+  const read: SnapshotStore["read"] = async (_, onChunk) => {
+    if (JSON.stringify(await readSnapshotFile(source, file, onChunk, onProgress)) !== JSON.stringify(meta))
+      throw new KvorumError("ERR", `${file} was replaced during the restore: run the command again`);
+  };
+  await loadSnapshot(engine, { read }, meta, clock, onProgress);
+  return engine;
 }

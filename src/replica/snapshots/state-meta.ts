@@ -1,5 +1,7 @@
 import type { Engine } from "../../engine/engine.ts";
+import type { ClusterIdentity } from "../../log/directory/identity.ts";
 import { type SnapshotMeta, snapshotFormatOf } from "../../log/snapshots/snapshot-file.ts";
+import type { Clock } from "../../platform/clock.ts";
 
 type StateMeta = Pick<
   SnapshotMeta,
@@ -29,4 +31,33 @@ export function stateMetaOf(engine: Engine): StateMeta {
 /** Prepares an empty engine for the records of a snapshot with this header. */
 export function beginState(engine: Engine, meta: SnapshotMeta): void {
   engine.beginLoading(meta.revision, meta.timeMs, meta.keys, meta.engineVersion, meta.wallAheadMs);
+}
+
+/**
+ * Returns the snapshot header of a state that was replayed offline. Its creation time is that of the last entry
+ * rather than now, because the cluster may have accepted writes since then.
+ */
+export function replayedMetaOf(
+  clock: Clock,
+  { clusterId, hashKey }: ClusterIdentity,
+  engine: Engine,
+  position: Pick<SnapshotMeta, "index" | "term" | "configuration">,
+): SnapshotMeta {
+  const state = stateMetaOf(engine);
+  const writtenMs = writtenMsOf(state);
+  return {
+    ...state,
+    clusterId,
+    hashKey,
+    ...position,
+    createdWallMs: writtenMs > 0 ? Math.min(writtenMs, clock.wallMs()) : clock.wallMs(),
+  };
+}
+
+/** Returns the wall time of the last entry, or 0 if there is none. */
+export function writtenMsOf({
+  timeMs,
+  wallAheadMs = 0,
+}: Pick<SnapshotMeta, "timeMs" | "wallAheadMs">): number {
+  return timeMs > 0 ? timeMs + wallAheadMs : 0;
 }

@@ -7,7 +7,7 @@ import { replaceWithBackup } from "../../log/check/restore.ts";
 import { isPartial, ownershipOf } from "../../log/check/shard-set.ts";
 import { corruptionFile } from "../../log/directory/corruption-mark.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
-import { type Identity, readIdentity } from "../../log/directory/identity.ts";
+import { readIdentity } from "../../log/directory/identity.ts";
 import { removeIfExists } from "../../log/file-helpers.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../../log/snapshots/verify-snapshot.ts";
@@ -15,13 +15,13 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
-import type { Configuration, Member } from "../../raft/configuration.ts";
+import type { Member } from "../../raft/configuration.ts";
 import { Applier } from "../apply/applier.ts";
 import { configurationsOf, firstOf, isAloneIn } from "../members/members.ts";
 import { isMissingEntries } from "./lost-log-end.ts";
 import { loadNewest, replay } from "./recovery.ts";
 import { type State, stateFile, writeState } from "./state-file.ts";
-import { stateMetaOf } from "./state-meta.ts";
+import { replayedMetaOf, writtenMsOf } from "./state-meta.ts";
 
 export interface SurvivorParts {
   readonly disk: Disk;
@@ -205,37 +205,11 @@ async function readAll(
       configurationsOf(log).at(-1)?.configuration ?? base.configuration ?? firstOf(identity);
     const { lastIndex: index } = log;
     const term = log.termOf(index) ?? base.term;
-    const meta = metaOf(clock, identity, engine, { index, term, configuration });
+    const meta = replayedMetaOf(clock, identity, engine, { index, term, configuration });
     return { meta, hasLostEntries: isMissingEntries(await directory.hardState(), log, base) };
   } finally {
     await log.close();
   }
-}
-
-/**
- * Returns the snapshot header. Its creation time is that of the last entry rather than now, because the lost
- * members may have accepted writes since then.
- */
-function metaOf(
-  clock: Clock,
-  { clusterId, hashKey }: Identity,
-  engine: Engine,
-  position: Pick<SnapshotMeta, "index" | "term"> & { readonly configuration: Configuration },
-): SnapshotMeta {
-  const state = stateMetaOf(engine);
-  const writtenMs = writtenMsOf(state);
-  return {
-    ...state,
-    clusterId,
-    hashKey,
-    ...position,
-    createdWallMs: writtenMs > 0 ? Math.min(writtenMs, clock.wallMs()) : clock.wallMs(),
-  };
-}
-
-/** Returns the wall time of the last entry, or 0 if there is none. */
-function writtenMsOf({ timeMs, wallAheadMs = 0 }: Pick<SnapshotMeta, "timeMs" | "wallAheadMs">): number {
-  return timeMs > 0 ? timeMs + wallAheadMs : 0;
 }
 
 /** Whether the machine has members of other shards, whose split a lagging survivor may have missed entirely. */

@@ -14,7 +14,7 @@ export const etcdImportCommands: EngineCommands = {
 };
 
 /** The highest revision that ETCD RAISE accepts. It leaves half of the 48-bit range for later writes. */
-const raisedRevisionMax = Math.floor(u48Max / 2);
+export const raisedRevisionMax: number = Math.floor(u48Max / 2);
 
 /**
  * ETCD RAISE revision: raises the store's revision, so that all later writes get higher ones. Watches on the

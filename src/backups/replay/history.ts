@@ -1,0 +1,102 @@
+import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
+import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
+import type { FileSource } from "../../platform/disk/disk.ts";
+import type { Entry } from "../../raft/types.ts";
+import { writtenMsOf } from "../../replica/snapshots/state-meta.ts";
+
+/** The snapshots and log entries that a data directory or a log archive has of one Raft group. */
+export interface History {
+  readonly clusterId: string;
+  readonly shard: number;
+  /** Opens the files of `bases`. */
+  readonly source: FileSource;
+  /** Sorted by index. */
+  readonly bases: readonly Base[];
+  /** Sorted by `previousIndex`. They may overlap, and there may be gaps between them. */
+  readonly extents: readonly Extent[];
+  /** Reading an extent may add to these. */
+  readonly skipped: readonly SkippedCommand[];
+  /** Later entries are not known to be committed. */
+  readonly committedIndex: number;
+  /** The error for each file that was found to be damaged so far. Such bases and extents are no longer used. */
+  readonly damage: Map<Base | Extent | string, string>;
+  /** The wall time up to which the group is assumed, but not known, to have been idle after its last entry. */
+  readonly idleUntilMs?: number;
+}
+
+/** A state from which a replay can start. */
+export interface Base {
+  /** The snapshot or backup; undefined for the empty state before entry 1. */
+  readonly file: string | undefined;
+  readonly meta: SnapshotMeta;
+  /** The wall time from which the group had this state. */
+  readonly wallMs: number;
+}
+
+/** Consecutive log entries of one file, few enough to be read at once. There may be none. */
+export interface Extent {
+  readonly file: string;
+  readonly previousIndex: number;
+  readonly lastIndex: number;
+  /** All entries after `lastIndex` are later than this wall time. */
+  readonly coveredWallMs: number;
+  /** Rejects if the file is damaged or unreadable. */
+  read(): Promise<readonly Entry[]>;
+}
+
+/** An interval in which every state of a history can be rebuilt. Both ends are included. */
+export interface RecoverableRange {
+  readonly firstIndex: number;
+  readonly lastIndex: number;
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export function baseOf(file: string | undefined, meta: SnapshotMeta): Base {
+  return { file, meta, wallMs: writtenMsOf(meta) || meta.createdWallMs };
+}
+
+/** Returns the ranges that the undamaged bases and extents cover, oldest first. */
+export function rangesOf({ bases, extents, damage }: History): RecoverableRange[] {
+  const ranges: RecoverableRange[] = [];
+  for (const { meta, wallMs } of bases.filter((base) => !damage.has(base))) {
+    const previous = meta.index <= (ranges.at(-1)?.lastIndex ?? -1) ? ranges.pop() : undefined;
+    let lastIndex = meta.index;
+    let untilMs = wallMs;
+    for (const extent of extents) {
+      if (extent.previousIndex > lastIndex) break;
+      if (extent.lastIndex < meta.index || damage.has(extent)) continue;
+      lastIndex = Math.max(lastIndex, extent.lastIndex);
+      untilMs = Math.max(untilMs, extent.coveredWallMs);
+    }
+    ranges.push({ firstIndex: meta.index, fromMs: wallMs, ...previous, lastIndex, untilMs });
+  }
+  return ranges;
+}
+
+export function isSharded(histories: readonly History[]): boolean {
+  return histories.some(({ shard }) => shard > 0);
+}
+
+/** Returns a line for each recoverable range, which names its cluster and shard if there are several. */
+export function describeRanges(histories: readonly History[]): string[] {
+  const isForked = histories.some(({ clusterId }) => clusterId !== histories[0]!.clusterId);
+  return histories.flatMap((history) => {
+    const cluster = isForked ? `cluster ${history.clusterId}: ` : "";
+    const name = isSharded(histories) ? `${cluster}shard ${history.shard}: ` : cluster;
+    const lines = rangesOf(history).map(
+      ({ firstIndex, lastIndex, fromMs, untilMs }) =>
+        `${name}recoverable from ${isoTime(fromMs)} to ${isoTime(untilMs)} (--before ${Math.max(2, firstIndex + 1)} to ${lastIndex + 1})`,
+    );
+    return lines.length > 0 ? lines : `${name}nothing is recoverable: no snapshot or backup precedes the log`;
+  });
+}
+
+/** Returns the errors of the files that were found to be damaged so far. */
+export function describeDamage(histories: readonly History[]): string[] {
+  return [...new Set(histories.flatMap(({ damage }) => [...damage.values()]))];
+}
+
+export function isoTime(ms: number): string {
+  return new Date(ms).toISOString();
+}

@@ -1,0 +1,63 @@
+import { KvorumError } from "../../base/errors.ts";
+import type { Entry } from "../../raft/types.ts";
+import type { Extent, History } from "./history.ts";
+
+/** The extents that are requested before they are needed, to hide the latency of S3. */
+const readAhead = 4;
+
+/**
+ * Yields each entry after `previousIndex` once, in order and in batches, up to the first gap. Unreadable extents are
+ * recorded in `history.damage`, and are a gap unless others have their entries. Rejects if two extents disagree.
+ */
+export async function* readEntries(history: History, previousIndex: number): AsyncGenerator<Entry[]> {
+  const extents = history.extents.filter((one) => one.lastIndex >= previousIndex && !history.damage.has(one));
+  const reads = extents.slice(0, readAhead).map(tryRead);
+  // Entries are held back until they have been compared with all their copies.
+  const pending: Entry[] = [];
+  let yieldedIndex = previousIndex;
+  for (const [at, extent] of extents.entries()) {
+    if (extent.previousIndex > yieldedIndex) return;
+    reads.push(...extents.slice(at + readAhead, at + readAhead + 1).map(tryRead));
+    const entries = await reads.shift()!;
+    if (entries instanceof Error) history.damage.set(extent, entries.message);
+    else
+      for (const entry of entries.slice(yieldedIndex - extent.previousIndex)) {
+        const copy = pending[entry.index - yieldedIndex - 1];
+        if (copy === undefined) pending.push(entry);
+        else if (!areEqual(entry, copy)) throw disagreement(history, extent, entry.index);
+      }
+    const nextIndex = extents[at + 1]?.previousIndex ?? Number.POSITIVE_INFINITY;
+    const batch = pending.splice(0, nextIndex - yieldedIndex);
+    yieldedIndex += batch.length;
+    if (batch.length > 0) yield batch;
+  }
+}
+
+/** Like `readEntries`, but continues after each gap. */
+export async function* readAllEntries(history: History, previousIndex: number): AsyncGenerator<Entry[]> {
+  for (let index = previousIndex; ; ) {
+    for await (const batch of readEntries(history, index)) {
+      index = batch.at(-1)!.index;
+      yield batch;
+    }
+    const next = history.extents.find((extent) => extent.previousIndex > index);
+    if (next === undefined) return;
+    index = next.previousIndex;
+  }
+}
+
+function tryRead(extent: Extent): Promise<readonly Entry[] | Error> {
+  return extent.read().catch((error: Error) => error);
+}
+
+function areEqual(a: Entry, b: Entry): boolean {
+  return a.term === b.term && a.kind === b.kind && a.payload.equals(b.payload);
+}
+
+function disagreement({ extents, damage }: History, extent: Extent, index: number): KvorumError {
+  const other = extents.find((one) => one.lastIndex >= index && !damage.has(one))!;
+  return new KvorumError(
+    "ERR",
+    `${other.file} and ${extent.file} disagree about entry ${index}: move the files of one member elsewhere`,
+  );
+}

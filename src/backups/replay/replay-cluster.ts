@@ -1,0 +1,125 @@
+import { KvorumError, UsageError } from "../../base/errors.ts";
+import { phaseOf } from "../../engine/state/shard/ownership.ts";
+import { firstGap, isTentative, ownershipOf, setProblem } from "../../log/check/shard-set.ts";
+import type { Clock } from "../../platform/clock.ts";
+import { writtenMsOf } from "../../replica/snapshots/state-meta.ts";
+import { describeDamage, describeRanges, type History, isoTime, isSharded, rangesOf } from "./history.ts";
+import { type Replayed, replayTo, type Target } from "./replay.ts";
+import { clusterIdsOf, requireOneCluster } from "./source.ts";
+
+/** A log entry. Its shard may be omitted in a cluster that has only one. */
+export interface Position {
+  readonly shard: number | undefined;
+  readonly index: number;
+}
+
+/** A wall time, or the first entry to drop in some of the shards. The others stop before the earliest of those. */
+export type RecoveryPoint = { readonly untilMs: number } | { readonly before: readonly Position[] };
+
+/**
+ * Rebuilds the shards that a cluster had at a recovery point, in slot order. Rejects with a KvorumError that names
+ * the recoverable ranges unless they contain each slot exactly once.
+ */
+export async function replayCluster(
+  all: readonly History[],
+  point: RecoveryPoint,
+  clock: Clock,
+  onProgress: (part: number) => void,
+): Promise<Replayed[]> {
+  const histories = chooseCluster(all, point);
+  const remaining = new Set(histories);
+  const states: Replayed[] = [];
+  async function replayEach(chosen: readonly History[], target: Target): Promise<number> {
+    const count = states.length;
+    for (const history of chosen) {
+      const done = histories.length - remaining.size;
+      remaining.delete(history);
+      const state = await replayTo(history, target, clock, (part) =>
+        onProgress((done + part) / histories.length),
+      );
+      if (state !== undefined) states.push(state);
+    }
+    return states.length - count;
+  }
+  for (const { shard, index } of "before" in point ? point.before : []) {
+    if (shard === undefined && isSharded(histories))
+      throw new UsageError(
+        "--before: each shard has its own log, so specify SHARD:INDEX as dump-log prints it",
+      );
+    const ofShard = histories.filter((history) => history.shard === (shard ?? 0));
+    const count = await replayEach(ofShard, { beforeIndex: index });
+    if (count === 0) throw refusal(all, point, notCovered);
+    if (count > 1) throw refusal(all, point, "kvorum recover has reused that index, so use --until");
+  }
+  const untilMs = "untilMs" in point ? point.untilMs : Math.min(...states.map(lastInstantOf));
+  await replayEach([...remaining], { untilMs });
+  const owners = ownersAmong(states);
+  const problem = slotProblem(owners);
+  if (problem !== "") throw refusal(all, point, problem);
+  return owners;
+}
+
+const notCovered = "the source does not cover that point";
+
+/** Gaps are ignored here, so that a missing file cannot select another cluster's data. */
+function chooseCluster(all: readonly History[], point: RecoveryPoint): readonly History[] {
+  if (clusterIdsOf(all).length === 1) return all;
+  const ids = clusterIdsOf(all.filter((history) => spans(history, point)));
+  const histories = all.filter(({ clusterId }) => ids.includes(clusterId));
+  requireOneCluster(histories);
+  return histories;
+}
+
+function spans(history: History, point: RecoveryPoint): boolean {
+  const ranges = rangesOf(history);
+  const { extents } = history;
+  const isWithin = (value: number, ends: readonly number[]): boolean =>
+    ends.some((end) => end <= value) && ends.some((end) => end >= value);
+  if ("untilMs" in point)
+    return isWithin(point.untilMs, [
+      ...ranges.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs]),
+      ...extents.map(({ coveredWallMs }) => coveredWallMs),
+    ]);
+  const indexes = [
+    ...ranges.map(({ firstIndex }) => firstIndex),
+    ...extents.flatMap(({ previousIndex, lastIndex }) => [previousIndex, lastIndex]),
+  ];
+  return point.before.some(({ shard = 0, index }) => shard === history.shard && isWithin(index - 1, indexes));
+}
+
+/** Returns the last wall time at which a shard is known to have had this state. */
+function lastInstantOf({ next, meta }: Replayed): number {
+  return next?.wallMs === undefined ? writtenMsOf(meta) : next.wallMs - 1;
+}
+
+/**
+ * Selects the state of each shard that owned slots. The log of a new shard begins as a copy of its parent's, which
+ * is used only if the parent's own history does not cover the target.
+ */
+function ownersAmong(states: readonly Replayed[]): Replayed[] {
+  const byShard = new Map<number, Replayed>();
+  for (const state of states.toSorted((a, b) => a.meta.revision - b.meta.revision)) {
+    const { shard } = ownershipOf(state.meta);
+    if (state.history.shard === shard || !byShard.has(shard)) byShard.set(shard, state);
+  }
+  return [...byShard.values()]
+    .filter(({ meta }) => !isTentative(meta) && phaseOf(ownershipOf(meta)) !== "merged")
+    .sort((a, b) => ownershipOf(a.meta).first - ownershipOf(b.meta).first);
+}
+
+function slotProblem(owners: readonly Replayed[]): string {
+  if (owners.length === 0) return notCovered;
+  const set = owners.map(({ meta }) => ({ file: `the log of shard ${ownershipOf(meta).shard}`, meta }));
+  const gap = firstGap(set);
+  if (gap === undefined) return setProblem(set);
+  return `${notCovered} for the slots ${gap.first}-${gap.last} (their shard is missing or out of range, or a split or merge was moving them)`;
+}
+
+function refusal(histories: readonly History[], point: RecoveryPoint, problem: string): KvorumError {
+  const when =
+    "untilMs" in point
+      ? `at ${isoTime(point.untilMs)}`
+      : `before entry ${point.before.map(({ shard, index }) => (shard === undefined ? index : `${shard}:${index}`))}`;
+  const details = [problem, ...describeDamage(histories), ...describeRanges(histories)];
+  return new KvorumError("ERR", `cannot restore the state ${when}: ${details.join("; ")}`);
+}

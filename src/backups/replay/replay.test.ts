@@ -1,0 +1,271 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SimDisk } from "../../../sim/disk/disk.ts";
+import { clusterId as clusterBytes, fixedRandom, TestLog } from "../../../test/support/log/harness.ts";
+import { Engine } from "../../engine/engine.ts";
+import { encodeEntry } from "../../engine/executor/batch.ts";
+import { engineVersionMax } from "../../engine/version.ts";
+import { type ArchiveHeader, encodeArchive } from "../../log/archive/archive-file.ts";
+import { archiveName } from "../../log/archive/archive-name.ts";
+import { saveHardState } from "../../log/directory/hard-state.ts";
+import { newIdentity, saveIdentity } from "../../log/directory/identity.ts";
+import { addSkipped } from "../../log/directory/skipped-commands.ts";
+import { entryKinds } from "../../log/entry.ts";
+import { backupName } from "../../log/snapshots/backup-name.ts";
+import { systemClock as clock } from "../../platform/clock.ts";
+import type { Entry } from "../../raft/types.ts";
+import { Applier } from "../../replica/apply/applier.ts";
+import { encodeWallTimeEntry } from "../../replica/apply/wall-time-entry.ts";
+import { encodeCall } from "../../replica/caller.ts";
+import { writeState } from "../../replica/snapshots/state-file.ts";
+import { replayedMetaOf } from "../../replica/snapshots/state-meta.ts";
+import { readArchiveHistories } from "./archive-history.ts";
+import { readDirectoryHistory } from "./directory-history.ts";
+import { type History, rangesOf } from "./history.ts";
+import { replayTo } from "./replay.ts";
+import { type RecoveryPoint, replayCluster } from "./replay-cluster.ts";
+import { revisionFloor } from "./revision-floor.ts";
+import { ofCluster } from "./source.ts";
+
+const clusterId = clusterBytes.toString("hex");
+const hashKey = [1, 2] as const;
+const second = (count: number): number => Date.UTC(2020, 0, 1) + count * 1000;
+const until = (seconds: number): RecoveryPoint => ({ untilMs: second(seconds) });
+const before = (index: number): RecoveryPoint => ({ before: [{ shard: undefined, index }] });
+
+/** Entry N is written at second N. By default it adds one key. */
+function write(index: number, term = 1, words = ["SET", `key:${index}`, "x".repeat(500)]): Entry {
+  return {
+    index,
+    term,
+    kind: entryKinds.commands,
+    payload: Buffer.from(encodeEntry(second(index), encodeCall(words))),
+  };
+}
+
+function writes(first: number, last: number, term = 1): Entry[] {
+  return Array.from({ length: last - first + 1 }, (_, at) => write(first + at, term));
+}
+
+async function saveSnapshot(
+  disk: SimDisk,
+  directory: string,
+  name: string,
+  entries: Entry[],
+  id = clusterId,
+): Promise<void> {
+  const engine = new Engine(hashKey);
+  engine.raiseVersion(engineVersionMax);
+  const applier = new Applier(engine, clock);
+  for (const entry of entries) applier.applyEntry(entry);
+  const { index, term } = entries.at(-1)!;
+  const meta = replayedMetaOf(clock, { clusterId: id, hashKey }, engine, { index, term });
+  await disk.makeDirectory(directory);
+  await writeState({ disk, directory, clock }, { engine, meta }, name);
+}
+
+async function keysAt(histories: readonly History[], point: RecoveryPoint): Promise<number> {
+  return (await replayCluster(histories, point, clock, () => {}))[0]!.meta.keys[0]!;
+}
+
+class Archive {
+  readonly disk = new SimDisk();
+
+  static async withBackup(): Promise<Archive> {
+    const archive = new Archive();
+    await archive.disk.makeDirectory("/backups/log");
+    await archive.backUp(1);
+    return archive;
+  }
+
+  async backUp(index: number, id = clusterId, atSecond = index): Promise<string> {
+    const name = backupName("n1", second(atSecond));
+    await saveSnapshot(this.disk, "/backups", name, writes(1, index), id);
+    return `/backups/${name}`;
+  }
+
+  add(entries: Entry[], fields: Partial<ArchiveHeader> = {}): string {
+    const lastIndex = entries.at(-1)!.index;
+    const header = {
+      ...{ nodeId: "n1", clusterId, group: 0, previousTerm: 1, lastTerm: 1, skipped: [] },
+      ...{
+        previousIndex: entries[0]!.index - 1,
+        lastIndex,
+        coveredWallMs: second(lastIndex + 0.5),
+        ...fields,
+      },
+    };
+    const file = `/backups/log/${archiveName(header)}`;
+    this.disk.put(file, encodeArchive({ header, entries }));
+    return file;
+  }
+
+  histories(): Promise<History[]> {
+    const files = [...this.disk.snapshotFiles().keys()];
+    const archive = files.filter((file) => file.endsWith(".kvlog"));
+    return readArchiveHistories({ path: "/backups", source: this.disk, files, archive });
+  }
+
+  async keysAt(point: RecoveryPoint): Promise<number> {
+    return keysAt(await this.histories(), point);
+  }
+}
+
+test("an archive restores each covered time and index, and no other", async () => {
+  const archive = await Archive.withBackup();
+  archive.add(writes(2, 4));
+  archive.add(writes(5, 6));
+  for (const seconds of [1, 2.999, 3, 4.7, 6.5])
+    assert.equal(await archive.keysAt(until(seconds)), Math.floor(seconds));
+  for (const index of [2, 5, 7]) assert.equal(await archive.keysAt(before(index)), index - 1);
+  for (const point of [until(0.999), until(6.501), before(8)])
+    await assert.rejects(
+      archive.keysAt(point),
+      /recoverable from \S+01.000Z to \S+06.500Z \(--before 2 to 7\)/,
+    );
+});
+
+test("a damaged or missing file ends a range, unless another member has its entries", async () => {
+  const archive = await Archive.withBackup();
+  archive.add(writes(2, 3));
+  const file = archive.add(writes(4, 5));
+  archive.add(writes(6, 9));
+  await archive.backUp(8);
+  archive.disk.flipBit(file, 8_000);
+  await assert.rejects(archive.keysAt(until(7)), /is damaged.*--before 2 to 4.*--before 9 to 10/);
+  await archive.disk.remove(file);
+  await assert.rejects(archive.keysAt(before(7)), /--before 2 to 4.*--before 9 to 10/);
+  assert.equal(await archive.keysAt(until(9)), 9);
+  archive.add(writes(3, 6), { nodeId: "n2" });
+  assert.equal(await archive.keysAt(until(7)), 7);
+});
+
+test("an older backup replaces a damaged one", async () => {
+  const archive = await Archive.withBackup();
+  archive.add(writes(2, 6));
+  archive.disk.flipBit(await archive.backUp(4), 12_000);
+  const histories = await archive.histories();
+  assert.equal(await keysAt(histories, until(5)), 5);
+  assert.equal(histories[0]!.damage.size, 1);
+});
+
+test("overlapping files must agree", async () => {
+  const archive = await Archive.withBackup();
+  archive.add(writes(2, 9));
+  archive.add([write(4, 1, ["DEL", "a"])], { nodeId: "n2" });
+  await assert.rejects(archive.keysAt(before(5)), /n1-.* and .*n2-.* disagree about entry 4/);
+});
+
+test("a command stays skipped if only a later file says so", async () => {
+  const archive = await Archive.withBackup();
+  for (const entry of writes(2, 9)) archive.add([entry]);
+  archive.add([write(10)], { skipped: [{ index: 2, term: 1, position: 1 }] });
+  assert.equal(await archive.keysAt(before(4)), 2);
+});
+
+test("a target is a wall time, which includes downtime", async () => {
+  const archive = await Archive.withBackup();
+  const downtime = {
+    index: 2,
+    term: 1,
+    kind: entryKinds.wallTime,
+    payload: encodeWallTimeEntry(second(2), 100_000),
+  };
+  archive.add([downtime, ...writes(3, 5)]);
+  assert.deepEqual([await archive.keysAt(until(50)), await archive.keysAt(until(104))], [1, 3]);
+});
+
+test("the histories of two clusters are never joined", async () => {
+  const archive = await Archive.withBackup();
+  const other = "f".repeat(32);
+  archive.add(writes(2, 5));
+  await archive.backUp(3, other);
+  archive.add([write(4, 1, ["FLUSHALL"]), ...writes(5, 8)], { clusterId: other });
+  assert.deepEqual([await archive.keysAt(until(2)), await archive.keysAt(until(7))], [2, 3]);
+  for (const point of [until(4), before(5)])
+    await assert.rejects(archive.keysAt(point), /choose one with --cluster-id/);
+  assert.equal(await keysAt(ofCluster(await archive.histories(), "0011"), until(4)), 4);
+});
+
+test("a shard that kvorum recover has forked uses the group that was active at the target", async () => {
+  const archive = await Archive.withBackup();
+  archive.add(writes(2, 5));
+  await archive.backUp(3, clusterId, 20);
+  archive.add([{ ...write(21, 1, ["FLUSHALL"]), index: 4 }], { group: 131_072, coveredWallMs: second(22) });
+  for (const [seconds, keys] of [
+    [5, 5],
+    [20, 3],
+    [21, 0],
+  ])
+    assert.equal(await archive.keysAt(until(seconds!)), keys);
+  await assert.rejects(archive.keysAt(before(5)), /use --until/);
+});
+
+test("the new revision exceeds one that a discarded entry has set", async () => {
+  const archive = await Archive.withBackup();
+  archive.add([write(2, 1, ["etcd", "raise", "9000000000000"])]);
+  const now = Object.create(clock, { wallMs: { value: () => second(3) } });
+  assert.ok((await revisionFloor(await archive.histories(), now)) > 9e12);
+});
+
+/** Creates the directory of one of two voters, which knows that entry 2 is committed. */
+async function memberWith(fill: (log: TestLog) => unknown): Promise<SimDisk> {
+  const disk = new SimDisk();
+  const log = await TestLog.open(disk, { segmentBytes: 4_096 });
+  const founders = ["n1", "n2"].map((id) => ({ id, about: "" }));
+  await saveIdentity(disk, "/data", { ...newIdentity("n1", fixedRandom(), hashKey), clusterId, founders });
+  await saveHardState(disk, "/data", { term: 2, vote: "", commit: 2, commitTerm: 1 });
+  await fill(log);
+  await log.settled();
+  await log.wal.close();
+  return disk;
+}
+
+async function historyOf(disk: SimDisk): Promise<History> {
+  return (await readDirectoryHistory(disk, "/data", 0))!;
+}
+
+test("a directory's replaced entries and skipped commands are left out, and its uncertain tail is reported", async () => {
+  const disk = await memberWith(({ wal }) => {
+    for (const entry of [...writes(1, 2), write(3, 1, ["FLUSHALL"]), ...writes(3, 5, 2)]) wal.append(entry);
+  });
+  await addSkipped(disk, "/data", { index: 4, term: 2, position: 1 });
+  const history = await historyOf(disk);
+  assert.deepEqual((await replayTo(history, { beforeIndex: 3 }, clock))!.warnings, []);
+  const { meta, warnings } = (await replayTo(history, { beforeIndex: 6 }, clock))!;
+  assert.equal(meta.keys[0], 4);
+  assert.match(warnings[0]!, /^entries 3 to 5 are included/);
+});
+
+test("entries that a snapshot from the leader has superseded are not replayed", async () => {
+  const disk = await memberWith(async ({ wal }) => {
+    wal.appendAll(writes(1, 5));
+    await wal.sync();
+  });
+  await saveSnapshot(disk, "/data/snapshots", "0000000000000004.snapshot", [
+    ...writes(1, 2),
+    ...writes(3, 4, 2),
+  ]);
+  const ranges = rangesOf(await historyOf(disk));
+  assert.deepEqual(
+    ranges.map((range) => `${range.firstIndex}-${range.lastIndex}`),
+    ["0-2", "4-4"],
+  );
+});
+
+test("retained segments continue in the WAL, and a missing one is a gap", async () => {
+  const disk = await memberWith(async (log) => {
+    for (const entry of writes(1, 30)) {
+      log.wal.append(entry);
+      await log.settled();
+    }
+  });
+  await saveSnapshot(disk, "/data/retained", "000000000000000a.snapshot", writes(1, 10));
+  const names = (await disk.list("/data/wal")).sort().slice(0, 4);
+  for (const name of names) await disk.rename(`/data/wal/${name}`, `/data/retained/${name}`);
+  assert.equal((await historyOf(disk)).damage.size, 0);
+  assert.equal(await keysAt([await historyOf(disk)], before(10)), 9);
+  await disk.remove(`/data/retained/${names[1]}`);
+  await assert.rejects(keysAt([await historyOf(disk)], before(10)), /segment is missing.*--before 11 to 31/);
+  assert.equal(await keysAt([await historyOf(disk)], until(29)), 29);
+});

@@ -1,0 +1,94 @@
+import { resolve, sep } from "node:path";
+import type { BackupLocation } from "../../backups/locate.ts";
+import { describeDamage, isoTime, isSharded } from "../../backups/replay/history.ts";
+import type { Replayed } from "../../backups/replay/replay.ts";
+import { type RecoveryPoint, replayCluster } from "../../backups/replay/replay-cluster.ts";
+import { revisionFloor } from "../../backups/replay/revision-floor.ts";
+import { isDataDirectory, ofCluster, withHistories } from "../../backups/replay/source.ts";
+import { keysText } from "../../backups/verify.ts";
+import { KvorumError, UsageError } from "../../base/errors.ts";
+import { loggedCommands } from "../../engine/executor/logged-commands.ts";
+import { requireEmptyDirectory } from "../../log/check/restore.ts";
+import { entryKinds } from "../../log/entry.ts";
+import { listIfExists } from "../../log/file-helpers.ts";
+import { systemClock } from "../../platform/clock.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { parsePosition, parseTime } from "../log-options.ts";
+import { textLines } from "../print/log-lines.ts";
+import { printNotes } from "../print/output.ts";
+import { progressBar } from "../print/progress.ts";
+
+/** The options of `kvorum restore` that point-in-time recovery uses. */
+export interface PointOptions {
+  readonly data: string;
+  readonly until?: string;
+  readonly before?: readonly string[];
+  readonly clusterId?: string;
+}
+
+/** Returns the point that `--until` or `--before` names, or undefined if neither is given. */
+export function recoveryPointOf({ until, before, clusterId }: PointOptions): RecoveryPoint | undefined {
+  if (until !== undefined && before !== undefined) throw new UsageError("specify either --until or --before");
+  if (until !== undefined) return { untilMs: parseTime("--until", until) };
+  if (before === undefined) {
+    if (clusterId !== undefined) throw new UsageError("--cluster-id requires --until or --before");
+    return undefined;
+  }
+  const positions = before.flatMap((list) => list.split(",")).map((text) => parsePosition("--before", text));
+  if (new Set(positions.map(({ shard = 0 }) => shard)).size < positions.length)
+    throw new UsageError("--before: specify at most one entry for each shard");
+  if (positions.some(({ index }) => index < 2))
+    throw new UsageError("--before: there is no state before entry 1");
+  return { before: positions };
+}
+
+/** Rebuilds the shards in memory and describes them on standard error. Writes no file. */
+export async function replaySource(
+  location: BackupLocation,
+  point: RecoveryPoint,
+  { data, clusterId }: PointOptions,
+): Promise<{ readonly states: Replayed[]; readonly revisionMin: number }> {
+  if (isDataDirectory(location) && `${resolve(data)}${sep}`.startsWith(`${resolve(location.path)}${sep}`))
+    throw new UsageError(`--data must be outside ${location.path}, which a restore does not change`);
+  // Fail before a long replay. The shards of an unfinished restore are checked afterwards.
+  const names = await listIfExists(systemDisk, data);
+  if (names.length > 0) await requireEmptyDirectory(systemDisk, data, names);
+  return withHistories(systemDisk, location, async (all) => {
+    if (all.length === 0)
+      throw new KvorumError("ERR", `${location.path} contains neither a member's data nor backups`);
+    const histories = ofCluster(all, clusterId);
+    const bar = await progressBar("replaying");
+    const states = await replayCluster(histories, point, systemClock, (part) => bar.update(part, 1)).finally(
+      bar.stop,
+    );
+    const revisionMin = await revisionFloor(all, systemClock);
+    await printNotes([
+      ...describeDamage(histories).map((text) => `warning: ${text}; this restore does not need that data`),
+      ...states.flatMap((state) => describe(state, point, isSharded(histories))),
+      ...(states.length > 1 ? [noCommonInstant] : []),
+    ]);
+    return { states, revisionMin };
+  });
+}
+
+const noCommonInstant =
+  "shards have no common instant: each stopped by its own log and clock, so a command for several shards may be included in only some";
+
+function describe(
+  { history, meta, next, warnings }: Replayed,
+  point: RecoveryPoint,
+  hasShards: boolean,
+): string[] {
+  const shard = hasShards ? history.shard : undefined;
+  const name = hasShards ? `shard ${shard}: ` : "";
+  const lines = [
+    `${name}replayed cluster ${meta.clusterId} up to entry ${meta.index} of ${isoTime(meta.createdWallMs)}: ${keysText([meta])}`,
+    ...warnings.map((text) => `warning: ${name}${text}`),
+  ];
+  if (!("before" in point) || next?.entry.kind !== entryKinds.commands) return lines;
+  const { entry, wallMs = 0 } = next;
+  lines.push(`${name}dropped entry ${entry.index} and all later ones; its commands are:`);
+  for (const command of loggedCommands(entry.payload))
+    lines.push(`  ${textLines.entry({ entry, wallMs, shard }, command)}`);
+  return lines;
+}
