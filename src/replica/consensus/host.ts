@@ -18,6 +18,8 @@ export interface ConsensusHost {
   replicated(entries: readonly Entry[]): void;
   /** Called when the role, the term or the leader has changed. */
   statusChanged(status: Status): void;
+  /** Called when a configuration has taken effect, which is when its entry is appended or truncated. */
+  configurationChanged(): void;
   /** Called after all pending output of the Raft core has been delivered. */
   turned(): void;
   /**
