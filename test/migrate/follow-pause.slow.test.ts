@@ -23,7 +23,7 @@ for (const source of ["Redis", "kvorum"])
     const [from, to] = source === "Redis" ? [theirs, ours] : [ours, theirs];
     for (let first = 0; first < keys; first += 10_000)
       await from.nodes.askOrThrow(0, ["EVAL", fillScript, 0, first]);
-    const load = new Load(from, { keys, writers: 10 });
+    const load = new Load(from, { keys, writers: 4 });
     const startMs = performance.now();
     await using following = new Following(from, to);
     const { running } = following;

@@ -7,7 +7,7 @@ import { addServerOptions, wholeTargetOf } from "../target.ts";
 
 export function addImportCommand(program: Command): void {
   addServerOptions(program.command("import <source>"))
-    .description("Copy a running Redis or etcd, an RDB file or an AOF into a cluster")
+    .description("Copy a running Redis or etcd, or one of their files, into a cluster")
     .option("--verify", "compare key by key and report differences, without copying")
     .option("--delete", "also delete keys that are not in the source")
     .option("--follow", "keep copying changes until Enter, SIGUSR2 or --finish-file; needs --delete")
@@ -31,7 +31,7 @@ export function addImportCommand(program: Command): void {
 
 const examples = `
 The source is an RDB file, an AOF or its directory, or redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]; rediss:// for TLS.
-An etcd source is etcd://[USER:PASSWORD@]HOST[:PORT]; etcds:// for TLS.
+An etcd source is a file from etcdctl snapshot save, or etcd://[USER:PASSWORD@]HOST[:PORT]; etcds:// for TLS.
 If the source is a cluster, specify any of its nodes. To roll back, name kvorum as the source and Redis or Valkey with -c.
 
 Examples:
@@ -39,6 +39,7 @@ Examples:
   kvorum import redis://10.0.0.5:6379 -c 127.0.0.1:6379 --follow --delete
   kvorum import etcd://10.0.0.5:2379 -c 127.0.0.1:6379
   kvorum import /var/lib/redis/appendonlydir
+  kvorum import snapshot.db
   kvorum import dump.rdb
   kvorum import dump.rdb --verify`;
 
