@@ -147,6 +147,7 @@ function status({ out, server, state: client }: ClientContext, args: Arguments):
     ["disk", persistence?.diskState ?? "none"],
     ["fsync", persistence?.fsync ?? "never"],
     ["log_bytes", persistence?.logBytes ?? 0],
+    ["recoverable_from_ms", persistence?.recoverableFromMs ?? 0],
     ["data_bytes", replica.store.residentBytes],
     ["state_check_alarm", persistence?.stateCheck.alarm ?? "none"],
     ["state_check_index", persistence?.stateCheck.passedIndex ?? 0],

@@ -160,10 +160,17 @@ function persistenceFields(server: ServerContext): Field[] {
   if (persistence === undefined) return fields;
   fields.push(["aof_current_size", persistence.logBytes]);
   fields.push(["fsync", persistence.fsync], ["disk_state", persistence.diskState]);
-  const { scheduledBackups: backups } = server.parts;
+  fields.push(["log_retained_bytes", persistence.retainedBytes]);
+  fields.push(["recoverable_from_time", Math.ceil(persistence.recoverableFromMs / 1000)]);
+  const { scheduledBackups: backups, logArchive } = server.parts;
   if (backups !== undefined) {
     fields.push(["backup_last_time", Math.floor(backups.lastMs / 1000)]);
     fields.push(["backup_last_status", backups.isOk ? "ok" : "err"]);
+  }
+  if (logArchive !== undefined) {
+    fields.push(["log_archive_status", logArchive.isOk ? "ok" : "err"]);
+    fields.push(["log_archive_lag_seconds", Math.floor(logArchive.lagMs / 1000)]);
+    fields.push(["log_archive_gaps", logArchive.gaps]);
   }
   if (isLoading) fields.push(["loading_loaded_perc", (persistence.loaded * 100).toFixed(2)]);
   return fields;
