@@ -24,11 +24,21 @@ class Archiving {
 
   constructor(run: DurableRun, disk: SimDisk = new SimDisk()) {
     const plan = { directory: "/backups", everyMs: 86_400_000, keep: 1, logEveryMs: 200 };
-    const parts = { disk, clock: run.clock, logger: silentLogger, replica: run.durable.replica, nodeId: "n1" };
+    const parts = {
+      disk,
+      clock: run.clock,
+      logger: silentLogger,
+      replica: run.durable.replica,
+      nodeId: "n1",
+    };
     this.run = run;
     this.disk = disk;
     this.backups = new ScheduledBackups(plan, parts);
-    this.archiver = new LogArchiver(plan, 200, { ...parts, backups: this.backups, history: () => run.durable.history });
+    this.archiver = new LogArchiver(plan, 200, {
+      ...parts,
+      backups: this.backups,
+      history: () => run.durable.history,
+    });
   }
 
   get paths(): string[] {
@@ -40,7 +50,9 @@ class Archiving {
   }
 
   get gaps(): number {
-    return this.files.filter(({ header }, at, all) => at > 0 && header.previousIndex > all[at - 1]!.header.lastIndex).length;
+    return this.files.filter(
+      ({ header }, at, all) => at > 0 && header.previousIndex > all[at - 1]!.header.lastIndex,
+    ).length;
   }
 
   has(text: string): boolean {
@@ -50,7 +62,9 @@ class Archiving {
   /** Resolves when the archive covers the time of the call. */
   complete(): Promise<void> {
     const startMs = this.run.clock.monotonicMs();
-    return until(() => this.archiver.isOk && this.run.clock.monotonicMs() - this.archiver.lagMs > startMs + 50);
+    return until(
+      () => this.archiver.isOk && this.run.clock.monotonicMs() - this.archiver.lagMs > startMs + 50,
+    );
   }
 
   /** Writes and takes snapshots while the archive is read-only. */
@@ -115,7 +129,10 @@ test("beyond the limit, a gap causes a new backup, and files are pruned with the
   await one.complete();
   const rounds = Math.ceil(one.run.engine.residentBytes / 50_000) + 5;
   await one.outage(rounds);
-  assert.deepEqual([one.has("early"), one.gaps, one.archiver.gaps, one.backups.names!.length], [true, 1, 1, 2]);
+  assert.deepEqual(
+    [one.has("early"), one.gaps, one.archiver.gaps, one.backups.names!.length],
+    [true, 1, 1, 2],
+  );
   await one.outage(rounds);
   await until(() => !one.has("early"));
   assert.equal(one.backups.names!.length, 2);

@@ -12,7 +12,8 @@ test("a split causes backups of both shards, and status reports the range and an
   const args = ["--backup-dir", folder.path, "--backup-log-interval", "1"];
   await using cluster = await ShardedProcesses.start({ machines: 1, args });
   const log = join(folder.path, "log");
-  const backupsOf = (id: string): number => readdirSync(folder.path).filter((name) => name.startsWith(`${id}-`) && name.endsWith(".kvorum")).length;
+  const backupsOf = (id: string): number =>
+    readdirSync(folder.path).filter((name) => name.startsWith(`${id}-`) && name.endsWith(".kvorum")).length;
   const status = async (): Promise<string> => (await cluster.run("status")).stdout;
   await cluster.until(() => readdirSync(folder.path).includes("log"));
   await cluster.split("0");

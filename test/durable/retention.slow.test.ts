@@ -15,14 +15,17 @@ after(() => clearInterval(keepsAlive));
 /** Fills two segments and takes a snapshot in each round. */
 async function churn(run: DurableRun, rounds: number): Promise<void> {
   for (let round = 0; round < rounds; round++) {
-    for (const key of ["a", "b"]) assert.equal(await run.client().call("SET", key, "x".repeat(10_000)), "+OK\r\n");
+    for (const key of ["a", "b"])
+      assert.equal(await run.client().call("SET", key, "x".repeat(10_000)), "+OK\r\n");
     await run.durable.save(true);
     await run.durable.history!.prune();
   }
 }
 
 function retainedOn(disk: SimDisk): Buffer {
-  return Buffer.concat([...disk.snapshotFiles()].flatMap(([path, bytes]) => (path.includes("/retained/") ? [bytes] : [])));
+  return Buffer.concat(
+    [...disk.snapshotFiles()].flatMap(([path, bytes]) => (path.includes("/retained/") ? [bytes] : [])),
+  );
 }
 
 async function oldestMs({ durable }: DurableRun): Promise<number> {
@@ -62,7 +65,10 @@ test("the files stay within the limit, and expire on an idle member", async () =
 test("the files give way to the reserve, and to a write on a full disk, without an error", async () => {
   const errors: string[] = [];
   const disk = new SimDisk();
-  const run = await DurableRun.start(disk, { ...options, logger: { ...silentLogger, error: (line) => void errors.push(line) } });
+  const run = await DurableRun.start(disk, {
+    ...options,
+    logger: { ...silentLogger, error: (line) => void errors.push(line) },
+  });
   await churn(run, 8);
   disk.capacityBytes = limits.retentionFreeBytesMin;
   await until(() => retainedOn(disk).length === 0, 100);

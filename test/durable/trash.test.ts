@@ -87,7 +87,11 @@ test("opening the trash deletes what a crash has left in it, and nothing else", 
 
 describe("the trash", onExt4, () => {
   test("gets the old snapshots and log segments of a node after their retention", async (t) => {
-    using _ = lowerLimits({ trashFileBytesMin: 1_000_000, retentionDiskShare: 0, retentionSnapshotFactor: 0 });
+    using _ = lowerLimits({
+      trashFileBytesMin: 1_000_000,
+      retentionDiskShare: 0,
+      retentionSnapshotFactor: 0,
+    });
     await using cluster = await ShardedCluster.startSingle();
     using client = await cluster.client("n1");
     const save = async (): Promise<void> => {

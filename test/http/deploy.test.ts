@@ -65,6 +65,8 @@ test("dashboard and alerts use metrics that a leader exports", async () => {
     folder.path,
     "--backup-dir",
     backups.path,
+    "--backup-log-interval",
+    "5",
     "--http-listen",
     `127.0.0.1:${port}`,
   );

@@ -48,7 +48,10 @@ test("random changes with correct checksums give a consistent file or a clear er
   const chance = new Chance(1);
   for (let left = testSize(2000, 200_000); left > 0; left--) {
     try {
-      const { header, entries } = decodeArchive("file", forged(chance.below(encoded.length), chance.below(256)));
+      const { header, entries } = decodeArchive(
+        "file",
+        forged(chance.below(encoded.length), chance.below(256)),
+      );
       assert.deepEqual([entries.at(-1)!.index, entries.at(-1)!.term], [header.lastIndex, header.lastTerm]);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

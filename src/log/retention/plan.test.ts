@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defaultBytesMax, type History, planRetention, type RetainedFile, type RetentionBounds } from "./plan.ts";
+import {
+  defaultBytesMax,
+  type History,
+  planRetention,
+  type RetainedFile,
+  type RetentionBounds,
+} from "./plan.ts";
 
 /** Eight segments of ten entries, each followed by a snapshot. Entry N is written at time N. */
 const files: readonly RetainedFile[] = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((n): RetainedFile[] => [
@@ -10,7 +16,13 @@ const files: readonly RetainedFile[] = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((n): Ret
 
 function plan(bounds: Partial<RetentionBounds>, history: Partial<History> = {}): string {
   const { kept, oldest } = planRetention(
-    { files, log: { firstIndex: 81, previousSalt: 8 }, snapshots: [{ index: 90, wallMs: 90 }], resetIndex: 0, ...history },
+    {
+      files,
+      log: { firstIndex: 81, previousSalt: 8 },
+      snapshots: [{ index: 90, wallMs: 90 }],
+      resetIndex: 0,
+      ...history,
+    },
     { nowMs: 100, windowMs: 1000, bytesMax: 1e6, ...bounds },
   );
   return [`from ${oldest?.index}:`, ...kept.map(({ name }) => name)].join(" ");
@@ -29,7 +41,10 @@ test("the byte limit moves the start of the history", () => {
 });
 
 test("nothing before a missing segment is kept", () => {
-  assert.equal(plan({}, { files: files.filter(({ name }) => name !== "log6") }), "from 60: s60 s80 log7 log8");
+  assert.equal(
+    plan({}, { files: files.filter(({ name }) => name !== "log6") }),
+    "from 60: s60 s80 log7 log8",
+  );
 });
 
 test("the reported history starts at the snapshot that replaced the log", () => {
