@@ -132,8 +132,11 @@ export function keysOptionAt(args: Arguments, from: number): number {
   return 0;
 }
 
-function positionsByKeysOption({ first, keyword }: KeySpec, args: Arguments, from: number): number[] {
+/** Returns undefined if the command has both a key and the option KEYS, which MIGRATE rejects. */
+function positionsByKeysOption(spec: KeySpec, args: Arguments, from: number): number[] | undefined {
+  const { first, keyword } = spec;
   const at = keysOptionAt(args, from);
+  if (at > 0 && args.lengthOf(from + 3) > 0) return undefined;
   if (keyword === undefined) return at === 0 ? [first] : [];
   return at === 0 ? [] : Array.from({ length: args.count - at - 1 }, (_, i) => at + 1 + i - from);
 }
