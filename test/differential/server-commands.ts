@@ -62,9 +62,9 @@ function memoryOptions(w: Words): (() => readonly Word[])[] {
   return [() => [w.word("SAMPLES"), w.integer()]];
 }
 
-/** Names of commands that Redis 7.0 has as well. */
+/** Names of commands that Redis 7.0 has as well. MIGRATE has other flags, which command.test.ts compares. */
 const names: readonly string[] = commandDefinitions
-  .filter(({ since }) => since !== "kvorum" && since < "7.0.1")
+  .filter(({ name, since }) => since !== "kvorum" && since < "7.0.1" && name !== "migrate")
   .map(({ name }) => name);
 
 function commandName(w: Words): Word {
