@@ -8,7 +8,7 @@ import type { ClientContext } from "../context.ts";
  * the sessions (SESSION OPEN, for exactly-once writes) that it opened itself.
  */
 function restrictedUser({ server: { access }, state: { user } }: ClientContext): string | undefined {
-  return access.isOpen || access.users.get(user)?.isAll === true ? undefined : user;
+  return access.isOpen || access.users.get(user)?.isRoot === true ? undefined : user;
 }
 
 /** Rewrites SESSION OPEN for the log to include the user's name, if the user has restricted permissions. */

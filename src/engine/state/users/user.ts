@@ -14,7 +14,7 @@ export interface User {
   /** The permissions of each selector. A command is allowed if any of them allows it. */
   readonly permissions: readonly Permissions[];
   readonly isAll: boolean;
-  /** Whether the user has etcd's root role. */
+  /** Whether the user has etcd's root role, and may use any session. */
   readonly isRoot: boolean;
 }
 
