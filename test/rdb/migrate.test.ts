@@ -6,6 +6,7 @@ import { freePort, redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { serveSockets } from "../support/socket-server.ts";
+import { until } from "../support/until.ts";
 
 const host = "127.0.0.1";
 
@@ -104,16 +105,13 @@ test("MIGRATE is rejected in a transaction and in a script", async () => {
   );
 });
 
-test("a key remains if the target is invalid, speaks another protocol or is the source itself", async () => {
+test("a key remains if the target is invalid or speaks another protocol", async () => {
   await using node = await LiveServer.start();
   await using other = await serveSockets((socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n"));
   using client = await RawClient.connect(node.port);
   await client.call("SET", "k", "v");
-  for (const port of [other.port, "x", 65_536, node.port]) {
-    assert.match(
-      String(await client.call("MIGRATE", host, port, "k", 0, 5_000, "REPLACE")),
-      /^-IOERR|kept changing/,
-    );
+  for (const port of [other.port, "x", 65_536]) {
+    assert.match(String(await client.call("MIGRATE", host, port, "k", 0, 5_000, "REPLACE")), /^-IOERR/);
     assert.equal(await client.call("GET", "k"), "v");
   }
 });
@@ -131,4 +129,27 @@ test("a connection is reused only with the same password, which SLOWLOG does not
   const log = String(await client.call("SLOWLOG", "GET"));
   assert.match(log, /AUTH2,\(redacted\)/);
   assert.doesNotMatch(log, /secret/);
+});
+
+test("MIGRATE never overwrites a key with itself, but moves it to another database", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("SET", "k", "v");
+  const before = await client.call("GETREV", "k");
+  const reply = await client.call("MIGRATE", "localhost", node.port, "k", 0, 5_000, "REPLACE");
+  assert.deepEqual(await client.call("GETREV", "k"), before);
+  assert.match(String(reply), /^-ERR .* same database/);
+  assert.equal(await client.call("MIGRATE", host, node.port, "k", 1, 5_000), "OK");
+});
+
+test("CLIENT KILL ends a MIGRATE whose target does not respond", { timeout: 10_000 }, async () => {
+  await using node = await LiveServer.start();
+  await using silent = await serveSockets(() => {});
+  using client = await RawClient.connect(node.port);
+  using admin = await RawClient.connect(node.port);
+  client.send(`SET k v\r\nMIGRATE ${host} ${silent.port} k 0 3600000\r\n`);
+  await until(() => silent.sockets.size === 1);
+  assert.equal(await admin.call("CLIENT", "KILL", "USER", "default"), 1);
+  await until(() => node.server.migrationTargets.size === 0);
+  assert.equal(await admin.call("GET", "k"), "v");
 });

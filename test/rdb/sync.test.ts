@@ -43,18 +43,21 @@ test("Redis replication is refused with the name of its replacement", async () =
     using client = await RawClient.connect(node.port);
     const replies = await client.pipeline(lines.split(",").map((line) => line.split(" ")));
     assert.match(String(replies.at(-1)), /kvorum import --follow/, lines);
+    assert.equal(String(replies).includes("kvorum member promote"), lines.endsWith("NO ONE"));
   }
 });
 
-test("SYNC needs only its own permission, and denying it keeps etcd's root role", async () => {
+test("SYNC needs only its own permission, and denying it keeps sessions and etcd's root role", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   await client.call("SET", "k", "v");
+  const session = String(await client.call("SESSION", "OPEN", 60_000));
   await client.call("ACL", "SETUSER", "backup", "on", "nopass", "+sync");
   await client.call("ACL", "SETUSER", "default", "-sync");
   assert.deepEqual(await keysFrom(sync(node.port, "AUTH backup x")), ["k"]);
   assert.match(String(await client.call("SYNC")), /^-NOPERM /);
   assert.ok(node.server.access.users.get("default")!.isRoot);
+  assert.equal(await client.call("SESSION", "CLOSE", session), 1);
 });
 
 test("a client that disconnects or stops reading releases its transfer", async () => {

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { existsSync, readdirSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -177,10 +180,47 @@ test("MIGRATE at a follower moves the keys of all shards", redis, async () => {
   assert.deepEqual(pipeline, ["OK", "-IOERR error or timeout reading to target instance", "OK", 0]);
   assert.ok(Number(await target.call("TTL", remote)) > 900);
   await client.pipeline([remote, ...keys].map((key) => ["SET", key, key]));
+  for (const { host, port } of [...cluster.nodes.keys()].map((id) => cluster.addressOf(id)))
+    assert.match(
+      String(await client.call("MIGRATE", host, port, remote, 0, 20_000, "REPLACE")),
+      /same database/,
+    );
   assert.match(String(await migrate(remote, ...keys)), /^-ERR Target .* BUSYKEY/);
   assert.deepEqual(await target.call("MGET", ...keys), keys);
   assert.deepEqual(await callAt(cluster, leader, "KEYS", "*"), [remote]);
   assert.equal(await migrate(...keys), "NOKEY");
   await target.call("DEL", remote);
   assert.equal(await migrate(...keys, remote), "OK");
+});
+
+test("redis-cli fails if a shard is split or crashes during the transfer", redisCli, async () => {
+  await using cluster = await ShardedCluster.start(1);
+  using client = await cluster.client("n1");
+  // The file must be larger than the socket buffers.
+  for (const key of keysInSlots(16_000, 16_383, 48)) await client.call("SET", key, randomBytes(1_000_000));
+  for (const fault of [() => cluster.split(), () => cluster.kill("n1.1")]) {
+    const download = spawn(redisCli.path, [...at(cluster.addressOf("n1")), "--rdb", "-"]);
+    const exit = once(download, "exit");
+    await once(download.stdout, "readable");
+    await fault().finally(() => download.stdout.resume());
+    assert.deepEqual(await exit, [1, null]);
+  }
+});
+
+test("MIGRATE keeps a key that a split moves to another shard during the transfer", redis, async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await using server = await startRedis();
+  using client = await cluster.client("n1");
+  const key = keysInSlots(16_000, 16_383)[0]!;
+  await using proxy = await serveSockets(async (socket) => {
+    await cluster.split();
+    await callAt(cluster, "n1", "SET", key, "new");
+    socket.pipe(connect(server.port, loopback).on("error", () => {})).pipe(socket);
+  });
+  await client.call("SET", key, "old");
+  assert.match(
+    String(await client.call("MIGRATE", loopback, proxy.port, key, 0, 60_000)),
+    /^-IOERR MIGRATE was interrupted/,
+  );
+  assert.equal(await client.call("GET", key), "new");
 });

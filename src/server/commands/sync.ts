@@ -41,8 +41,12 @@ function handshakeOf(client: ClientContext): Handshake {
   return handshakes.get(client)!;
 }
 
-function replicaOf({ out }: ClientContext): void {
-  out.error(noReplication);
+/** NO ONE fails too, as in Redis Cluster. A failover script would take OK as proof that this member was promoted. */
+function replicaOf({ out }: ClientContext, args: Arguments): void {
+  const isPromotion = args.is(1, "no") && args.is(2, "one");
+  out.error(
+    isPromotion ? `${noReplication}, or 'kvorum member promote' to promote a read replica` : noReplication,
+  );
 }
 
 /** A Redis replica tries SYNC after this error. That must fail too, or it would reload all data every second. */

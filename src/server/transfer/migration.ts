@@ -7,6 +7,7 @@ import { encodeRequest } from "../../protocol/request-encoder.ts";
 import { dumpFooterBytes, withDumpFooter } from "../../rdb/dump.ts";
 import { call, catchUp } from "../../replica/caller.ts";
 import type { ClientContext } from "../context.ts";
+import { isOwnCluster } from "./own-cluster.ts";
 import { MigrationError, type TargetConnection } from "./target-connection.ts";
 import type { MigrationTarget } from "./target-pool.ts";
 
@@ -26,6 +27,9 @@ interface Transfer {
   /** The version that was last sent, with its expiry time in monotonic ms. */
   sent?: { readonly revision: number; readonly expiresMs: number };
 }
+
+/** How often to check for a disconnected client, whose MIGRATE would otherwise retain a value until its timeout. */
+const checkMs = 100;
 
 /**
  * Executes one MIGRATE. Other clients keep running, so a key is deleted only if it still has the revision that the
@@ -49,8 +53,11 @@ export class Migration {
   }
 
   async run(): Promise<void> {
-    const { replica, migrationTargets } = this.#client.server;
+    const { replica, migrationTargets, clock } = this.#client.server;
     const { keys } = this.#options;
+    const timer = clock.every(checkMs, () => {
+      if (this.#client.isGone) this.#connection?.close();
+    });
     try {
       this.error = await catchUp(replica);
       if (this.error !== "") return;
@@ -64,6 +71,8 @@ export class Migration {
       if (this.#connection !== undefined) migrationTargets.discard(this.#connection);
       if (!(error instanceof MigrationError)) throw error;
       this.error = error.message;
+    } finally {
+      timer.cancel();
     }
   }
 
@@ -137,7 +146,8 @@ export class Migration {
   /** Waits for the replies to AUTH and SELECT, so that no key is written as the wrong user or to the wrong database. */
   async #connect(): Promise<TargetConnection> {
     const { target, db, timeoutMs } = this.#options;
-    const connection = this.#client.server.migrationTargets.acquire(target);
+    const { server, state } = this.#client;
+    const connection = server.migrationTargets.acquire(target);
     this.#connection = connection;
     connection.timeoutMs = timeoutMs;
     const commands = [
@@ -149,6 +159,11 @@ export class Migration {
       const error = await connection.read();
       if (error !== "") throw new MigrationError(error);
     }
+    // Restoring a key over itself would undo concurrent writes, and detach the key from its lease.
+    if (db === state.db && isOwnCluster(server, target, connection))
+      throw new MigrationError(
+        "ERR the target is the same database of this cluster: to move slots, use 'kvorum shard split'",
+      );
     return connection;
   }
 

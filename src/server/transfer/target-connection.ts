@@ -29,6 +29,10 @@ export class TargetConnection implements ConnectHandler {
     this.#stream = dial(this);
   }
 
+  get addresses(): Pick<DialledStream, "localAddress" | "remoteAddress"> {
+    return this.#stream;
+  }
+
   get isReusable(): boolean {
     return this.#state === "open" && this.#unreadBytes === 0;
   }
