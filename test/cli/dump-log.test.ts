@@ -8,6 +8,7 @@ import { batchHeaderBytes, writeBatchTime } from "../../src/engine/executor/batc
 import { encodeArguments, encodeTransaction } from "../../src/engine/executor/transaction.ts";
 import { entryKinds } from "../../src/log/entry.ts";
 import { systemDisk } from "../../src/platform/disk/disk-system.ts";
+import { encodeWallTimeEntry } from "../../src/replica/apply/wall-time-entry.ts";
 import { program, runKvorum } from "../support/command-line.ts";
 import { entry, TestLog } from "../support/log/harness.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -165,4 +166,17 @@ test("wrong usage and a directory without a log are refused", async () => {
   const { code, stderr: reason } = await runKvorum(["dump-log", folder.path]);
   assert.equal(code, 1);
   assert.equal(reason, `kvorum: ${folder.path} holds no log: there is no segment in ${folder.path}/wal\n`);
+});
+
+test("after downtime, JSON has the cluster time as in earlier releases, and also the wall time", async () => {
+  using folder = new TemporaryFolder();
+  const log = await TestLog.open(systemDisk, { directory: folder.path });
+  log.wal.append(entry(1, 1, encodeWallTimeEntry(timeMs, 60_000), entryKinds.wallTime));
+  log.wal.append(entry(2, 1, batch(), entryKinds.time));
+  await log.settled();
+  await log.wal.close();
+  const { time, wallTime } = JSON.parse(
+    (await runKvorum(["dump-log", folder.path, "--json", "--from", "2"])).stdout,
+  );
+  assert.deepEqual([time, wallTime], ["2030-01-02T03:04:05.678Z", "2030-01-02T03:05:05.678Z"]);
 });

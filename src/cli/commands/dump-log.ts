@@ -80,6 +80,7 @@ function selectionOf({ command, key, since, until, from, to, json }: DumpOptions
     untilMs: until === undefined ? Number.POSITIVE_INFINITY : parseTime("--until", until),
     filter:
       (command ?? key) && new CommandFilter(command?.flatMap((names) => names.split(",")) ?? [], key ?? []),
+    isSearch: (command ?? key ?? since ?? until) !== undefined,
     lines: json ? jsonLines : textLines,
   };
 }
@@ -97,9 +98,15 @@ async function dumpMembers(
   selection: LogSelection,
 ): Promise<void> {
   const logs: StoredLog[] = [];
-  for (const { shard, directory } of ofShard(members, selection)) {
+  // Programs expect the plain output to be one log, with numeric indexes.
+  const chosen = selection.isSearch || selection.shard !== undefined ? members : members.slice(0, 1);
+  if (chosen.length < members.length)
+    await printNotes([
+      "printing only shard 0; for the others, specify --from SHARD:1 or search by command, key or time",
+    ]);
+  for (const { shard, directory } of ofShard(chosen, selection)) {
     const bases = await readBases(disk, directory, new Map());
-    const printer = new LogPrinter(selection, bases, members.length > 1 ? shard : undefined);
+    const printer = new LogPrinter(selection, bases, chosen.length > 1 ? shard : undefined);
     const log = await scanStoredLog({ disk, directory }, (record, bytes, at) => {
       const { index, term, kind } = record;
       return printer.print({ index, term, kind, payload: record.payload(bytes, at) });

@@ -1,4 +1,5 @@
 import { isoTime } from "../../backups/replay/history.ts";
+import { readBatchTime } from "../../engine/executor/batch.ts";
 import type { LoggedCommand } from "../../engine/executor/logged-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Entry } from "../../raft/types.ts";
@@ -47,8 +48,11 @@ function entryJson({ entry, wallMs, shard }: ShownEntry, command?: LoggedCommand
   const { index, term, payload } = entry;
   const fields = [`"index":${index},"term":${term},"kind":"${kindOf(entry)}"`];
   if (shard !== undefined) fields.unshift(`"shard":${shard}`);
-  if (hasTime(entry)) fields.push(`"time":"${isoTime(wallMs)}"`);
-  else if (payload.length > 0) fields.push(`"payload":{"base64":"${payload.toString("base64")}"}`);
+  if (hasTime(entry)) {
+    const timeMs = readBatchTime(payload);
+    fields.push(`"time":"${isoTime(timeMs)}"`);
+    if (wallMs !== timeMs) fields.push(`"wallTime":"${isoTime(wallMs)}"`);
+  } else if (payload.length > 0) fields.push(`"payload":{"base64":"${payload.toString("base64")}"}`);
   if (command !== undefined) fields.push(commandFields(command));
   return `{${fields.join(",")}}`;
 }

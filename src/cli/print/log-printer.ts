@@ -2,6 +2,7 @@ import type { CommandFilter } from "../../backups/replay/command-filter.ts";
 import { CommandReader } from "../../backups/replay/command-reader.ts";
 import { EntryTimes } from "../../backups/replay/entry-times.ts";
 import type { Base } from "../../backups/replay/history.ts";
+import { loggedCommands } from "../../engine/executor/logged-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { LogLines } from "./log-lines.ts";
@@ -15,6 +16,8 @@ export interface LogSelection {
   readonly sinceMs: number;
   readonly untilMs: number;
   readonly filter: CommandFilter | undefined;
+  /** A search by command, key or time covers all shards, and assembles the commands that were logged in parts. */
+  readonly isSearch: boolean;
   readonly lines: LogLines;
 }
 
@@ -41,7 +44,7 @@ export class LogPrinter {
 
   /** Must be called for each entry, selected or not. */
   async print(entry: Entry): Promise<void> {
-    const { from, to, sinceMs, untilMs, filter, lines } = this.#selection;
+    const { from, to, sinceMs, untilMs, filter, isSearch, lines } = this.#selection;
     const { index, kind, payload } = entry;
     if (index <= this.#printedIndex && kind !== entryKinds.base)
       await this.#add(lines.truncated(index), index - 1);
@@ -50,7 +53,7 @@ export class LogPrinter {
     const isSelected = index >= from && index <= to && wallMs >= sinceMs && wallMs <= untilMs;
     const shown = { entry, wallMs, shard: this.#shard };
     if (kind === entryKinds.commands) {
-      for (const command of this.#commands.read(payload))
+      for (const command of isSearch ? this.#commands.read(payload) : loggedCommands(payload))
         if (isSelected && filter?.matches(command.words) !== false)
           await this.#add(lines.entry(shown, command), index);
     } else if (isSelected && filter === undefined) await this.#add(lines.entry(shown), index);
