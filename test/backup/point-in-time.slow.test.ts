@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, statSync, truncateSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -69,7 +70,7 @@ test("a member's directory restores the state before a delete, also after later 
   assert.match(await output(restore("n1", "--until", startTime), {}, 2), /must be outside/);
   assert.equal(existsSync(cluster.directoryOf("n2")), false);
   const [large, flush] = (await find(source, ["--key", "large:23", "--since", startTime])).split(",");
-  assert.match(await output(restore("n4", "--before", large!)), /restored 2 keys/);
+  assert.match(await output(restore("n4", "--before", large!)), /restored 2 keys.*"MSET" "large:0"/s);
   const early = JSON.parse((await runKvorum(restore("n3", "--until", startTime, "--json"))).stdout);
   const late = JSON.parse((await runKvorum(restore("n2", "--before", flush!, "--json"))).stdout);
   assert.deepEqual([early.keys[0], late.keys[0]], [1, 26]);
@@ -95,6 +96,33 @@ test(
     const text = await output(["restore", source, "--data", cluster.directoryOf("n3"), "--before", index!]);
     assert.match(text, /restored 2 keys.*has not recorded that they were committed/s);
     assert.deepEqual(fingerprint(source), files);
+  },
+);
+
+test(
+  "dump-log and check print what release 0.2.0 prints, with shards and a write in parts",
+  requireRelease(thirdRelease, "the other tests use this release"),
+  async () => {
+    await using cluster = new Cluster(["n1"]);
+    cluster.program = oldRelease(thirdRelease);
+    cluster.start("n1");
+    await cluster.call("n1", "RPUSH", "list", ...Array.from({ length: 24 }, () => "x".repeat(900_000)));
+    await cluster.kill("n1");
+    const source = cluster.directoryOf("n1");
+    const printedBefore = (...args: string[]): string =>
+      execFileSync(process.execPath, [oldRelease(thirdRelease), ...args], {
+        encoding: "utf8",
+        maxBuffer: 2 ** 27,
+      });
+    const { recoverable: _, ...report } = JSON.parse(await output(["check", source, "--json"]));
+    assert.deepEqual(report, JSON.parse(printedBefore("check", source, "--json")));
+    cpSync(join(source, "wal"), join(source, "shard-1/wal"), { recursive: true });
+    for (const args of [[], ["--json", "--to", "2"]]) {
+      const { stdout, stderr } = await runKvorum(["dump-log", source, ...args]);
+      assert.equal(stdout, printedBefore("dump-log", source, ...args));
+      assert.match(stderr, /only shard 0/);
+    }
+    assert.match(await find(source, ["--command", "rpush"]), /^0:\d+,1:\d+$/);
   },
 );
 

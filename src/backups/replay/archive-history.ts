@@ -5,8 +5,10 @@ import { type ArchiveHeader, readArchive, readArchiveHeader } from "../../log/ar
 import { type ArchiveName, parseArchiveName } from "../../log/archive/archive-name.ts";
 import { type Backup, ownershipOf } from "../../log/check/shard-set.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
+import { isCode } from "../../log/file-helpers.ts";
 import { parseBackupName } from "../../log/snapshots/backup-name.ts";
 import type { FileSource } from "../../platform/disk/disk.ts";
+import { isS3Code } from "../../platform/s3/errors.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { BackupLocation } from "../locate.ts";
 import { inspectBackups } from "../newest.ts";
@@ -84,9 +86,13 @@ async function historyOf(
         skipped.push({ index, term, position });
   }
   async function read({ file, previousIndex, lastIndex }: LogFile): Promise<readonly Entry[]> {
-    // The name of a file without entries has all its information, and a running member soon replaces it.
-    if (previousIndex === lastIndex) return [];
-    const { header, entries } = await readArchive(source, file);
+    const archive = await readArchive(source, file).catch((error: unknown) => {
+      // A running member deletes a file without entries once the next file covers its time.
+      const isGone = isCode(error, "ENOENT") || isS3Code(error, "NoSuchKey");
+      if (!isGone || previousIndex < lastIndex) throw error;
+    });
+    if (archive === undefined) return [];
+    const { header, entries } = archive;
     for (const { meta, file: backup } of bases) {
       const term =
         meta.index === previousIndex ? header.previousTerm : entries[meta.index - previousIndex - 1]?.term;
@@ -96,9 +102,15 @@ async function historyOf(
     addSkipped(header);
     return entries;
   }
-  // A command may have been skipped after its entry was archived. Damage is reported if the file's entries are needed.
-  for (const file of new Map(logs.map((log) => [log.nodeId, log.file])).values())
-    await readArchiveHeader(source, file).then(addSkipped, () => {});
+  // A command may have been skipped after its entry was archived, so each member's newest readable header counts.
+  const members = new Set<string>();
+  for (const { nodeId, file } of logs.toReversed()) {
+    if (members.has(nodeId)) continue;
+    const header = await readArchiveHeader(source, file).catch(() => undefined);
+    if (header === undefined) continue;
+    addSkipped(header);
+    members.add(nodeId);
+  }
   bases.sort((a, b) => a.meta.index - b.meta.index);
   const shard = bases[0] === undefined ? shardOfWriter(logs[0]!) : ownershipOf(bases[0].meta).shard;
   const extents = logs.map((log) => ({ ...log, read: () => read(log) }));

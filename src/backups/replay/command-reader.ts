@@ -1,6 +1,23 @@
 import { limits } from "../../base/limits.ts";
 import { batchHeaderBytes } from "../../engine/executor/batch.ts";
 import { type LoggedCommand, loggedCommands } from "../../engine/executor/logged-commands.ts";
+import { entryKinds } from "../../log/entry.ts";
+import type { Entry } from "../../raft/types.ts";
+import type { History } from "./history.ts";
+import { readAllEntries } from "./read-entries.ts";
+
+/** Lists the commands of one entry, including those whose parts are in earlier entries. */
+export async function commandsOf(history: History, { index, payload }: Entry): Promise<LoggedCommand[]> {
+  const reader = new CommandReader();
+  if (payload.includes("\nJOIN\r")) {
+    // The last snapshot may have been taken between two parts.
+    const start = history.bases.filter(({ meta }) => meta.index < index).at(-2);
+    for await (const batch of readAllEntries(history, start?.meta.index ?? 0, index - 1))
+      for (const entry of batch)
+        if (entry.kind === entryKinds.commands) for (const _ of reader.read(entry.payload));
+  }
+  return [...reader.read(payload)];
+}
 
 /** Lists the commands of consecutive entries. A command that was logged in parts follows its KVORUM JOIN. */
 export class CommandReader {

@@ -33,12 +33,17 @@ export async function* readEntries(history: History, previousIndex: number): Asy
   }
 }
 
-/** Like `readEntries`, but continues after each gap. */
-export async function* readAllEntries(history: History, previousIndex: number): AsyncGenerator<Entry[]> {
+/** Like `readEntries`, but continues after each gap, up to `lastIndex`. */
+export async function* readAllEntries(
+  history: History,
+  previousIndex: number,
+  lastIndex: number = Number.POSITIVE_INFINITY,
+): AsyncGenerator<Entry[]> {
   for (let index = previousIndex; ; ) {
     for await (const batch of readEntries(history, index)) {
       index = batch.at(-1)!.index;
-      yield batch;
+      if (batch[0]!.index <= lastIndex) yield batch.filter((entry) => entry.index <= lastIndex);
+      if (index >= lastIndex) return;
     }
     const next = history.extents.find((extent) => extent.previousIndex > index);
     if (next === undefined) return;

@@ -1,6 +1,8 @@
+import { basename } from "node:path";
 import { KvorumError, UsageError } from "../../base/errors.ts";
 import { phaseOf } from "../../engine/state/shard/ownership.ts";
 import { firstGap, isTentative, ownershipOf, setProblem } from "../../log/check/shard-set.ts";
+import { parseBackupName } from "../../log/snapshots/backup-name.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { writtenMsOf } from "../../replica/snapshots/state-meta.ts";
 import { describeDamage, describeRanges, type History, isoTime, isSharded, rangesOf } from "./history.ts";
@@ -66,8 +68,17 @@ function chooseCluster(all: readonly History[], point: RecoveryPoint): readonly 
   if (clusterIdsOf(all).length === 1) return all;
   const ids = clusterIdsOf(all.filter((history) => spans(history, point)));
   const histories = all.filter(({ clusterId }) => ids.includes(clusterId));
-  requireOneCluster(histories);
+  // A restored cluster starts with an old state, and so spans times at which only its original was running.
+  const isTooNew = "untilMs" in point && histories.length > 0 && firstBackupMs(histories) > point.untilMs;
+  requireOneCluster(isTooNew ? all : histories);
   return histories;
+}
+
+function firstBackupMs(histories: readonly History[]): number {
+  const bases = histories.flatMap((history) => history.bases);
+  return Math.min(
+    ...bases.map(({ file = "", meta }) => parseBackupName(basename(file))?.ms ?? meta.createdWallMs),
+  );
 }
 
 function spans(history: History, point: RecoveryPoint): boolean {

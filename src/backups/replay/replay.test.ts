@@ -47,6 +47,11 @@ function writes(first: number, last: number, term = 1): Entry[] {
   return Array.from({ length: last - first + 1 }, (_, at) => write(first + at, term));
 }
 
+function setClock(index: number, aheadSeconds: number): Entry {
+  const payload = encodeWallTimeEntry(second(index), aheadSeconds * 1000);
+  return { index, term: 1, kind: entryKinds.wallTime, payload };
+}
+
 async function saveSnapshot(
   disk: SimDisk,
   directory: string,
@@ -85,11 +90,11 @@ class Archive {
   }
 
   add(entries: Entry[], fields: Partial<ArchiveHeader> = {}): string {
-    const lastIndex = entries.at(-1)!.index;
+    const lastIndex = entries.at(-1)?.index ?? fields.lastIndex!;
     const header = {
       ...{ nodeId: "n1", clusterId, group: 0, previousTerm: 1, lastTerm: 1, skipped: [] },
       ...{
-        previousIndex: entries[0]!.index - 1,
+        previousIndex: lastIndex - entries.length,
         lastIndex,
         coveredWallMs: second(lastIndex + 0.5),
         ...fields,
@@ -161,18 +166,59 @@ test("a command stays skipped if only a later file says so", async () => {
   for (const entry of writes(2, 9)) archive.add([entry]);
   archive.add([write(10)], { skipped: [{ index: 2, term: 1, position: 1 }] });
   assert.equal(await archive.keysAt(before(4)), 2);
+  archive.disk.flipBit(archive.add([write(11)]), 200);
+  assert.equal(await archive.keysAt(before(4)), 2, "the newest file is damaged");
 });
 
 test("a target is a wall time, which includes downtime", async () => {
   const archive = await Archive.withBackup();
-  const downtime = {
-    index: 2,
-    term: 1,
-    kind: entryKinds.wallTime,
-    payload: encodeWallTimeEntry(second(2), 100_000),
-  };
-  archive.add([downtime, ...writes(3, 5)]);
+  archive.add([setClock(2, 100), ...writes(3, 5)]);
   assert.deepEqual([await archive.keysAt(until(50)), await archive.keysAt(until(104))], [1, 3]);
+});
+
+test("a time that the clock has passed twice is refused, wherever the backups are", async () => {
+  const entries = [...writes(1, 2), setClock(3, 10), write(4), setClock(5, 0), ...writes(6, 20)];
+  for (const indexes of [[], [4], [4, 6], [4, 18]]) {
+    const archive = await Archive.withBackup();
+    archive.add(entries.slice(1));
+    for (const index of indexes)
+      await saveSnapshot(archive.disk, "/backups", `${index}.kvorum`, entries.slice(0, index));
+    await assert.rejects(
+      archive.keysAt(until(8)),
+      /set back from \S+15.000Z to \S+05.000Z at entry 5.*--before/,
+    );
+    assert.deepEqual([await archive.keysAt(until(2)), await archive.keysAt(until(16))], [2, 14]);
+    assert.equal(await archive.keysAt(before(9)), 6);
+  }
+});
+
+test("the time that an archive covered while the clock was ahead is not trusted", async () => {
+  const entries = [write(1), setClock(2, 1000), setClock(3, 0), ...writes(4, 6)];
+  const archive = await Archive.withBackup();
+  for (const entry of entries.slice(1)) archive.add([entry], { coveredWallMs: second(1002) });
+  await saveSnapshot(archive.disk, "/backups", "5.kvorum", entries.slice(0, 5));
+  await assert.rejects(archive.keysAt(until(500)), /is ambiguous/);
+});
+
+test("a file without entries covers no time if it is damaged, but a running member may replace it", async () => {
+  const archive = await Archive.withBackup();
+  archive.add(writes(2, 3));
+  const file = archive.add([], { lastIndex: 3, coveredWallMs: second(50) });
+  const listed = await archive.histories();
+  archive.disk.flipBit(file, 200);
+  await assert.rejects(archive.keysAt(until(40)), /is damaged.* to \S+03.500Z/);
+  await archive.disk.remove(file);
+  assert.equal(await keysAt(listed, until(40)), 3);
+});
+
+test("a restored cluster is not chosen for a time before its first backup", async () => {
+  const archive = await Archive.withBackup();
+  const other = "f".repeat(32);
+  archive.add(writes(2, 5));
+  await archive.backUp(2, other, 20);
+  archive.add([], { clusterId: other, lastIndex: 2, coveredWallMs: second(30) });
+  await assert.rejects(archive.keysAt(until(10)), /choose one with --cluster-id/);
+  assert.equal(await archive.keysAt(until(25)), 2);
 });
 
 test("the histories of two clusters are never joined", async () => {
@@ -235,6 +281,8 @@ test("a directory's replaced entries and skipped commands are left out, and its 
   const { meta, warnings } = (await replayTo(history, { beforeIndex: 6 }, clock))!;
   assert.equal(meta.keys[0], 4);
   assert.match(warnings[0]!, /^entries 3 to 5 are included/);
+  const beforeTail = await replayTo(history, { untilMs: second(2.5) }, clock);
+  assert.match(beforeTail!.warnings.join(), /^entry 3 is the first after the target/);
 });
 
 test("entries that a snapshot from the leader has superseded are not replayed", async () => {

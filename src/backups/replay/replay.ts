@@ -5,6 +5,7 @@ import { Applier } from "../../replica/apply/applier.ts";
 import { replaySteps } from "../../replica/snapshots/recovery.ts";
 import { loadState, type State } from "../../replica/snapshots/state-file.ts";
 import { replayedMetaOf } from "../../replica/snapshots/state-meta.ts";
+import { refuseAmbiguousTime } from "./clock-steps.ts";
 import { EntryTimes } from "./entry-times.ts";
 import { type Base, type History, isoTime, rangesOf } from "./history.ts";
 import { readEntries } from "./read-entries.ts";
@@ -22,7 +23,7 @@ export interface Replayed extends State {
 
 /**
  * Rebuilds the state at a target from the newest intact base before it. Resolves with undefined if the history
- * does not cover the target. Rejects with KvorumError if an entry cannot be applied.
+ * does not cover the target. Rejects with KvorumError if an entry cannot be applied, or the time is ambiguous.
  */
 export async function replayTo(
   history: History,
@@ -54,9 +55,14 @@ export async function replayTo(
   const { index, term } = last;
   const warnings = next === undefined ? checkEnd(history, target, index) : [];
   if (warnings === undefined) return undefined;
+  if ("untilMs" in target) await refuseAmbiguousTime(history, target.untilMs);
   if (index > history.committedIndex)
     warnings.push(
       `entries ${history.committedIndex + 1} to ${index} are included, but this member has not recorded that they were committed; if it was cut off from the majority, use another member`,
+    );
+  else if ("untilMs" in target && next !== undefined && index === history.committedIndex)
+    warnings.push(
+      `entry ${index + 1} is the first after the target, but this member has not recorded that it was committed; if it was cut off from the majority, earlier writes may be missing, so use another member`,
     );
   return { history, engine, meta: replayedMetaOf(clock, base.meta, engine, { index, term }), next, warnings };
 }

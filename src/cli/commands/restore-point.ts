@@ -1,5 +1,6 @@
 import { resolve, sep } from "node:path";
 import type { BackupLocation } from "../../backups/locate.ts";
+import { commandsOf } from "../../backups/replay/command-reader.ts";
 import { describeDamage, isoTime, isSharded } from "../../backups/replay/history.ts";
 import type { Replayed } from "../../backups/replay/replay.ts";
 import { type RecoveryPoint, replayCluster } from "../../backups/replay/replay-cluster.ts";
@@ -7,7 +8,6 @@ import { revisionFloor } from "../../backups/replay/revision-floor.ts";
 import { isDataDirectory, ofCluster, withHistories } from "../../backups/replay/source.ts";
 import { keysText } from "../../backups/verify.ts";
 import { KvorumError, UsageError } from "../../base/errors.ts";
-import { loggedCommands } from "../../engine/executor/logged-commands.ts";
 import { requireEmptyDirectory } from "../../log/check/restore.ts";
 import { entryKinds } from "../../log/entry.ts";
 import { listIfExists } from "../../log/file-helpers.ts";
@@ -62,9 +62,11 @@ export async function replaySource(
       bar.stop,
     );
     const revisionMin = await revisionFloor(all, systemClock);
+    const descriptions: string[][] = [];
+    for (const state of states) descriptions.push(await describe(state, point, isSharded(histories)));
     await printNotes([
       ...describeDamage(histories).map((text) => `warning: ${text}; this restore does not need that data`),
-      ...states.flatMap((state) => describe(state, point, isSharded(histories))),
+      ...descriptions.flat(),
       ...(states.length > 1 ? [noCommonInstant] : []),
     ]);
     return { states, revisionMin };
@@ -74,11 +76,11 @@ export async function replaySource(
 const noCommonInstant =
   "shards have no common instant: each stopped by its own log and clock, so a command for several shards may be included in only some";
 
-function describe(
+async function describe(
   { history, meta, next, warnings }: Replayed,
   point: RecoveryPoint,
   hasShards: boolean,
-): string[] {
+): Promise<string[]> {
   const shard = hasShards ? history.shard : undefined;
   const name = hasShards ? `shard ${shard}: ` : "";
   const lines = [
@@ -88,7 +90,7 @@ function describe(
   if (!("before" in point) || next?.entry.kind !== entryKinds.commands) return lines;
   const { entry, wallMs = 0 } = next;
   lines.push(`${name}dropped entry ${entry.index} and all later ones; its commands are:`);
-  for (const command of loggedCommands(entry.payload))
+  for (const command of await commandsOf(history, entry))
     lines.push(`  ${textLines.entry({ entry, wallMs, shard }, command)}`);
   return lines;
 }
