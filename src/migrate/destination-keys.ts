@@ -2,9 +2,11 @@ import { pause, systemClock } from "../platform/clock.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import type { RdbVersion } from "../rdb/version.ts";
+import { clusterStatus } from "../remote/cluster-status.ts";
 import type { Target } from "../remote/target.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
 import { RedisDestination } from "./redis/redis-destination.ts";
+import { RedisNodes } from "./redis/redis-nodes.ts";
 import { replicationIdIn } from "./redis/redis-source.ts";
 
 const pollMs = 50;
@@ -50,6 +52,20 @@ export class DestinationKeys extends ClusterKeys {
     const words = ["INFO", "replication"];
     const infos = this.isKvorum ? [await this.ask(0, words)] : await this.callShards(words);
     return infos.flatMap((info) => replicationIdIn(String(info)) ?? []).sort();
+  }
+
+  /** Whether a client has this name. Asks each member of one shard, unless it is unavailable or refuses. */
+  async hasClient(name: string): Promise<boolean> {
+    const words = ["CLIENT", "LIST"];
+    const status = this.isKvorum ? await clusterStatus(this.#target).catch(() => undefined) : undefined;
+    const lists = [await this.call(0, words)];
+    for (const { address, report } of status?.members ?? []) {
+      if (report === undefined) continue;
+      const member = new RedisNodes(address, this.#target);
+      lists.push(await member.askOrThrow(0, words).catch(() => null));
+      member.close("the clients are listed");
+    }
+    return lists.join().includes(` name=${name} `);
   }
 
   override async call(db: number, words: readonly RequestArgument[]): Promise<Reply> {

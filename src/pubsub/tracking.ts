@@ -1,4 +1,4 @@
-import type { Change, Changes } from "../engine/state/changes.ts";
+import { type Change, type Changes, expiry } from "../engine/state/changes.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
@@ -60,6 +60,8 @@ export class Tracking {
   #readersBytes = 0;
   /** Number of tracked (key, client) pairs. */
   copies = 0;
+  /** Number of writes that have changed keys while a client was tracking, excluding expirations and evictions. */
+  writes = 0;
   /** Round-robin iterator that picks the next key to evict when the table is too large. */
   #evictionCursor: Iterator<string> = this.#readers.keys();
   readonly #deferred: DeferredRead[] = [];
@@ -229,6 +231,8 @@ export class Tracking {
 
   /** Processes the changes of a write or transaction, and its deferred reads, in the order of execution. */
   #committed(changes: readonly Change[], by: ReplyWriter | undefined): void {
+    if (by !== undefined && changes.some(({ event }) => event !== expiry && event !== "evicted"))
+      this.writes++;
     const reads = this.#takeDeferred();
     let next = 0;
     const lastFlush = changes.findLastIndex(({ key }) => key === undefined);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
 import { Cluster } from "../support/cluster.ts";
 import { freePort, redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
@@ -36,6 +37,35 @@ test("nothing is missed if the importer, its connections and the leader are kill
     await load.stop();
     await following.finishAndVerify();
   }
+});
+
+test("an import that follows a kvorum follower", redis, async (t) => {
+  await using server = await startRedis();
+  await using cluster = await Cluster.start("n1", "n2", "n3");
+  const leaderId = await cluster.leader("n1");
+  using theirs = new Store(server);
+  using leader = new Store(cluster.addressOf(leaderId));
+  using follower = new Store(cluster.addressOf(leaderId === "n1" ? "n2" : "n1"));
+  await leader.call("HSET busy n 0");
+  await using following = new Following(follower, theirs);
+  await following.caughtUp();
+
+  await t.test("prevents an import in the opposite direction", async () => {
+    await using opposite = new Following(theirs, leader);
+    await opposite.running.sees(/\n/, "stderr");
+    assert.match(opposite.running.stderr, /the source of another import/);
+  });
+
+  await t.test("does not mistake writes to hashes for expiring fields", async () => {
+    void following.finish();
+    await until(async () => {
+      await leader.run("HINCRBY busy n 1", "HSET busy short 1", "HPEXPIRE busy 1 FIELDS 1 short");
+      return !following.running.isAlive;
+    }, 100);
+    const { code, stderr } = await following.running.ended;
+    assert.match(stderr, /writes to the source have not stopped/);
+    assert.equal(code, 1);
+  });
 });
 
 test("a failover in a Redis Cluster is followed", redis, async () => {
@@ -84,6 +114,27 @@ test("FLUSHALL, FLUSHDB and SWAPDB are followed in both directions", redis, asyn
     await following.finishAndVerify();
     assert.equal(await to.call("EXISTS b", 2), 1);
   }
+});
+
+test("all keys are compared again if the pending names exceed their limit", redis, async () => {
+  await using source = await startRedis();
+  await using destination = await startRedis();
+  using from = new Store(source);
+  using to = new Store(destination);
+  await from.call("SET a 1");
+  await using following = new Following(from, to);
+  await following.caughtUp();
+  await to.call("CLIENT PAUSE 100000 WRITE");
+  await from.call("SET a 2");
+  await until(async () => String(await to.call("INFO clients")).includes("blocked_clients:1"), 20);
+  const prefix = "x".repeat(1_000_000);
+  for (let i = 0; i * prefix.length <= limits.followedNamesBytesMax; i++)
+    await from.run(`SET ${prefix}${i} 1`, `DEL ${prefix}${i}`);
+  await until(async () => String(await from.call("INFO clients")).includes("tracking_clients:0"), 20);
+  await from.call("SET a 3");
+  await to.call("CLIENT UNPAUSE");
+  await following.caughtUp("faster than they can be copied");
+  await following.finishAndVerify();
 });
 
 test("a source that restarts without its data does not empty the destination", redis, async () => {

@@ -6,6 +6,7 @@ import { requireRight } from "../support/programs.ts";
 import { redis, startRedisFrom } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
+import { until } from "../support/until.ts";
 import { Following, Load, Store } from "./following.ts";
 import { startCluster } from "./redis-cluster.ts";
 
@@ -58,6 +59,20 @@ for (const [name, program] of Object.entries(programs)) {
       );
       await following.finishAndVerify();
     }
+  });
+
+  test(`a consumer that only a blocked read has created in ${name} is copied`, installed, async () => {
+    await using server = await startRedisFrom(program);
+    await using node = await LiveServer.start();
+    using theirs = new Store(server);
+    using consumer = new Store(server);
+    await theirs.call("XGROUP CREATE s g $ MKSTREAM");
+    await using following = new Following(theirs, new Store(node));
+    await following.caughtUp();
+    consumer.call("XREADGROUP GROUP g idle BLOCK 0 STREAMS s >").catch(() => {});
+    await until(async () => String(await theirs.call("INFO clients")).includes("blocked_clients:1"), 20);
+    consumer.nodes.close("the application has stopped");
+    await following.finishAndVerify();
   });
 
   test(`a cluster of ${name} is followed into shards and back, while slots move`, installed, async () => {

@@ -206,6 +206,31 @@ pairTest("only writes to the selected database prevent the finish", async (their
   await assertFails(busy, /writes to the source have not stopped/);
 });
 
+pairTest("servers with requirepass are followed in both directions", async (theirs) => {
+  const node = await SpawnedNode.start("--requirepass", "secret");
+  await using _stop = { [Symbol.asyncDispose]: () => node.kill() };
+  using ours = new Store(node);
+  await theirs.call("CONFIG SET requirepass secret");
+  for (const [from, to] of [
+    [theirs, ours],
+    [ours, theirs],
+  ] as const) {
+    await using following = new Following(from, to, "--source-password", "secret", "--password", "secret");
+    await following.caughtUp();
+    await following.finishAndVerify();
+  }
+});
+
+pairTest("a leased key gets a TTL at the finish, and is reported", async (theirs, ours) => {
+  await ours.call("SET first 1");
+  await using following = new Following(ours, theirs);
+  await following.caughtUp();
+  await ours.call(`LEASE SET ${await ours.call("LEASE GRANT 600000")} lock owner`);
+  await following.finish();
+  await assertFails(following, /lease replaced by a TTL.*"lock"/);
+  assert.ok(Number(await theirs.call("TTL lock")) > 0);
+});
+
 test("conflicting options are usage errors", async () => {
   await using node = await LiveServer.start();
   const url = `redis://127.0.0.1:${node.port}`;

@@ -110,7 +110,7 @@ export class FollowImport {
 
   /** Two imports in opposite directions would overwrite new values with old ones. */
   async #refuseOppositeImport(): Promise<void> {
-    if (String(await this.#parts.cluster.call(0, ["CLIENT", "LIST"])).includes(` name=${feedName} `))
+    if (await this.#parts.cluster.hasClient(feedName))
       throw new KvorumError(
         "ERR",
         "the destination is the source of another import with --follow: finish that one first",

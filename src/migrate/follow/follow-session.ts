@@ -51,20 +51,25 @@ export class FollowSession {
   }
 
   async #follow(): Promise<void> {
-    const { control } = this.#parts;
+    const { source, feed, control } = this.#parts;
+    let comparedCommands: number | undefined;
     let nextCheckMs = 0;
     let streamsMs = 0;
     while (!control.isFinishRequested) {
       if (systemClock.monotonicMs() >= nextCheckMs) {
         await this.#checkTopology();
         const startMs = systemClock.monotonicMs();
-        await this.#mirror.compareStreams();
-        streamsMs = systemClock.monotonicMs() - startMs;
+        const { streamCommands } = await feed.poll();
+        if (streamCommands !== comparedCommands) {
+          comparedCommands = streamCommands;
+          await this.#mirror.compareStreams();
+          streamsMs = systemClock.monotonicMs() - startMs;
+        }
         nextCheckMs = startMs + Math.max(checkMs, streamsMs * backoffFactor);
       }
       const startMs = systemClock.monotonicMs();
       const copied = await this.#mirror.copyBatch();
-      control.status(this.#status(systemClock.monotonicMs() - startMs, streamsMs));
+      control.status(this.#status(systemClock.monotonicMs() - startMs, source.isKvorum ? 0 : streamsMs));
       if (copied < batchKeys) await sleep(idleMs);
     }
   }
@@ -109,6 +114,7 @@ export class FollowSession {
     const { source, metadata, report } = this.#parts;
     report.clearProblems();
     this.#mirror.retryFailures();
+    // The statistics cannot rule out changes: a blocked XREADGROUP creates its consumer before it is counted.
     await this.#mirror.compareStreams();
     await this.#mirror.drain();
     await metadata.refresh(source);

@@ -36,8 +36,7 @@ export class KeyMirror {
   /** The streams, and the errors of keys that could not be copied. Both are indexed by `idOf`. */
   readonly #streams = new KeyNames<true>();
   readonly #failures = new KeyNames<string>();
-  /** The source's count of stream commands before the last comparison of streams. */
-  #streamCommands: number | undefined;
+  #hasComparedStreams = false;
 
   constructor(parts: SourceParts, source: RedisSource, feed: ChangeFeed) {
     this.#parts = parts;
@@ -100,9 +99,9 @@ export class KeyMirror {
 
   /** Marks the streams whose consumer groups differ as pending, because Redis sends no invalidations for those. */
   async compareStreams(): Promise<void> {
-    const { streamCommands } = await this.#feed.poll();
-    if (streamCommands === this.#streamCommands) return;
-    this.#streamCommands = streamCommands;
+    // kvorum does send them. One comparison remains necessary, because the full pass ignores delivery times.
+    if (this.#source.isKvorum && this.#hasComparedStreams) return;
+    this.#hasComparedStreams = true;
     const compare = async ([db, name]: KeyId): Promise<void> => {
       const isSame = await hasSameStreamState(keyOf(name), this.#transfer.readerOf(db), (words) =>
         this.#parts.cluster.ask(db, words),

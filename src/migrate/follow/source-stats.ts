@@ -30,6 +30,12 @@ export class SourceStats {
     return this.#sum(/^rdb_changes_since_last_save:(\d+)/gm);
   }
 
+  /** kvorum's count of writes by clients, or undefined unless all nodes run 0.3.0 or later. */
+  get writes(): number | undefined {
+    const isReported = [...this.#infos.values()].every((info) => info.includes("tracking_total_writes:"));
+    return isReported ? this.#sum(/^tracking_total_writes:(\d+)/gm) : undefined;
+  }
+
   get lastSave(): number {
     return this.#sum(/^rdb_(?:last_save_time|saves):(\d+)/gm);
   }
@@ -50,7 +56,7 @@ export class SourceStats {
 
   /** Whether all nodes are the same processes as in `earlier`. */
   hasSameProcesses(earlier: SourceStats): boolean {
-    return [...this.#infos.keys()].every((node) => this.#runId(node) === earlier.#runId(node));
+    return this.#processesNotIn(earlier).length === 0;
   }
 
   /**
@@ -58,22 +64,31 @@ export class SourceStats {
    * copy. Such a node is rarely empty, because the application continues to write.
    */
   checkDataLoss(earlier: SourceStats): void {
-    for (const node of this.#infos.keys()) {
-      const [had, has] = [earlier.#keys(node), this.#keys(node)];
-      if (this.#runId(node) !== earlier.#runId(node) && has < had / 2)
+    const check = (before: readonly string[], now: readonly string[]): void => {
+      const [had, has] = [earlier.#keys(before), this.#keys(now)];
+      if (now.length > 0 && has < had / 2)
         throw new KvorumError(
           "ERR",
-          `${node} has restarted with ${has} of ${had} keys: the destination keeps its copy, which another import with --delete would remove`,
+          `${now.join(" or ")} has restarted with ${has} of ${had} keys: the destination keeps its copy, which another import with --delete would remove`,
         );
-    }
+    };
+    const started = this.#processesNotIn(earlier);
+    for (const node of started) check([node], [node]);
+    // A node may return at another address, as a pod does.
+    check(earlier.#processesNotIn(this), started);
+  }
+
+  /** Returns the addresses at which `other` has no node, or another process. */
+  #processesNotIn(other: SourceStats): string[] {
+    return [...this.#infos.keys()].filter((node) => this.#runId(node) !== other.#runId(node));
   }
 
   #runId(node: string): string | undefined {
     return infoField(this.#infos.get(node) ?? "", "run_id");
   }
 
-  #keys(node: string): number {
-    return totalOf(databasesIn([this.#infos.get(node) ?? ""]));
+  #keys(nodes: readonly string[]): number {
+    return totalOf(databasesIn(nodes.map((node) => this.#infos.get(node) ?? "")));
   }
 
   #sum(pattern: RegExp): number {

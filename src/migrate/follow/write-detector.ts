@@ -16,6 +16,8 @@ export async function writesDuring(
   source: RedisSource,
   work: () => Promise<unknown>,
 ): Promise<string> {
+  // A kvorum follower must first apply the earlier writes, so that they are not counted.
+  await feed.sync();
   // The statistics cover a longer time than the names, so they count every expiration among these.
   const before = await feed.poll();
   await feed.sync();
@@ -33,6 +35,7 @@ export async function writesDuring(
   const names = (remaining.length > 0 ? remaining : keys).slice(0, shownMax).map((key) => quoted(key));
   const description =
     names.length === 0 ? "consumer groups or functions" : `keys such as ${names.join(", ")}`;
+  if (after.writes !== undefined) return after.writes === before.writes ? "" : description;
   // With several databases, a key may exist because its name has expired in another one.
   const remainingMax = before.databases.size > 1 ? expiredKeys : 0;
   if (changed.size > expiredKeys + expiredFields || remaining.length > remainingMax) return description;

@@ -204,6 +204,7 @@ function statsFields(server: ServerContext): Field[] {
     ["tracking_total_keys", server.tracking.keys],
     ["tracking_total_items", server.tracking.copies],
     ["tracking_total_prefixes", server.tracking.prefixes.size],
+    ["tracking_total_writes", server.tracking.writes],
     ["key_watches", server.watches.size],
     ["total_error_replies", stats.errorReplies],
     ["protocol_errors", stats.protocolErrors],
