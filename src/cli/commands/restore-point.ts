@@ -1,6 +1,6 @@
 import { resolve, sep } from "node:path";
 import type { BackupLocation } from "../../backups/locate.ts";
-import { commandsOf } from "../../backups/replay/command-reader.ts";
+import { commandsOf } from "../../backups/replay/entry-commands.ts";
 import { describeDamage, isoTime, isSharded } from "../../backups/replay/history.ts";
 import type { Replayed } from "../../backups/replay/replay.ts";
 import { type RecoveryPoint, replayCluster } from "../../backups/replay/replay-cluster.ts";

@@ -1,5 +1,5 @@
 import type { CommandFilter } from "../../backups/replay/command-filter.ts";
-import { CommandReader } from "../../backups/replay/command-reader.ts";
+import { EntryCommands } from "../../backups/replay/entry-commands.ts";
 import { EntryTimes } from "../../backups/replay/entry-times.ts";
 import type { Base } from "../../backups/replay/history.ts";
 import { loggedCommands } from "../../engine/executor/logged-commands.ts";
@@ -29,7 +29,7 @@ export class LogPrinter {
   readonly #selection: LogSelection;
   readonly #shard: number | undefined;
   readonly #times: EntryTimes;
-  readonly #commands = new CommandReader();
+  readonly #commands = new EntryCommands();
   #buffered = "";
   #printedIndex = 0;
   /** The time of the last entry that had one. */

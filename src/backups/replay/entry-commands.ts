@@ -8,7 +8,7 @@ import { readAllEntries } from "./read-entries.ts";
 
 /** Lists the commands of one entry, including those whose parts are in earlier entries. */
 export async function commandsOf(history: History, { index, payload }: Entry): Promise<LoggedCommand[]> {
-  const reader = new CommandReader();
+  const reader = new EntryCommands();
   if (payload.includes("\nJOIN\r")) {
     // The last snapshot may have been taken between two parts.
     const start = history.bases.filter(({ meta }) => meta.index < index).at(-2);
@@ -20,7 +20,7 @@ export async function commandsOf(history: History, { index, payload }: Entry): P
 }
 
 /** Lists the commands of consecutive entries. A command that was logged in parts follows its KVORUM JOIN. */
-export class CommandReader {
+export class EntryCommands {
   /** The commands whose parts are arriving, by ID. Each is assembled as the payload of an entry. */
   readonly #partial = new Map<string, { readonly payload: Buffer; length: number }>();
 
