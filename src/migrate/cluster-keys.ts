@@ -36,12 +36,14 @@ export class ClusterKeys {
   readonly #clients = new Map<number, Promise<KvClient>>();
   /** The name of the cluster in error messages. */
   readonly #name: string;
+  readonly #isLinearizable: boolean;
   #shardCheck: Promise<void> | undefined;
   #destroyed: ConnectionError | undefined;
 
-  constructor(target: Target, name: string = "the cluster") {
+  constructor(target: Target, name: string = "the cluster", isLinearizable: boolean = false) {
     this.#target = target;
     this.#name = name;
+    this.#isLinearizable = isLinearizable;
   }
 
   /**
@@ -148,7 +150,10 @@ export class ClusterKeys {
     if (this.#destroyed !== undefined) throw this.#destroyed;
     const known = this.#clients.get(db);
     if (known !== undefined) return known;
-    const client = openClient({ ...this.#target, db }, { timeoutMs: callMs, silenceMs, readFrom: "leader" });
+    const client = openClient(
+      { ...this.#target, db },
+      { timeoutMs: callMs, silenceMs, readFrom: "leader", isLinearizable: this.#isLinearizable },
+    );
     this.#clients.set(db, client);
     client.catch(() => this.#clients.delete(db));
     return client;

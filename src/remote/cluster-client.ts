@@ -16,6 +16,8 @@ export interface ClientOptions {
   readonly isLazy?: boolean;
   /** Which member serves reads. */
   readonly readFrom?: ReadPolicy;
+  /** Whether reads are linearizable regardless of the server's `read-mode`. */
+  readonly isLinearizable?: boolean;
 }
 
 const connectMs = 5_000;
@@ -38,6 +40,7 @@ export function clusterClient(target: Target, options: ClientOptions): KvClient 
     connectTimeout: connectMs,
     lazyConnect: isLazy,
     ...(readFrom !== undefined && { readFrom }),
+    ...(options.isLinearizable && { consistency: "linearizable" }),
     ...(silenceMs !== undefined && { silence: silenceMs }),
   });
 }

@@ -12,11 +12,13 @@ import { databasesIn, infoField } from "./info.ts";
 import type { KeySource } from "./key-transfer.ts";
 import { RedisNodes, refusalOf } from "./redis-nodes.ts";
 
-/** Credentials and TLS options for the source, in addition to those in its URL. */
+/** Options for the source, in addition to those in its URL. */
 export interface SourceOptions {
   readonly username?: string | undefined;
   readonly password?: string | undefined;
   readonly tls?: TlsOptions | undefined;
+  /** Makes reads from kvorum linearizable, so that a value is never older than its invalidation. */
+  readonly isFollowing?: boolean;
 }
 
 /** The server being imported: standalone Redis, Redis Cluster, or kvorum. */
@@ -27,6 +29,7 @@ export class RedisSource implements KeySource {
   info = "";
   readonly nodes: RedisNodes;
   readonly #settings: Settings;
+  readonly #isFollowing: boolean;
   /** The database given in the URL, if any. */
   readonly #db: number | undefined;
   /** Whether the server is older than Redis 7.0 and therefore has PTTL but not PEXPIRETIME. */
@@ -43,6 +46,7 @@ export class RedisSource implements KeySource {
    */
   constructor(url: string, options: SourceOptions, address?: string) {
     this.#settings = readSettings(url, options);
+    this.#isFollowing = options.isFollowing ?? false;
     this.address = address ?? formatAddress(this.#settings.seeds[0]!);
     this.#db = /^\w+:\/\/[^/]+\/\d/.test(url) ? this.#settings.database : undefined;
     this.nodes = new RedisNodes(this.address, this.#settings);
@@ -76,6 +80,7 @@ export class RedisSource implements KeySource {
       this.#kvorum ??= new ClusterKeys(
         { addresses: [parseAddress(this.address)!, ...seeds.slice(1)], username, password, db: 0, tls },
         this.address,
+        this.#isFollowing,
       );
     else if (/^cluster_enabled:1/m.test(info) && !this.isKvorum) await this.nodes.discover(first);
     // Do not rely on INFO here: the member that answered it may lag behind the others.
