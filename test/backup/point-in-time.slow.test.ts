@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, existsSync, readdirSync, readFileSync, statSync, truncateSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { parseArchiveName } from "../../src/log/archive/archive-name.ts";
 import { Cluster } from "../support/cluster.ts";
 import { type RunOptions, runKvorum } from "../support/command-line.ts";
 import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import { S3Server, s3Server } from "../support/s3-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
@@ -94,7 +96,7 @@ test(
     const files = fingerprint(source);
     const [index] = (await find(source, ["--command", "del"])).split(",");
     const text = await output(["restore", source, "--data", cluster.directoryOf("n3"), "--before", index!]);
-    assert.match(text, /restored 2 keys.*has not recorded that they were committed/s);
+    assert.match(text, /restored 2 keys.*has not recorded as committed/s);
     assert.deepEqual(fingerprint(source), files);
   },
 );
@@ -125,6 +127,56 @@ test(
     assert.match(await find(source, ["--command", "rpush"]), /^0:\d+,1:\d+$/);
   },
 );
+
+test("a FLUSHALL that is dropped in only one shard, and a missing archive file, are errors", async () => {
+  using folder = new TemporaryFolder();
+  const archive = join(folder.path, "backups");
+  const logFolder = join(archive, "log");
+  const args = ["--backup-dir", archive, "--backup-log-interval", "1", "--redirect", "moved"];
+  await using cluster = await ShardedProcesses.start({ machines: 1, args });
+  const filesOfShard1 = () =>
+    (existsSync(logFolder) ? readdirSync(logFolder) : [])
+      .map((name) => ({ name, ...parseArchiveName(name)! }))
+      .filter(({ nodeId, previousIndex, lastIndex }) => nodeId === "n1.1" && previousIndex < lastIndex)
+      .sort((a, b) => a.lastIndex - b.lastIndex);
+  const restore = (before: string, code: number): Promise<string> =>
+    output(
+      ["restore", archive, "--data", join(folder.path, `${code}-${before}`), "--before", before],
+      {},
+      code,
+    );
+  await cluster.split();
+  await cluster.run("set", "b", "1");
+  while (filesOfShard1().length < 3) assert.equal((await cluster.run("set", "a", "1")).code, 0);
+  // Flush one shard after the other, as a Redis Cluster client does.
+  for (const { port, host } of [cluster.addressOf("n1"), cluster.addressOf("n1.1")]) {
+    using client = await RawClient.connect(port, host);
+    await client.call("FLUSHALL").then(moment);
+  }
+  await cluster.stopMachine("n1");
+  const flushes = await find(archive, ["--command", "flushall"]);
+  const [first, second] = flushes.split(",");
+  assert.match(await restore(second!, 1), new RegExp(`specify --before ${flushes} `));
+  const complete = await restore(flushes, 0);
+  assert.match(complete, /restored 2 keys.*: 1 key\n/s);
+  assert.doesNotMatch(complete, /"BATCH"/);
+  assert.match(await restore(`0:${Number(first!.slice(2)) + 1},${second}`, 0), /restored 1 keys/);
+  const ends = [...(await output(["check", archive])).matchAll(/^shard (\d): .* to (\d+)\)$/gm)];
+  assert.match(
+    await restore(ends.map(([, shard, end]) => `${shard}:${end}`).join(), 0),
+    /restored 0 keys of 2/,
+  );
+  assert.match(
+    await output(["dump-log", archive, "--command", "lpush"]),
+    /no match in entries .* of shard 1, from/,
+  );
+  assert.ok((await output(["dump-log", logFolder], {}, 1)).endsWith(`its parent, ${archive}\n`));
+  const { name, lastIndex } = filesOfShard1()[1]!;
+  rmSync(join(logFolder, name));
+  const missing = new RegExp(`shard 1: the archive is missing (entry|entries \\d+ to) ${lastIndex},`);
+  assert.match(await output(["check", archive], {}, 1), missing);
+  assert.match(await restore(flushes, 1), missing);
+});
 
 for (const isS3 of [false, true])
   test(

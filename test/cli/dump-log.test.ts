@@ -86,6 +86,15 @@ test("--from and --to choose entries by index", async () => {
   assert.equal(stdout, text.split("\n").slice(1, 4).join("\n").concat("\n"));
 });
 
+test("a search without a match reports the range that it has read", async () => {
+  using folder = new TemporaryFolder();
+  const search = ["dump-log", await someLog(folder.path), "--command"];
+  const time = new Date(timeMs).toISOString();
+  const stderr = `kvorum: no match in entries 1 to 5, from ${time} to ${time}\n`;
+  assert.deepEqual(await runKvorum([...search, "flushall"]), { code: 0, stdout: "", stderr });
+  assert.equal((await runKvorum([...search, "del"])).stderr, "");
+});
+
 test("--json prints one object per line, with nothing truncated", async () => {
   using folder = new TemporaryFolder();
   const { stdout } = await runKvorum(["dump-log", await someLog(folder.path), "--json"]);

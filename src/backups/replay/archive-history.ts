@@ -12,7 +12,7 @@ import { isS3Code } from "../../platform/s3/errors.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { BackupLocation } from "../locate.ts";
 import { inspectBackups } from "../newest.ts";
-import { type Base, baseOf, type History } from "./history.ts";
+import { type Base, baseOf, type Gap, type History } from "./history.ts";
 
 interface LogFile extends ArchiveName {
   readonly file: string;
@@ -123,7 +123,26 @@ async function historyOf(
     skipped,
     committedIndex: Number.POSITIVE_INFINITY,
     damage,
+    gaps: gapsOf(logs, bases),
   };
+}
+
+/** Finds the gaps after the oldest backup. Both lists are sorted by index. */
+function gapsOf(logs: readonly LogFile[], bases: readonly Base[]): Gap[] {
+  const gaps: Gap[] = [];
+  const writers = new Set<string>();
+  let coveredIndex = bases[0]?.meta.index ?? Number.POSITIVE_INFINITY;
+  for (const { nodeId, previousIndex, lastIndex } of logs) {
+    if (previousIndex > coveredIndex) {
+      // Old files are deleted whole, so a member's oldest file normally starts before its oldest backup.
+      const baseIndexMax = writers.has(nodeId) ? previousIndex : lastIndex;
+      const hasBase = bases.some(({ meta }) => meta.index >= previousIndex && meta.index <= baseIndexMax);
+      gaps.push({ firstIndex: coveredIndex + 1, lastIndex: previousIndex, blocksReplay: !hasBase });
+    }
+    writers.add(nodeId);
+    coveredIndex = Math.max(coveredIndex, lastIndex);
+  }
+  return gaps;
 }
 
 /** The ID of a member of shard S ends with ".S". */

@@ -66,7 +66,8 @@ function prefixLength(words: Words): number {
   return command?.fullName === "kvorum|join" ? 4 : (command?.scriptAt ?? 0);
 }
 
-function lookUp(words: Words): Command | undefined {
+/** Returns the definition of a command or subcommand. */
+export function lookUp(words: Words): Command | undefined {
   const args = encodeArguments(words.slice(0, 2));
   const command = findCommand(args);
   return command?.children.length && args.count > 1 ? findSubcommand(command, args) : command;

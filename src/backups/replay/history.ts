@@ -22,6 +22,16 @@ export interface History {
   readonly damage: Map<Base | Extent | string, string>;
   /** The wall time up to which the group is assumed, but not known, to have been idle after its last entry. */
   readonly idleUntilMs?: number;
+  /** Only for an archive. In a data directory, a missing segment is damage. */
+  readonly gaps?: readonly Gap[];
+}
+
+/** Entries that no archived file contains, although later files exist. */
+export interface Gap {
+  readonly firstIndex: number;
+  readonly lastIndex: number;
+  /** Whether it makes later entries unusable, because no backup has the state at its end. */
+  readonly blocksReplay: boolean;
 }
 
 /** A state from which a replay can start. */
@@ -80,16 +90,37 @@ export function isSharded(histories: readonly History[]): boolean {
 
 /** Returns a line for each recoverable range, which names its cluster and shard if there are several. */
 export function describeRanges(histories: readonly History[]): string[] {
-  const isForked = histories.some(({ clusterId }) => clusterId !== histories[0]!.clusterId);
   return histories.flatMap((history) => {
-    const cluster = isForked ? `cluster ${history.clusterId}: ` : "";
-    const name = isSharded(histories) ? `${cluster}shard ${history.shard}: ` : cluster;
+    const name = prefixOf(history, histories);
     const lines = rangesOf(history).map(
       ({ firstIndex, lastIndex, fromMs, untilMs }) =>
         `${name}recoverable from ${isoTime(fromMs)} to ${isoTime(untilMs)} (--before ${Math.max(2, firstIndex + 1)} to ${lastIndex + 1})`,
     );
     return lines.length > 0 ? lines : `${name}nothing is recoverable: no snapshot or backup precedes the log`;
   });
+}
+
+function prefixOf(history: History, all: readonly History[]): string {
+  const isForked = all.some(({ clusterId }) => clusterId !== history.clusterId);
+  const cluster = isForked ? `cluster ${history.clusterId}: ` : "";
+  return isSharded(all) ? `${cluster}shard ${history.shard}: ` : cluster;
+}
+
+/** Returns a line for each selected gap. */
+export function describeGaps(
+  histories: readonly History[],
+  isSelected: (gap: Gap) => boolean = () => true,
+): string[] {
+  return histories.flatMap((history) =>
+    (history.gaps ?? []).filter(isSelected).map(({ firstIndex, lastIndex, blocksReplay }) => {
+      const effect = blocksReplay ? ", so the log is unusable from there until the next backup" : "";
+      return `${prefixOf(history, histories)}the archive is missing ${entriesText(firstIndex, lastIndex)}${effect}`;
+    }),
+  );
+}
+
+export function entriesText(firstIndex: number, lastIndex: number): string {
+  return firstIndex === lastIndex ? `entry ${firstIndex}` : `entries ${firstIndex} to ${lastIndex}`;
 }
 
 /** Returns the errors of the files that were found to be damaged so far. */

@@ -5,7 +5,16 @@ import { firstGap, isTentative, ownershipOf, setProblem } from "../../log/check/
 import { parseBackupName } from "../../log/snapshots/backup-name.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { writtenMsOf } from "../../replica/snapshots/state-meta.ts";
-import { describeDamage, describeRanges, type History, isoTime, isSharded, rangesOf } from "./history.ts";
+import { crossShardProblem } from "./cross-shard.ts";
+import {
+  describeDamage,
+  describeGaps,
+  describeRanges,
+  type History,
+  isoTime,
+  isSharded,
+  rangesOf,
+} from "./history.ts";
 import { type Replayed, replayTo, type Target } from "./replay.ts";
 import { clusterIdsOf, requireOneCluster } from "./source.ts";
 
@@ -54,10 +63,16 @@ export async function replayCluster(
     if (count > 1) throw refusal(all, point, "kvorum recover has reused that index, so use --until");
   }
   const untilMs = "untilMs" in point ? point.untilMs : Math.min(...states.map(lastInstantOf));
+  const named = [...states];
   await replayEach([...remaining], { untilMs });
   const owners = ownersAmong(states);
   const problem = slotProblem(owners);
   if (problem !== "") throw refusal(all, point, problem);
+  const partial = await crossShardProblem(
+    named,
+    owners.filter((state) => !named.includes(state)),
+  );
+  if (partial !== "") throw new KvorumError("ERR", partial);
   return owners;
 }
 
@@ -131,6 +146,11 @@ function refusal(histories: readonly History[], point: RecoveryPoint, problem: s
     "untilMs" in point
       ? `at ${isoTime(point.untilMs)}`
       : `before entry ${point.before.map(({ shard, index }) => (shard === undefined ? index : `${shard}:${index}`))}`;
-  const details = [problem, ...describeDamage(histories), ...describeRanges(histories)];
+  const details = [
+    problem,
+    ...describeDamage(histories),
+    ...describeGaps(histories),
+    ...describeRanges(histories),
+  ];
   return new KvorumError("ERR", `cannot restore the state ${when}: ${details.join("; ")}`);
 }

@@ -20,6 +20,7 @@ import { encodeCall } from "../../replica/caller.ts";
 import { writeState } from "../../replica/snapshots/state-file.ts";
 import { replayedMetaOf } from "../../replica/snapshots/state-meta.ts";
 import { readArchiveHistories } from "./archive-history.ts";
+import { crossShardProblem } from "./cross-shard.ts";
 import { readDirectoryHistory } from "./directory-history.ts";
 import { type History, rangesOf } from "./history.ts";
 import { replayTo } from "./replay.ts";
@@ -139,10 +140,37 @@ test("a damaged or missing file ends a range, unless another member has its entr
   archive.disk.flipBit(file, 8_000);
   await assert.rejects(archive.keysAt(until(7)), /is damaged.*--before 2 to 4.*--before 9 to 10/);
   await archive.disk.remove(file);
-  await assert.rejects(archive.keysAt(before(7)), /--before 2 to 4.*--before 9 to 10/);
+  await assert.rejects(
+    archive.keysAt(before(7)),
+    /missing entries 4 to 5.*--before 2 to 4.*--before 9 to 10/,
+  );
   assert.equal(await archive.keysAt(until(9)), 9);
   archive.add(writes(3, 6), { nodeId: "n2" });
   assert.equal(await archive.keysAt(until(7)), 7);
+});
+
+test("a gap blocks the replay unless a backup has the state at its end", async () => {
+  const archive = await Archive.withBackup();
+  for (const first of [3, 7, 11]) archive.add(writes(first, first + 1));
+  const gaps = async () => (await archive.histories())[0]!.gaps!.map((gap) => Object.values(gap).join());
+  assert.deepEqual(await gaps(), ["2,2,true", "5,6,true", "9,10,true"]);
+  for (const index of [3, 6, 11]) await archive.backUp(index);
+  assert.deepEqual(await gaps(), ["2,2,false", "5,6,false", "9,10,true"]);
+});
+
+test("a cross-shard command is matched with the nearest one in another shard", async () => {
+  async function shardWith(shard: number, flushes: number[]) {
+    const archive = await Archive.withBackup();
+    archive.add(
+      writes(2, 25).map((one) => (flushes.includes(one.index) ? write(one.index, 1, ["FLUSHALL"]) : one)),
+    );
+    return (await replayTo({ ...(await archive.histories())[0]!, shard }, { beforeIndex: 20 }, clock))!;
+  }
+  const named = [await shardWith(1, [20])];
+  const others = [await shardWith(0, [15, 19]), await shardWith(2, [21])];
+  assert.match(await crossShardProblem(named, others), /\(FLUSHALL at 0:19\).*--before 0:19,1:20,2:21 /);
+  for (const flushes of [[5], [15, 21]])
+    assert.equal(await crossShardProblem(named, [await shardWith(0, flushes)]), "");
 });
 
 test("an older backup replaces a damaged one", async () => {
@@ -280,7 +308,7 @@ test("a directory's replaced entries and skipped commands are left out, and its 
   assert.deepEqual((await replayTo(history, { beforeIndex: 3 }, clock))!.warnings, []);
   const { meta, warnings } = (await replayTo(history, { beforeIndex: 6 }, clock))!;
   assert.equal(meta.keys[0], 4);
-  assert.match(warnings[0]!, /^entries 3 to 5 are included/);
+  assert.match(warnings[0]!, /includes entries 3 to 5,/);
   const beforeTail = await replayTo(history, { untilMs: second(2.5) }, clock);
   assert.match(beforeTail!.warnings.join(), /^entry 3 is the first after the target/);
 });

@@ -7,7 +7,7 @@ import { loadState, type State } from "../../replica/snapshots/state-file.ts";
 import { replayedMetaOf } from "../../replica/snapshots/state-meta.ts";
 import { refuseAmbiguousTime } from "./clock-steps.ts";
 import { EntryTimes } from "./entry-times.ts";
-import { type Base, type History, isoTime, rangesOf } from "./history.ts";
+import { type Base, entriesText, type History, isoTime, rangesOf } from "./history.ts";
 import { readEntries } from "./read-entries.ts";
 
 /** Where a replay stops: before the first entry that is later than a wall time, or before an index. */
@@ -58,7 +58,7 @@ export async function replayTo(
   if ("untilMs" in target) await refuseAmbiguousTime(history, target.untilMs);
   if (index > history.committedIndex)
     warnings.push(
-      `entries ${history.committedIndex + 1} to ${index} are included, but this member has not recorded that they were committed; if it was cut off from the majority, use another member`,
+      `the result includes ${entriesText(history.committedIndex + 1, index)}, which this member has not recorded as committed; if it was cut off from the majority, use another member`,
     );
   else if ("untilMs" in target && next !== undefined && index === history.committedIndex)
     warnings.push(

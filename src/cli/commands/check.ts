@@ -3,7 +3,13 @@ import type { Command } from "commander";
 import { refuseOtherFormat } from "../../backups/format.ts";
 import { type BackupLocation, locateBackups } from "../../backups/locate.ts";
 import { chooseBackups, inspectBackups } from "../../backups/newest.ts";
-import { describeDamage, describeRanges, isoTime, rangesOf } from "../../backups/replay/history.ts";
+import {
+  describeDamage,
+  describeGaps,
+  describeRanges,
+  isoTime,
+  rangesOf,
+} from "../../backups/replay/history.ts";
 import { isDataDirectory, verifyHistory, withHistories } from "../../backups/replay/source.ts";
 import { contentsOf, verifyWithProgress } from "../../backups/verify.ts";
 import { KvorumError, UsageError } from "../../base/errors.ts";
@@ -77,14 +83,17 @@ interface RecoveryReport {
 
 function refuseDamage({ damage }: RecoveryReport): void {
   if (damage.length > 0)
-    throw new KvorumError("ERR", `files for point-in-time recovery are damaged: ${damage.join("; ")}`);
+    throw new KvorumError(
+      "ERR",
+      `files for point-in-time recovery are damaged or missing: ${damage.join("; ")}`,
+    );
 }
 
 /** Verifies all files that point-in-time recovery can use, and reports the ranges that they cover. */
 function checkRecovery(location: BackupLocation): Promise<RecoveryReport> {
   return withHistories(systemDisk, location, async (histories) => {
     for (const history of histories) await verifyHistory(history);
-    const damage = describeDamage(histories);
+    const damage = [...describeDamage(histories), ...describeGaps(histories, (gap) => gap.blocksReplay)];
     const recoverable = histories.flatMap((history) =>
       rangesOf(history).map(({ fromMs, untilMs, ...indexes }) => {
         const { clusterId, shard } = history;
@@ -92,7 +101,7 @@ function checkRecovery(location: BackupLocation): Promise<RecoveryReport> {
       }),
     );
     return {
-      lines: describeRanges(histories),
+      lines: [...describeRanges(histories), ...describeGaps(histories)],
       json: { recoverable, ...(damage.length > 0 && { state: "corrupt", damage }) },
       damage,
     };

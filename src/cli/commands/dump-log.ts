@@ -1,9 +1,10 @@
+import { basename, dirname, join } from "node:path";
 import type { Command } from "commander";
 import { type BackupLocation, locateBackups } from "../../backups/locate.ts";
 import { readArchiveHistories } from "../../backups/replay/archive-history.ts";
 import { CommandFilter } from "../../backups/replay/command-filter.ts";
 import { readBases } from "../../backups/replay/directory-history.ts";
-import { describeDamage, describeRanges, isSharded } from "../../backups/replay/history.ts";
+import { describeDamage, describeRanges, entriesText, isSharded } from "../../backups/replay/history.ts";
 import { readAllEntries } from "../../backups/replay/read-entries.ts";
 import {
   isDataDirectory,
@@ -13,6 +14,7 @@ import {
   withMembers,
 } from "../../backups/replay/source.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { parseArchiveName } from "../../log/archive/archive-name.ts";
 import { type StoredLog, scanStoredLog } from "../../log/check/stored-log.ts";
 import { startupError } from "../../log/fault.ts";
 import { describeTail } from "../../log/wal/recover.ts";
@@ -64,9 +66,24 @@ async function dumpLog(path: string, options: DumpOptions): Promise<void> {
   const selection = selectionOf(options);
   if (!isS3(path)) await assertDirectoryExists(path);
   const location = await locateBackups(path);
+  refuseLogFolder(location);
   if (isS3(path) || (location.archive?.length && !isDataDirectory(location)))
     await dumpArchive(location, selection, options.clusterId);
   else await withMembers(disk, location, (members) => dumpMembers(path, members, selection));
+}
+
+/** An archive is read through its backup directory, because the backups are needed to compute wall times. */
+function refuseLogFolder(location: BackupLocation): void {
+  const { path, files = [], archive = [] } = location;
+  if (isDataDirectory(location) || archive.length > 0) return;
+  if (!files.some((file) => parseArchiveName(basename(file)) !== undefined)) return;
+  const parent = isS3(path) ? dirname(path) : join(path, "..");
+  throw new KvorumError("ERR", `${path} is the log folder of an archive: specify its parent, ${parent}`);
+}
+
+async function reportNoMatch(printers: readonly LogPrinter[], { isSearch }: LogSelection): Promise<void> {
+  if (isSearch && !printers.some(({ hasOutput }) => hasOutput))
+    await printNotes(printers.map((printer) => `no match in ${printer.describeRange()}`));
 }
 
 function selectionOf({ command, key, since, until, from, to, json }: DumpOptions): LogSelection {
@@ -98,6 +115,7 @@ async function dumpMembers(
   selection: LogSelection,
 ): Promise<void> {
   const logs: StoredLog[] = [];
+  const printers: LogPrinter[] = [];
   // Programs expect the plain output to be one log, with numeric indexes.
   const chosen = selection.isSearch || selection.shard !== undefined ? members : members.slice(0, 1);
   if (chosen.length < members.length)
@@ -114,11 +132,13 @@ async function dumpMembers(
     await printer.flush();
     if (log.torn !== undefined) await printNotes([`${describeTail(log.torn)}; the next start truncates it`]);
     logs.push(log);
+    printers.push(printer);
   }
   const [fault] = logs.flatMap(({ faults }) => faults);
   if (fault !== undefined) throw startupError(fault, path);
   if (logs.every(({ headers }) => headers.size === 0))
     throw new KvorumError("ERR", `${path} holds no log: there is no segment in ${walDirectory(path)}`);
+  await reportNoMatch(printers, selection);
 }
 
 async function dumpArchive(
@@ -135,6 +155,7 @@ async function dumpArchive(
     );
   requireOneCluster(histories);
   const gaps: string[] = [];
+  const printers: LogPrinter[] = [];
   for (const history of ofShard(histories, selection)) {
     const { bases, shard } = history;
     const printer = new LogPrinter(selection, bases, isSharded(histories) ? shard : undefined);
@@ -145,13 +166,15 @@ async function dumpArchive(
     let index = Math.max(start?.meta.index ?? 0, history.extents[0]!.previousIndex);
     for await (const batch of readAllEntries(history, index)) {
       if (batch[0]!.index > index + 1)
-        gaps.push(`entries ${index + 1} to ${batch[0]!.index - 1} are missing`);
+        gaps.push(`it is missing ${entriesText(index + 1, batch[0]!.index - 1)}`);
       for (const entry of batch) await printer.print(entry);
       index = batch.at(-1)!.index;
       if (index >= selection.to) break;
     }
     await printer.flush();
+    printers.push(printer);
   }
+  await reportNoMatch(printers, selection);
   const problems = [...describeDamage(histories), ...gaps];
   if (problems.length > 0)
     throw new KvorumError(

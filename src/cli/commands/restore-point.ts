@@ -1,7 +1,7 @@
 import { resolve, sep } from "node:path";
 import type { BackupLocation } from "../../backups/locate.ts";
 import { commandsOf } from "../../backups/replay/entry-commands.ts";
-import { describeDamage, isoTime, isSharded } from "../../backups/replay/history.ts";
+import { describeDamage, describeGaps, isoTime, isSharded } from "../../backups/replay/history.ts";
 import type { Replayed } from "../../backups/replay/replay.ts";
 import { type RecoveryPoint, replayCluster } from "../../backups/replay/replay-cluster.ts";
 import { revisionFloor } from "../../backups/replay/revision-floor.ts";
@@ -64,8 +64,9 @@ export async function replaySource(
     const revisionMin = await revisionFloor(all, systemClock);
     const descriptions: string[][] = [];
     for (const state of states) descriptions.push(await describe(state, point, isSharded(histories)));
+    const problems = [...describeDamage(histories), ...describeGaps(histories, (gap) => gap.blocksReplay)];
     await printNotes([
-      ...describeDamage(histories).map((text) => `warning: ${text}; this restore does not need that data`),
+      ...problems.map((text) => `warning: ${text}; this restore does not need that data`),
       ...descriptions.flat(),
       ...(states.length > 1 ? [noCommonInstant] : []),
     ]);
@@ -83,14 +84,16 @@ async function describe(
 ): Promise<string[]> {
   const shard = hasShards ? history.shard : undefined;
   const name = hasShards ? `shard ${shard}: ` : "";
+  const keys = keysText([meta]).replace(/\b1 keys$/, "1 key");
   const lines = [
-    `${name}replayed cluster ${meta.clusterId} up to entry ${meta.index} of ${isoTime(meta.createdWallMs)}: ${keysText([meta])}`,
+    `${name}replayed cluster ${meta.clusterId} up to entry ${meta.index} of ${isoTime(meta.createdWallMs)}: ${keys}`,
     ...warnings.map((text) => `warning: ${name}${text}`),
   ];
   if (!("before" in point) || next?.entry.kind !== entryKinds.commands) return lines;
   const { entry, wallMs = 0 } = next;
   lines.push(`${name}dropped entry ${entry.index} and all later ones; its commands are:`);
   for (const command of await commandsOf(history, entry))
-    lines.push(`  ${textLines.entry({ entry, wallMs, shard }, command)}`);
+    if (command.words.slice(0, 2).join(" ") !== "SESSION BATCH")
+      lines.push(`  ${textLines.entry({ entry, wallMs, shard }, command)}`);
   return lines;
 }

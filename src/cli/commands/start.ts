@@ -99,10 +99,14 @@ async function start(command: Command): Promise<void> {
 async function warnOfShards(data: string, logger: Logger): Promise<void> {
   const { systemDisk } = await import("../../platform/disk/disk-system.ts");
   const files = new (await import("../../supervisor/machine-files.ts")).MachineFiles(systemDisk, data);
+  const shards: number[] = [];
   // The node itself explains a directory that cannot be read.
   for (const shard of await files.shards().catch(() => []))
-    if (await files.hasData(shard).catch(() => true))
-      logger.error(`${data} has a member of shard ${shard}, which this process does not run: add --shards 1`);
+    if (await files.hasData(shard).catch(() => true)) shards.push(shard);
+  for (const shard of shards)
+    logger.error(
+      `${data} has a member of shard ${shard}, which this process does not run: add --shards ${shards.length + 1}`,
+    );
 }
 
 /** Runs a node in this process. `member` is given if a supervisor has started it. */

@@ -1,7 +1,7 @@
 import type { CommandFilter } from "../../backups/replay/command-filter.ts";
 import { EntryCommands } from "../../backups/replay/entry-commands.ts";
 import { EntryTimes } from "../../backups/replay/entry-times.ts";
-import type { Base } from "../../backups/replay/history.ts";
+import { type Base, entriesText, isoTime } from "../../backups/replay/history.ts";
 import { loggedCommands } from "../../engine/executor/logged-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Entry } from "../../raft/types.ts";
@@ -34,12 +34,30 @@ export class LogPrinter {
   #printedIndex = 0;
   /** The time of the last entry that had one. */
   #wallMs = 0;
+  /** The range of the entries that were read, selected or not. */
+  #firstIndex = 0;
+  #lastIndex = 0;
+  #firstWallMs = 0;
+  #hasOutput = false;
 
   /** `shard` is undefined if there is only one. */
   constructor(selection: LogSelection, bases: readonly Base[], shard: number | undefined) {
     this.#selection = selection;
     this.#times = new EntryTimes(bases);
     this.#shard = shard;
+  }
+
+  get hasOutput(): boolean {
+    return this.#hasOutput;
+  }
+
+  /** Describes the entries that were read, such as "entries 1 to 9 of shard 2, from TIME to TIME". */
+  describeRange(): string {
+    const entries = this.#firstIndex === 0 ? "0 entries" : entriesText(this.#firstIndex, this.#lastIndex);
+    const shard = this.#shard === undefined ? "" : ` of shard ${this.#shard}`;
+    const times =
+      this.#firstWallMs === 0 ? "" : `, from ${isoTime(this.#firstWallMs)} to ${isoTime(this.#wallMs)}`;
+    return `${entries}${shard}${times}`;
   }
 
   /** Must be called for each entry, selected or not. */
@@ -50,6 +68,9 @@ export class LogPrinter {
       await this.#add(lines.truncated(index), index - 1);
     const wallMs = this.#times.next(entry) ?? this.#wallMs;
     this.#wallMs = wallMs;
+    this.#firstWallMs ||= wallMs;
+    this.#firstIndex ||= index;
+    this.#lastIndex = index;
     const isSelected = index >= from && index <= to && wallMs >= sinceMs && wallMs <= untilMs;
     const shown = { entry, wallMs, shard: this.#shard };
     if (kind === entryKinds.commands) {
@@ -67,6 +88,7 @@ export class LogPrinter {
 
   async #add(line: string, index: number): Promise<void> {
     this.#printedIndex = index;
+    this.#hasOutput = true;
     this.#buffered += `${line}\n`;
     if (this.#buffered.length >= chunkLength) await this.flush();
   }
