@@ -4,7 +4,7 @@ import type { KeyDump } from "../../engine/snapshot/rdb/key-dump.ts";
 import { yieldToEventLoop } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { encodeRequest } from "../../protocol/request-encoder.ts";
-import { dumpFooterBytes, withDumpFooter } from "../../rdb/dump.ts";
+import { dumpFooterBytes, withDumpFooter, wrongFooter } from "../../rdb/dump.ts";
 import { call, catchUp } from "../../replica/caller.ts";
 import type { ClientContext } from "../context.ts";
 import { isOwnCluster } from "./own-cluster.ts";
@@ -25,7 +25,11 @@ export interface MigrationOptions {
 interface Transfer {
   readonly key: Buffer;
   /** The version that was last sent, with its expiry time in monotonic ms. */
-  sent?: { readonly revision: number; readonly expiresMs: number };
+  sent?: { readonly revision: number; readonly expiresMs: number; readonly hasValkeyEncoding: boolean };
+  /** Whether the target has accepted a version, which later ones must replace. */
+  isRestored?: true;
+  /** Whether the target has rejected the encoding of Redis, so that Valkey's is used. */
+  isForValkey?: true;
 }
 
 /** How often to check for a disconnected client, whose MIGRATE would otherwise retain a value until its timeout. */
@@ -79,34 +83,52 @@ export class Migration {
   async #move(batch: readonly Transfer[]): Promise<void> {
     let rest = batch;
     for (let attempt = 0; attempt < limits.migrateAttemptsMax && rest.length > 0; attempt++) {
-      const sent: Transfer[] = [];
-      for (const transfer of rest) if (await this.#send(transfer)) sent.push(transfer);
-      const restored: Transfer[] = [];
-      for (const transfer of sent) {
-        const error = await this.#connection!.read();
-        if (error === "") restored.push(transfer);
-        else this.error ||= error;
-      }
+      const restored = await this.#restore(rest);
       rest = this.#options.isCopy ? [] : await this.#deleteUnchanged(restored);
     }
     if (rest.length > 0)
       this.error ||= `ERR ${nameOf(rest[0]!)} kept changing during MIGRATE and remains here, with an outdated copy at the target: stop its writers, and retry with REPLACE`;
   }
 
+  /** Sends keys, and resolves with those that the target has accepted. */
+  async #restore(transfers: readonly Transfer[]): Promise<Transfer[]> {
+    const sent: Transfer[] = [];
+    for (const transfer of transfers) if (await this.#send(transfer)) sent.push(transfer);
+    const restored: Transfer[] = [];
+    const retries: Transfer[] = [];
+    for (const transfer of sent) {
+      const error = await this.#connection!.read();
+      if (error === "") {
+        transfer.isRestored = true;
+        restored.push(transfer);
+      } else if (!error.endsWith(wrongFooter().message)) this.error ||= error;
+      else if (transfer.sent!.hasValkeyEncoding && !transfer.isForValkey) {
+        transfer.isForValkey = true;
+        retries.push(transfer);
+      } else
+        this.error ||= `${error} (the target cannot read the format of ${nameOf(transfer)}: upgrade it, or try 'kvorum import')`;
+    }
+    return retries.length === 0 ? restored : restored.concat(await this.#restore(retries));
+  }
+
   /** Sends the current version of a key. Resolves with false if it does not exist. */
   async #send(transfer: Transfer): Promise<boolean> {
-    const { key, sent } = transfer;
+    const { key, sent, isRestored } = transfer;
     const dump = await this.#dump(key);
     const nowMs = this.#client.server.clock.monotonicMs();
     if (dump === undefined) {
-      if (sent !== undefined && sent.expiresMs > nowMs)
+      if (isRestored && sent!.expiresMs > nowMs)
         this.error ||= `ERR ${nameOf(transfer)} was deleted during MIGRATE, but the target has a copy: delete that if it is not needed`;
       return false;
     }
     this.hasFoundKeys = true;
-    transfer.sent = { revision: dump.revision, expiresMs: nowMs + dump.ttlMs };
+    transfer.sent = {
+      revision: dump.revision,
+      expiresMs: nowMs + dump.ttlMs,
+      hasValkeyEncoding: dump.versionForValkey !== dump.version,
+    };
     try {
-      await this.#writeRestore(key, dump, this.#options.replaces || sent !== undefined);
+      await this.#writeRestore(transfer, dump);
     } finally {
       dump.close();
     }
@@ -126,17 +148,19 @@ export class Migration {
   }
 
   /** A payload follows its length, so a large value is encoded twice instead of being held in memory. */
-  async #writeRestore(key: Buffer, dump: KeyDump, replaces: boolean): Promise<void> {
+  async #writeRestore({ key, isRestored, isForValkey }: Transfer, dump: KeyDump): Promise<void> {
+    const replaces = this.#options.replaces || isRestored;
+    const version = isForValkey ? dump.versionForValkey : dump.version;
     const connection = this.#connection ?? (await this.#connect());
     let length = dumpFooterBytes;
-    for (const chunk of dump.chunks()) {
+    for (const chunk of dump.chunks(isForValkey)) {
       length += chunk.length;
       await this.#yieldIfDue();
     }
     const ttl = Number.isFinite(dump.ttlMs) ? String(Math.max(1, Math.ceil(dump.ttlMs))) : "0";
     const head = ["RESTORE", key.toString("latin1"), ttl].map(bulk).join("");
     await connection.write(Buffer.from(`*${replaces ? 5 : 4}\r\n${head}$${length}\r\n`, "latin1"));
-    for (const chunk of withDumpFooter(dump.chunks(), dump.version)) {
+    for (const chunk of withDumpFooter(dump.chunks(isForValkey), version)) {
       await connection.write(chunk);
       await this.#yieldIfDue();
     }

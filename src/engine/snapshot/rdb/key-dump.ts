@@ -1,5 +1,5 @@
 import { Output } from "../../../rdb/output.ts";
-import type { RdbVersion } from "../../../rdb/version.ts";
+import { type RdbVersion, redis7Version, valkeyVersion } from "../../../rdb/version.ts";
 import { ValueWriter } from "../../../rdb/write-value.ts";
 import type { State } from "../../state/state.ts";
 import { modifiedOf } from "../../storage/memory/record.ts";
@@ -13,8 +13,10 @@ export interface KeyDump {
   /** The remaining TTL when the dump began; Infinity if the key does not expire. */
   readonly ttlMs: number;
   readonly version: RdbVersion;
-  /** Returns the DUMP payload without its footer. Each call returns the same bytes. */
-  chunks(): Iterable<Buffer>;
+  /** Differs from `version` for a hash with field TTLs, which Valkey encodes in its own way. */
+  readonly versionForValkey: RdbVersion;
+  /** Returns the DUMP payload without its footer. Calls with the same argument return the same bytes. */
+  chunks(isForValkey?: boolean): Iterable<Buffer>;
   close(): void;
 }
 
@@ -33,18 +35,23 @@ export function dumpKey(
   const expiresMs = times.of(db, arena, handle);
   times.close();
   const value = openRdbValue(keyspace, handle, state.wallAheadMs);
-  const encode = (): Iterable<Buffer> => {
+  const versionForValkey = value.version === redis7Version ? valkeyVersion : value.version;
+  const encode = (version: RdbVersion): Iterable<Buffer> => {
     const out = new Output();
-    return chunksOf(value.write(new ValueWriter(out, value.version)), out);
+    return chunksOf(value.write(new ValueWriter(out, version)), out);
   };
   const hold = isTree(arena, handle) ? nodes.beginRead(state.revision) : undefined;
   if (arena.isLarge(handle)) arena.lend(handle);
-  const copy = hold === undefined && !arena.isLarge(handle) ? [...encode()] : undefined;
+  const copy = hold === undefined && !arena.isLarge(handle) ? [...encode(value.version)] : undefined;
+  const valkeyCopy =
+    copy !== undefined && versionForValkey !== value.version ? [...encode(versionForValkey)] : copy;
   return {
     revision: modifiedOf(arena, handle),
     ttlMs: (expiresMs || Number.POSITIVE_INFINITY) - state.wallAheadMs - timeMs,
     version: value.version,
-    chunks: () => copy ?? encode(),
+    versionForValkey,
+    chunks: (isForValkey) =>
+      isForValkey ? (valkeyCopy ?? encode(versionForValkey)) : (copy ?? encode(value.version)),
     close() {
       if (hold === undefined) return;
       nodes.endRead(hold);
