@@ -1,5 +1,6 @@
 import { UsageError } from "../base/errors.ts";
 import type { FollowControl, FollowStatus } from "../migrate/follow/contract.ts";
+import { formatKeyCount } from "../migrate/report.ts";
 import { systemFiles } from "../platform/disk/files.ts";
 import { exitCodes } from "./failure.ts";
 
@@ -89,7 +90,9 @@ function exitAsFailed(): void {
 
 function describe({ pendingKeys, lagMs, finishMs, failedKeys, largeKeys }: FollowStatus): string {
   const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
-  const parts = [`${pendingKeys} keys pending, lag ${seconds(lagMs)}, about ${seconds(finishMs)} to finish`];
+  const parts = [
+    `${formatKeyCount(pendingKeys)} pending, lag ${seconds(lagMs)}, about ${seconds(finishMs)} to finish`,
+  ];
   if (failedKeys > 0) parts.push(`${failedKeys} not copied`);
   if (largeKeys.length > 0)
     parts.push(`${largeKeys.length} large: ${largeKeys.slice(0, largeKeysShown).join(", ")}`);

@@ -35,14 +35,14 @@ export class ClusterKeys {
   readonly #target: Target;
   readonly #clients = new Map<number, Promise<KvClient>>();
   /** The name of the cluster in error messages. */
-  readonly #name: string;
+  name: string;
   readonly #isLinearizable: boolean;
   #shardCheck: Promise<void> | undefined;
   #destroyed: ConnectionError | undefined;
 
   constructor(target: Target, name: string = "the cluster", isLinearizable: boolean = false) {
     this.#target = target;
-    this.#name = name;
+    this.name = name;
     this.#isLinearizable = isLinearizable;
   }
 
@@ -54,7 +54,7 @@ export class ClusterKeys {
     const reply = await this.call(db, words);
     // Redis before 7.4 lacks HPEXPIRETIME, which the caller handles.
     if (reply instanceof ReplyError && fatalErrors.test(reply.message) && words[0] !== "HPEXPIRETIME")
-      throw new KvorumError("ERR", `${this.#name} refuses ${words[0]}: ${reply.message}`);
+      throw new KvorumError("ERR", `${this.name} refuses ${words[0]}: ${reply.message}`);
     return reply;
   }
 
@@ -65,14 +65,19 @@ export class ClusterKeys {
 
   /** Returns the current shards, or none if the cluster was never split. */
   shards(): Promise<readonly ShardInfo[]> {
-    return shardsOf((db, words) => this.call(db, words), this.#name);
+    return shardsOf((db, words) => this.call(db, words), this.name);
   }
 
   /** Sends a command without a key to every shard. Only the reply of a cluster without shards may be an error. */
   async callShards(words: readonly RequestArgument[]): Promise<Reply[]> {
     const shards = await this.shards();
     if (shards.length === 0) return [await this.call(0, words)];
-    return Promise.all(shards.map((shard) => callShard(this.#target, shard, words, callMs)));
+    return Promise.all(shards.map((shard) => this.callShard(shard, 0, words)));
+  }
+
+  /** Sends a command without a key to one shard. Rejects on an error reply. */
+  callShard(shard: ShardInfo, db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    return callShard({ ...this.#target, db }, shard, words, callMs);
   }
 
   /**
@@ -87,7 +92,7 @@ export class ClusterKeys {
     if (db === 0 && (await layout()) !== before)
       throw new KvorumError(
         "ERR",
-        `${this.#name} was split or merged while its keys were listed: run the command again`,
+        `${this.name} was split or merged while its keys were listed: run the command again`,
       );
   }
 
@@ -137,7 +142,7 @@ export class ClusterKeys {
       if (new Set(replies.map((reply) => String(replyFieldsOf(reply).redirect))).size === 1) return;
       throw new KvorumError(
         "ERR",
-        `the shards of ${this.#name} differ in the setting redirect: set it on all members`,
+        `the shards of ${this.name} differ in the setting redirect: set it on all members`,
       );
     });
     return this.#shardCheck.catch((error: unknown) => {

@@ -33,7 +33,7 @@ export async function callShard(
 ): Promise<Reply> {
   const addresses = members.flatMap(({ client }) => parseAddress(client) ?? []);
   if (addresses.length === 0) throw new KvorumError("ERR", `the members of shard ${shard} are not known`);
-  const line = await dial({ ...target, addresses, db: 0 }, { callMs });
+  const line = await dial({ ...target, addresses }, { callMs });
   const reply = await line.call(words).finally(() => line.close());
   if (!(reply instanceof ReplyError)) return reply;
   throw new KvorumError("ERR", `shard ${shard} refuses ${words[0]}: ${reply.message}`);

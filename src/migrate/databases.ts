@@ -9,7 +9,7 @@ import type { ClusterKeys, Databases } from "./cluster-keys.ts";
 export function refusalToEmpty(): KvorumError {
   return new KvorumError(
     "ERR",
-    "the source has no keys: with --delete, all keys of the cluster would be deleted",
+    "the source has no keys: with --delete, all keys of the destination would be deleted",
   );
 }
 

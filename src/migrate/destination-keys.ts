@@ -26,6 +26,7 @@ export class DestinationKeys extends ClusterKeys {
   async connect(): Promise<void> {
     const info = String(await this.call(0, ["INFO", "server"]));
     if (!info.includes("redis_version:") || info.includes("kvorum_version:")) return;
+    this.name = "the destination";
     await super.close();
     this.#redis = await RedisDestination.open(this.#target);
   }

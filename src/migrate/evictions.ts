@@ -17,7 +17,7 @@ export async function watchingEvictions(
   if (evicted <= 0) return;
   const count = after.every(([runId]) => before.has(runId)) ? evicted : `up to ${evicted}`;
   report.skip(
-    `${count} keys that the cluster evicted during the import: raise maxmemory, then repeat the import`,
+    `${count} ${count === 1 ? "key" : "keys"} that the cluster evicted during the import: raise maxmemory, then repeat the import`,
   );
 }
 

@@ -9,6 +9,11 @@ const shownMax = 24;
 
 const plurals = { key: "keys", library: "libraries", user: "users", role: "roles", lease: "leases" } as const;
 
+/** Formats a number of keys: "1 key" or "2 keys". */
+export function formatKeyCount(count: number): string {
+  return count === 1 ? "1 key" : `${count} keys`;
+}
+
 /** Items of one kind that have the same problem. */
 interface Problem {
   readonly what: keyof typeof plurals;
@@ -37,6 +42,13 @@ export class ImportReport {
   /** Descriptions of non-key data that was not copied, such as module data. Any entry fails the import. */
   readonly skipped: string[] = [];
   readonly #problems = new Map<string, Problem>();
+  /** What the messages call the destination. They are written for a kvorum cluster. */
+  destinationName = "the cluster";
+
+  /** Returns a message with `destinationName` in place of "the cluster". */
+  forDestination(message: string): string {
+    return message.replaceAll("the cluster", this.destinationName);
+  }
 
   /** Records a key that was not copied or that differs, with the reason. */
   add(message: string, db: number, key: Buffer): void {
@@ -82,11 +94,15 @@ export class ImportReport {
     return [...this.#problems].map(([reason, { what, count, names }]) => {
       const rest = count > shownMax ? `, and ${count - shownMax} more (--json names them)` : "";
       const number = `${count} ${count === 1 ? what : plurals[what]}`;
-      return `${visible(reason)}, ${number}: ${[...names].slice(0, shownMax).join(", ")}${rest}`;
+      return `${visible(this.forDestination(reason))}, ${number}: ${[...names].slice(0, shownMax).join(", ")}${rest}`;
     });
   }
 
   get troubles(): readonly { reason: string; count: number; keys: readonly string[] }[] {
-    return [...this.#problems].map(([reason, { count, names }]) => ({ reason, count, keys: [...names] }));
+    return [...this.#problems].map(([reason, { count, names }]) => ({
+      reason: this.forDestination(reason),
+      count,
+      keys: [...names],
+    }));
   }
 }

@@ -20,13 +20,18 @@ export function requiresPassword(error: unknown): boolean {
   return error instanceof ConnectionError && error.code === "REFUSED" && error.message.startsWith("NOAUTH");
 }
 
+/** Whether an error message says that no trusted CA has signed the server's certificate. */
+export function isUntrustedCertificate(message: string): boolean {
+  return /self.signed certificate|unable to (?:verify|get local issuer)/.test(message);
+}
+
 /** Builds the error for when no server is reachable: each server's failure, followed by advice. */
 export function noServer(failures: readonly ConnectionError[]): ConnectionError {
   const [first] = failures;
   const reasons = failures.map(({ message }) => message).join("; ");
   if (first?.code !== "UNREACHABLE")
     return failures.length === 1 ? first! : new ConnectionError("UNREACHABLE", reasons);
-  const advice = /self.signed certificate|unable to (?:verify|get local issuer)/.test(reasons)
+  const advice = isUntrustedCertificate(reasons)
     ? "specify the CA certificate with --tls-ca FILE"
     : "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, specify its address with --connect HOST:PORT";
   return new ConnectionError("UNREACHABLE", `${reasons}; ${advice}`);

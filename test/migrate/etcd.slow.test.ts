@@ -38,7 +38,7 @@ test("an etcd with TLS, certificates for clients and a password", etcd, async ()
     (await runKvorum(args)).stderr.replaceAll(/127\.0\.0\.1:\d+|localhost:\d+/g, "HOST");
   match(await refused(...words, ...certificates), /^kvorum: HOST requires a user .*KVORUM_SOURCE_PASSWORD/);
   match(await refused(...words, "--cacert", cert), /^kvorum: etcd at HOST: .*certificate/);
-  match(await refused(...words), /^kvorum: etcd at HOST: self-signed certificate/);
+  match(await refused(...words), /^kvorum: etcd at HOST: self-signed certificate.*--cacert FILE/);
 });
 
 test("a killed import resumes, even while the cluster loses its leader and etcd changes", etcd, async () => {

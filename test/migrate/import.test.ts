@@ -48,6 +48,7 @@ test("a single database is imported over TLS and with a password", redis, async 
     "--key",
     key,
   ];
+  assert.match((await runKvorum(words.slice(0, 4))).stderr, /self.signed certificate.*--cacert FILE/);
   const { code, stdout, stderr } = await runKvorum(words, { environment });
   assert.deepEqual([code, stderr], [0, ""]);
   assert.match(stdout, /^copied 1 keys in/);

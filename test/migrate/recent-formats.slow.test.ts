@@ -160,3 +160,23 @@ test("what kvorum cannot hold of Redis 8.8 is named, and the rest is imported", 
   }
   await rejects(ours.restore("array", 0, (await theirs.dumpBuffer("array"))!), /type array/);
 });
+
+for (const [server, program] of Object.entries(programs))
+  test(`MIGRATE moves hashes with field TTLs to ${server}`, recent, async () => {
+    await using origin = await LiveServer.start();
+    await using target = await startRedisFrom(program);
+    await using ours = connect(origin.port);
+    await using theirs = connect(target.port);
+    await run(ours, ...commonData);
+    const expected = await contentsOf(ours);
+    const migrate = (...words: string[]): Promise<unknown> =>
+      ours.call("MIGRATE", "127.0.0.1", target.port, "", 0, 5_000, ...words);
+    equal(await migrate("COPY", "KEYS", "small"), "OK");
+    await rejects(migrate("KEYS", "small"), /BUSYKEY/);
+    const { stderr } = await importFrom(`redis://127.0.0.1:${origin.port}`, target.port, "--verify");
+    match(stderr, /missing in the destination, 6 keys/);
+    equal(await migrate("REPLACE", "KEYS", ...keys), "OK");
+    // MIGRATE sends a key's TTL as a duration, so its expiry time is not exact.
+    await theirs.pexpireat("string", 4102444800000);
+    deepEqual([await contentsOf(theirs), await ours.dbsize()], [expected, 0]);
+  });

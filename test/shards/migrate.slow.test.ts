@@ -6,6 +6,7 @@ import { formatAddress } from "../../src/base/address.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { startCluster } from "../migrate/redis-cluster.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { callAt, callOwner, outputOf, runAt, untilSettled } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -93,7 +94,7 @@ test("files and other clusters are imported with the TTLs and leases of all shar
   const file = join(folder.path, "dump.rdb");
   const exported = await runAt(cluster, "n1.1", "export", file);
   assert.match(outputOf(exported), /: 203 keys, for Redis 7.4/);
-  assert.match(exported.stderr, /not exported: the leases of 1 keys/);
+  assert.match(exported.stderr, /not exported: the leases of 1 key,/);
 
   await using other = await startShards("forward");
   assert.match(outputOf(await runAt(other, "n1.1", "import", file)), /^copied 203 keys/);
@@ -123,3 +124,19 @@ test("files and other clusters are imported with the TTLs and leases of all shar
     /differ in the setting redirect/,
   );
 });
+
+for (const redirect of ["forward", "moved"])
+  test(`an import from kvorum raises the revision of every shard with redirect ${redirect}`, async () => {
+    const revision = 5_000_000_000;
+    await using source = await LiveServer.start();
+    const client = await RawClient.connect(source.port);
+    await client.call("ETCD", "RAISE", revision);
+    await client.call("MSET", low[0]!, 1, high[0]!, 1);
+    await client.call("SELECT", 3);
+    await client.call("SET", "key", 1);
+    client.socket.destroy();
+    await using cluster = await startShards(redirect);
+    const output = outputOf(await runAt(cluster, "n1.1", "import", `redis://127.0.0.1:${source.port}`));
+    assert.match(output, /^copied 3 keys in \S+ s\n$/);
+    for (const [id, { replica }] of cluster.nodes) assert.ok(replica.store.revision > revision, id);
+  });

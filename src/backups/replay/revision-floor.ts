@@ -28,9 +28,9 @@ async function highestRaise(history: History, index: number): Promise<number> {
   let highest = 0;
   for await (const batch of readAllEntries(history, index))
     for (const { kind, payload } of batch) {
-      if (kind !== entryKinds.commands || !/\nraise\r/i.test(payload.toString("latin1"))) continue;
+      if (kind !== entryKinds.commands || !/\nraise(?:shard)?\r/i.test(payload.toString("latin1"))) continue;
       for (const { words } of loggedCommands(payload)) {
-        const revision = /^etcd raise (\d+)$/i.exec(sentWords(words).slice(0, 3).join(" "))?.[1];
+        const revision = /^etcd raise(?:shard)? (\d+)$/i.exec(sentWords(words).slice(0, 3).join(" "))?.[1];
         if (Number(revision) <= raisedRevisionMax) highest = Math.max(highest, Number(revision));
       }
     }

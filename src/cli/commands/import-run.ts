@@ -52,6 +52,7 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
   try {
     control?.start();
     await cluster.connect();
+    report.destinationName = cluster.name;
     await (isVerifying ? source.compare() : watchingEvictions(cluster, report, copy));
   } catch (error) {
     throw reason === undefined ? error : new KvorumError("ERR", reason, { cause: error });
@@ -66,10 +67,10 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
 }
 
 async function printReport(report: ImportReport, options: ImportOptions, seconds: number): Promise<void> {
-  const { copied, again, same, removed, expired, libraries, users, roles, skipped, troubles, problemCount } =
-    report;
+  const { copied, again, same, removed, expired, libraries, users, roles, troubles, problemCount } = report;
   // With --follow, users are transferred more than once.
-  const notes = [...new Set(report.notes)];
+  const notes = [...new Set(report.notes)].map((note) => report.forDestination(note));
+  const skipped = report.skipped.map((what) => report.forDestination(what));
   const { isVerifying, asJson } = options;
   if (asJson) {
     const counts = isVerifying
@@ -80,7 +81,7 @@ async function printReport(report: ImportReport, options: ImportOptions, seconds
   } else {
     for (const line of report.lines) await write(process.stderr, `${line}\n`);
     for (const what of skipped) await write(process.stderr, `not copied: ${visible(what)}\n`);
-    const lines = [isVerifying ? compared(report) : summary(report, seconds)];
+    const lines = [isVerifying ? compared(report) : summary(report, seconds, options.isFollowing)];
     if (libraries > 0) lines.push(`function libraries loaded: ${libraries}`);
     if (roles.length > 0) lines.push(`roles created: ${roles.join(", ")}`);
     if (users.length > 0) lines.push(`users created: ${users.join(", ")}`);
@@ -94,11 +95,14 @@ function compared({ same, problemCount, skipped }: ImportReport): string {
   return different === 0 ? `${same} keys are the same` : `${same} keys are the same, ${different} differ`;
 }
 
-function summary(report: ImportReport, seconds: number): string {
+function summary(report: ImportReport, seconds: number, isFollowing: boolean): string {
   const { copied, again, same, removed, expired, problemCount, skipped } = report;
   const parts = [`copied ${copied} keys in ${seconds.toFixed(1)} s`];
   if (same > 0) parts.push(`${same} were there already`);
-  if (again > 0) parts.push(`${again} copied again after they changed`);
+  if (again > 0)
+    parts.push(
+      `${again} ${isFollowing ? "copied after they were created or changed" : "copied again after they changed"}`,
+    );
   if (removed > 0) parts.push(`${removed} removed because they are not in the source`);
   if (expired > 0) parts.push(`${expired} have expired`);
   if (problemCount + skipped.length > 0) parts.push(`${problemCount + skipped.length} not copied`);

@@ -50,6 +50,11 @@ async function locateIn(directory: string, names: readonly string[]): Promise<Ao
       `${directory} has several AOF manifests: name one of ${manifests.join(", ")}`,
     );
   const found = manifests[0] ?? ["appendonlydir", "appendonly.aof"].find((name) => names.includes(name));
+  if (found === undefined && names.includes("member"))
+    throw new KvorumError(
+      "ERR",
+      `${directory} looks like an etcd data directory: import a file from etcdctl snapshot save, or stop etcd and import ${join(directory, "member/snap/db")}`,
+    );
   if (found === undefined)
     throw new KvorumError(
       "ERR",

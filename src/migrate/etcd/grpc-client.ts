@@ -6,6 +6,7 @@ import { decode, encode } from "../../etcd/messages/codec.ts";
 import type { Draft, Message, MessageName } from "../../etcd/messages/schema.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { mostInformativeError, type TlsOptions } from "../../platform/net/net-connect.ts";
+import { isUntrustedCertificate } from "../../remote/connection-errors.ts";
 import { visible } from "../../remote/escape.ts";
 
 /** An error status returned by a gRPC server. */
@@ -83,7 +84,8 @@ export class GrpcClient {
   /** Closes the connection and rejects all pending calls with `reason`. */
   close(reason: string): void {
     if (this.#failure !== undefined) return;
-    this.#failure = new KvorumError("ERR", `etcd at ${this.#address}: ${reason}`);
+    const advice = isUntrustedCertificate(reason) ? "; specify the CA certificate with --cacert FILE" : "";
+    this.#failure = new KvorumError("ERR", `etcd at ${this.#address}: ${reason}${advice}`);
     for (const reject of this.#waiting) reject(this.#failure);
     this.#session.destroy();
   }

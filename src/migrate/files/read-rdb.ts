@@ -24,7 +24,8 @@ export function readRdb(
       read();
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      throw new KvorumError("ERR", `${path}: ${error.message}`, { cause: error });
+      const advice = path.endsWith(".kvorum") ? "; for a kvorum backup, use kvorum restore" : "";
+      throw new KvorumError("ERR", `${path}: ${error.message}${advice}`, { cause: error });
     }
   };
   return withFile(systemDisk, path, { mode: "read" }, async (input) => {

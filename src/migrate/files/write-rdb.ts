@@ -12,6 +12,7 @@ import { groupsOf } from "../key-pages.ts";
 import { librariesOf } from "../libraries.ts";
 import { readValue } from "../read-value.ts";
 import { SourceLeases } from "../redis/leased-keys.ts";
+import { formatKeyCount } from "../report.ts";
 import { Spool } from "../spool.ts";
 import { readListSnapshot } from "./list-snapshot.ts";
 import { SpooledValue } from "./spooled-value.ts";
@@ -88,7 +89,7 @@ function oldestRelease(server: ServerKind, version: RdbVersion, types: ReadonlyS
 async function omissionsOf(cluster: ClusterKeys, { keys, problem }: SourceLeases): Promise<string[]> {
   const omitted = problem === "" ? [] : [problem];
   if (keys.length > 0)
-    omitted.push(`the leases of ${keys.length} keys, which have the remaining time as their TTL`);
+    omitted.push(`the leases of ${formatKeyCount(keys.length)}, whose remaining time becomes a TTL`);
   const reply = await cluster.call(0, ["ACL", "USERS"]);
   if (reply instanceof ReplyError) {
     if (!isUnsupported(reply)) omitted.push("the users: an RDB file cannot hold them");

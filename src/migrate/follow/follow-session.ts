@@ -4,6 +4,7 @@ import { systemClock } from "../../platform/clock.ts";
 import { quoted, visible } from "../../remote/escape.ts";
 import type { MetadataTransfer } from "../redis/metadata-transfer.ts";
 import type { RedisSource } from "../redis/redis-source.ts";
+import { formatKeyCount } from "../report.ts";
 import type { SourceParts } from "../source.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import { type FollowControl, type FollowStatus, ResyncError } from "./contract.ts";
@@ -107,7 +108,7 @@ export class FollowSession {
     await this.#mirror.compareStreams();
     await this.#mirror.drain({ isComparing: true });
     const changed = report.again + report.removed - before;
-    return changed === 0 ? "" : `${changed} keys`;
+    return changed === 0 ? "" : formatKeyCount(changed);
   }
 
   async #copyRemaining(): Promise<void> {

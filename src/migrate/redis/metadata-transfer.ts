@@ -32,7 +32,7 @@ export class MetadataTransfer {
     const databases = [...(await source.databases()).keys()];
     if ((await this.#parts.cluster.replicationIds()).includes(replicationIdIn(source.info) ?? ""))
       throw new UsageError(
-        `${source.address} belongs to the cluster into which its keys would be copied: name another one with --connect`,
+        `${source.address} belongs to ${this.#parts.cluster.name} into which its keys would be copied: name another one with --connect`,
       );
     return source.isKvorum ? this.#leasedKeys(source, databases) : undefined;
   }

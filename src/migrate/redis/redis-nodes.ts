@@ -6,6 +6,7 @@ import { systemClock } from "../../platform/clock.ts";
 import { systemDialer } from "../../platform/net/net-connect.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import { isUntrustedCertificate } from "../../remote/connection-errors.ts";
 import { visible } from "../../remote/escape.ts";
 import { pagesOf } from "../key-pages.ts";
 import { RedisLink } from "./redis-link.ts";
@@ -98,7 +99,10 @@ export function refusalOf(
 }
 
 function explainConnectionError(error: unknown, address: string): unknown {
-  if (!(error instanceof ConnectionError) || error.code !== "REFUSED") return error;
+  if (!(error instanceof ConnectionError)) return error;
+  if (isUntrustedCertificate(error.message))
+    return new ConnectionError(error.code, `${error.message}; specify the CA certificate with --cacert FILE`);
+  if (error.code !== "REFUSED") return error;
   const advice = error.message.startsWith("NOAUTH")
     ? "requires a password: set KVORUM_SOURCE_PASSWORD, or pass --source-password"
     : `refuses this client: ${visible(error.message)}`;

@@ -1,5 +1,7 @@
+import { KvorumError } from "../../base/errors.ts";
 import { readU48 } from "../../base/numbers.ts";
 import { ReplyError } from "../../protocol/reply.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import { type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
 
 /**
@@ -18,13 +20,28 @@ export async function raiseRevision(
   sourceRevision: number,
   databases: readonly number[],
 ): Promise<string> {
-  for (const db of databases) {
-    const reply = await cluster.call(db, ["ETCD", "RAISE", sourceRevision + revisionMargin]);
-    if (!(reply instanceof ReplyError)) continue;
-    const cause = isUnsupported(reply) ? "not all members run 0.2.0 or later" : reply.message;
-    return `the revision ${sourceRevision}, so fencing tokens can decrease and resumed watches can miss changes: ${cause}`;
+  let cause = "";
+  for (const db of databases) cause = (await raiseIn(cluster, db, sourceRevision + revisionMargin)) || cause;
+  if (cause === "") return "";
+  return `the revision ${sourceRevision}, so fencing tokens can decrease and resumed watches can miss changes: ${cause}`;
+}
+
+/** Raises the revision of every shard that stores keys of `db`. Resolves with the cause of a failure, or "". */
+async function raiseIn(cluster: ClusterKeys, db: number, revision: number): Promise<string> {
+  // Release 0.2.0 has only ETCD RAISE, which reaches the home shard if etcd-database is set.
+  const reply = await cluster.call(db, ["ETCD", "RAISE", revision]);
+  const isRefused = reply instanceof ReplyError;
+  if (!isRefused && db !== 0) return "";
+  const shards = (await cluster.shards()).filter(({ shard }) => db === 0 || shard === homeShard);
+  if (isRefused && shards.length === 0)
+    return isUnsupported(reply) ? "not all members run 0.2.0 or later" : reply.message;
+  try {
+    for (const shard of shards) await cluster.callShard(shard, db, ["ETCD", "RAISESHARD", revision]);
+    return "";
+  } catch (error) {
+    if (error instanceof KvorumError) return error.message;
+    throw error;
   }
-  return "";
 }
 
 /**

@@ -9,6 +9,7 @@ import { readInteger } from "../shared/arguments.ts";
 /** Commands that `kvorum import` needs to transfer the revision and the roles of another store. */
 export const etcdImportCommands: EngineCommands = {
   "etcd|raise": { run: raiseRevision, since: 8, allocates: "none", event: "none" },
+  "etcd|raiseshard": { run: raiseRevision, since: 9, allocates: "none", event: "none" },
   "etcd|roles": { run: listRoles, since: 8, allocates: "none", event: "none" },
   "etcd|roleadd": { run: addRole, since: 8, allocates: "request", event: "none" },
 };

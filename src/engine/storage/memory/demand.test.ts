@@ -184,6 +184,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "etcd|deleterange",
     "etcd|leaserevoke",
     "etcd|raise",
+    "etcd|raiseshard",
     "etcd|stophistory",
     "etcd|txndelete",
     "flushall",

@@ -110,6 +110,11 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
         syntax: "revision",
       },
       {
+        ...maintenance("raiseshard", "Like ETCD RAISE, for the connected shard and in any database", "O(1)"),
+        syntax: "revision",
+        sharding: { scope: "member" },
+      },
+      {
         ...maintenance(
           "database",
           "Selects the database that the etcd API serves, and optionally moves the keys there",
