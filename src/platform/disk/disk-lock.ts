@@ -38,7 +38,7 @@ async function lock(directory: string, isReadOnly: boolean): Promise<DiskLock> {
     const flock = await flockDirectory(directory);
     if (flock.state === "taken") throw await inUse(directory);
     if (flock.state === "held") held.push(flock.release);
-    const socket = await socketLock(directory, flock.state === "missing" && !isReadOnly);
+    const socket = await socketLock(directory, flock.state === "missing" && !isReadOnly, isReadOnly);
     if (socket.state === "taken") throw await inUse(directory);
     if (socket.state === "held") held.push(socket.release);
     const hasDirectory = flock.state === "held" || socket.state === "held";
@@ -61,8 +61,12 @@ async function lock(directory: string, isReadOnly: boolean): Promise<DiskLock> {
  * Acquires the socket lock if `createsSocket` is true, and otherwise only checks whether another process
  * holds it. A node that has the `flock` program must still detect nodes that lack it.
  */
-async function socketLock(directory: string, createsSocket: boolean): Promise<KernelLock> {
-  if (process.platform === "linux") return lockBySocket(directory, createsSocket);
+async function socketLock(
+  directory: string,
+  createsSocket: boolean,
+  isReadOnly: boolean,
+): Promise<KernelLock> {
+  if (process.platform === "linux") return lockBySocket(directory, createsSocket, isReadOnly);
   return { state: "missing", reason: "sockets in a directory are used only on Linux" };
 }
 

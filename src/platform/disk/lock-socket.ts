@@ -20,9 +20,14 @@ import type { KernelLock } from "./lock-flock.ts";
  * that. Of two processes, at least one therefore sees the other, so both can never hold the lock. Names are
  * random and never reused, so the socket of a dead process can be removed at any time.
  *
- * If `createsSocket` is false, this only checks whether another process holds the lock.
+ * If `createsSocket` is false, this only checks whether another process holds the lock. The sockets of dead
+ * processes are removed unless `isReadOnly` is set.
  */
-export async function lockBySocket(directory: string, createsSocket: boolean): Promise<KernelLock> {
+export async function lockBySocket(
+  directory: string,
+  createsSocket: boolean,
+  isReadOnly: boolean,
+): Promise<KernelLock> {
   const handle = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY);
   // Use a short /proc alias, because socket paths are limited to 108 bytes and the directory's path may be
   // longer.
@@ -39,7 +44,7 @@ export async function lockBySocket(directory: string, createsSocket: boolean): P
       server = await listen(`${directoryPath}/${name}.new`);
       await rename(`${directoryPath}/${name}.new`, `${directoryPath}/${name}`);
     }
-    if (await isAlone(directoryPath, name)) return { state: "held", release };
+    if (await isAlone(directoryPath, name, isReadOnly)) return { state: "held", release };
     await release();
     return { state: "taken" };
   } catch (error) {
@@ -68,12 +73,12 @@ function listen(path: string): Promise<net.Server> {
  * Whether no other process has a live socket. If several start simultaneously, the one with the lowest name
  * waits for the others to give up.
  */
-async function isAlone(socketDirectory: string, name: string): Promise<boolean> {
+async function isAlone(socketDirectory: string, name: string, isReadOnly: boolean): Promise<boolean> {
   const untilMs = systemClock.monotonicMs() + limits.lockSocketMsMax;
   const awake = stayAwake();
   try {
     for (;;) {
-      const others = await liveSockets(socketDirectory, name);
+      const others = await liveSockets(socketDirectory, name, isReadOnly);
       if (others.length === 0) return true;
       if (others.some((other) => other < name) || systemClock.monotonicMs() > untilMs) return false;
       await pause(systemClock, limits.lockSocketMsMax / 100);
@@ -83,13 +88,13 @@ async function isAlone(socketDirectory: string, name: string): Promise<boolean> 
   }
 }
 
-/** Returns the names of the other live sockets. A process that has its own also removes dead ones. */
-async function liveSockets(socketDirectory: string, own: string): Promise<string[]> {
+/** Returns the names of the other live sockets, and removes dead ones unless `isReadOnly` is set. */
+async function liveSockets(socketDirectory: string, own: string, isReadOnly: boolean): Promise<string[]> {
   const found: string[] = [];
   for (const name of await readdir(socketDirectory)) {
     if (name === own || !/^LOCK\.[0-9a-f]{16}$/.test(name)) continue;
     if (await isListening(`${socketDirectory}/${name}`)) found.push(name);
-    else if (own !== "") await unlink(`${socketDirectory}/${name}`).catch(() => {});
+    else if (!isReadOnly) await unlink(`${socketDirectory}/${name}`).catch(() => {});
   }
   return found;
 }
