@@ -50,6 +50,19 @@ export function countVoters(members: readonly MemberHealth[], writeQuorum: numbe
   return { voters: voters.length, majority, writes, alive, spare: alive - writes };
 }
 
+/** The alarm of a new node until it knows its cluster. */
+export const notJoinedAlarm: Alarm = {
+  severity: "critical",
+  summary: "has not joined a cluster yet",
+  detail:
+    "See the node's log for the reason. Check the addresses in replica-of, join or cluster: a member that sets peer-listen must be given by its peer address.",
+};
+
+/** Whether the only known node has not joined a cluster, so that nothing is known about voters or a leader. */
+export function isUnjoined(members: readonly Pick<MemberHealth, "alarms">[]): boolean {
+  return members.length === 1 && members[0]!.alarms.some(({ summary }) => summary === notJoinedAlarm.summary);
+}
+
 /** Assesses the cluster's health. Both `kvorum status` and the dashboard show the result. */
 export function assessHealth(
   members: readonly MemberHealth[],
@@ -88,6 +101,7 @@ function availabilityProblems(
   leader: string | undefined,
   writeQuorum: number,
 ): Problem[] {
+  if (isUnjoined(members)) return [];
   const { voters, majority, writes, alive, spare } = countVoters(members, writeQuorum);
   const down = members.filter(({ isUp }) => isUp === false).map(({ id }) => id);
   const unknown = members.filter(({ isUp }) => isUp === undefined).map(({ id }) => id);

@@ -1,7 +1,7 @@
-import { type Alarm, refusalAlarm } from "../base/health.ts";
+import { type Alarm, notJoinedAlarm, refusalAlarm } from "../base/health.ts";
 import { limits } from "../base/limits.ts";
 import type { PeerNetwork } from "../peers/network.ts";
-import { corrupt } from "../replica/errors.ts";
+import { corrupt, loading } from "../replica/errors.ts";
 import { stallTexts } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
 
@@ -149,8 +149,9 @@ function stateAlarm({ replica, clock }: ServerContext): Alarm | undefined {
   return { severity: "warning", summary: "corrupt data was repaired", detail };
 }
 
-function unavailabilityAlarm({ replica: { unavailability } }: ServerContext): Alarm | undefined {
+function unavailabilityAlarm({ replica: { unavailability }, parts }: ServerContext): Alarm | undefined {
   if (unavailability === corrupt) return undefined;
+  if (unavailability === loading && parts.clusterId() === "") return notJoinedAlarm;
   const error = unavailability?.everything ?? unavailability?.everyWrite ?? unavailability?.growth;
   return error === undefined ? undefined : refusalAlarm(error);
 }

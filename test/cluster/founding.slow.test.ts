@@ -1,8 +1,14 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { parseAddress } from "../../src/base/address.ts";
+import { candidateAddresses } from "../../src/node/joining.ts";
 import { Cluster } from "../support/cluster.ts";
+import { startKvorum } from "../support/command-line.ts";
+import { until } from "../support/until.ts";
 
 test("members may start in any order, and report which members they are waiting for", async () => {
   await using cluster = new Cluster(["n1", "n2", "n3"]);
@@ -68,6 +74,29 @@ test("a node joins a running cluster, through the client port of any member", as
   assert.equal(await cluster.call("n4", "GET", "a"), "1");
   assert.equal(await cluster.call("n4", "SET", "a", "2"), "OK");
   await cluster.someoneLogs(/n4 has caught up and is a voter now/);
+});
+
+test("status says that a replica has not joined yet", async (t) => {
+  await using cluster = new Cluster(["n1", "n3"]);
+  const status = async (): Promise<string> =>
+    (await startKvorum(["status", "-c", cluster.clientsOf("n2")]).ended).stdout;
+  // A joining node also tries ports that it derives from the given one, so the test occupies them.
+  for (const address of candidateAddresses(parseAddress(cluster.peersOf("n1"))!).slice(1)) {
+    const server = createServer((socket) => socket.destroy()).listen(address);
+    t.after(() => server.close());
+    await once(server, "listening");
+  }
+  // n1 cannot add a member until n3 has started.
+  cluster.start("n1");
+  await cluster.logs("n1", /waiting for the first members/);
+  cluster.start("n2", "--replica-of", cluster.peersOf("n1"));
+  await until(async () => (await status()) !== "");
+  const text = await status();
+  assert.match(text, /CRITICAL n2: has not joined a cluster yet.*peer address/);
+  assert.doesNotMatch(text, /loading|voter|election/i);
+  cluster.start("n3");
+  await cluster.serving("n2");
+  assert.doesNotMatch(await status(), /not joined/);
 });
 
 test("a replica follows a node that began alone, and never votes", async () => {

@@ -1,5 +1,5 @@
 import type { Colors } from "picocolors/types.js";
-import { assessHealth, countVoters, type Health, type MemberHealth } from "../../base/health.ts";
+import { assessHealth, countVoters, type Health, isUnjoined, type MemberHealth } from "../../base/health.ts";
 import type { ClusterStatus, MemberStatus } from "../../remote/cluster-status.ts";
 
 /** Formats the cluster status for humans: one row per member, a summary of the quorums, and any problems. */
@@ -81,8 +81,9 @@ const titles = [
   "VERSION",
 ];
 
-function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
+function rowOf(member: MemberStatus, { leader, members }: ClusterStatus): string[] {
   const { id, address, report, lag, split } = member;
+  if (isUnjoined(members)) return [id, "-", address, "-", "-", "-", "-", "has not joined yet"];
   const kind = split === undefined ? member.kind : "splitting";
   if (report === undefined)
     return [
@@ -156,6 +157,7 @@ export function columns(rows: readonly (readonly string[])[]): string[] {
 
 function sentences(cluster: ClusterStatus, health: Health): string[] {
   const { leader, members, writeQuorum } = cluster;
+  if (isUnjoined(members)) return [];
   const { voters, majority, spare } = countVoters(memberHealthOf(cluster), writeQuorum);
   const tolerance =
     spare === 0 ? "; tolerates no voter failure" : `; keeps working without any ${spare} of them`;
