@@ -11,6 +11,7 @@ import {
   archiveName,
   parseArchiveName,
 } from "../log/archive/archive-name.ts";
+import { withFile } from "../log/file-helpers.ts";
 import { readSnapshotMeta, type SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import type { Logger } from "../platform/logger.ts";
 import { type BackupDestination, backupDestinationOf } from "./backup-destination.ts";
@@ -18,6 +19,8 @@ import type { BackupParts, BackupPlan } from "./scheduled-backups.ts";
 
 /** One member's files in the log archive, and the headers of its backups. Files of other members are left alone. */
 export class ArchiveStore {
+  /** The number of files of all members at the last call of `list`. */
+  listedFiles = 0;
   readonly #nodeId: string;
   readonly #logger: Logger;
   readonly #backups: BackupDestination;
@@ -25,6 +28,8 @@ export class ArchiveStore {
   readonly #metas = new Map<string, SnapshotMeta>();
   /** The newest file, if it has no entries. The next file makes it redundant. */
   #idle: ArchiveName | undefined;
+  /** The name of the file that was written last. */
+  #previous: string | undefined;
   #isClosed = false;
 
   constructor({ directory, access }: BackupPlan, parts: BackupParts) {
@@ -40,9 +45,7 @@ export class ArchiveStore {
     for (const name of names)
       if (name.endsWith(".partial") && this.#parse(name.slice(0, -".partial".length)))
         await this.#log.remove(name);
-    const newest = names
-      .flatMap((name) => this.#parse(name) ?? [])
-      .filter((file) => file.clusterId === clusterId && file.group === group)
+    const newest = this.#filesOf(names, clusterId, group)
       .sort((a, b) => a.coveredWallMs - b.coveredWallMs || a.lastIndex - b.lastIndex)
       .at(-1);
     if (newest === undefined) return undefined;
@@ -54,15 +57,28 @@ export class ArchiveStore {
     });
   }
 
-  async append(file: ArchiveFile): Promise<void> {
+  /** Lists the files of a Raft group, ordered by their first entry. */
+  async list(clusterId: string, group: number): Promise<ArchiveName[]> {
+    const names = await this.#log.names();
+    this.listedFiles = names.length;
+    return this.#filesOf(names, clusterId, group).sort((a, b) => a.previousIndex - b.previousIndex);
+  }
+
+  /** Writes a file, and resolves with whether the previously written one is known to still exist. */
+  async append(file: ArchiveFile): Promise<boolean> {
     const { header, entries } = file;
     const name = archiveName(header);
     await this.#log.put(name, encodeArchive(file));
+    // Checking after the write also detects a destination that was replaced just before it.
+    const previous = this.#previous;
+    const hasPrevious = previous !== undefined && previous !== name && (await this.#canOpen(previous));
+    this.#previous = name;
     const idle = this.#idle;
     this.#idle = entries.length === 0 ? header : undefined;
     // If the deletion fails, `prune` repeats it later and reports the error.
     if (idle?.lastIndex === header.previousIndex && archiveName(idle) !== name)
       await this.#log.remove(archiveName(idle)).catch(() => {});
+    return hasPrevious;
   }
 
   async metaOf(backup: string): Promise<SnapshotMeta> {
@@ -72,10 +88,10 @@ export class ArchiveStore {
   }
 
   /** Deletes the files that end before all of this member's backups of their cluster. */
-  async prune(backupNames: () => readonly string[]): Promise<void> {
+  async prune(backupNames: () => Promise<readonly string[]>): Promise<void> {
     // The files are listed first, so that the backup from which any of them starts is known.
     const names = await this.#log.names();
-    const backups = new Set(backupNames());
+    const backups = new Set(await backupNames());
     if (backups.size === 0) return;
     for (const known of this.#metas.keys()) if (!backups.has(known)) this.#metas.delete(known);
     const oldest = new Map<string, number>();
@@ -96,6 +112,16 @@ export class ArchiveStore {
     this.#isClosed = true;
     this.#backups.close();
     this.#log.close();
+  }
+
+  #canOpen(name: string): Promise<boolean> {
+    return withFile(this.#log, name, undefined, async () => true).catch(() => false);
+  }
+
+  #filesOf(names: readonly string[], clusterId: string, group: number): ArchiveName[] {
+    return names
+      .flatMap((name) => this.#parse(name) ?? [])
+      .filter((file) => file.clusterId === clusterId && file.group === group);
   }
 
   #parse(name: string): ArchiveName | undefined {

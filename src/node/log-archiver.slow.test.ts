@@ -138,6 +138,26 @@ test("beyond the limit, a gap causes a new backup, and files are pruned with the
   assert.equal(one.backups.names!.length, 2);
 });
 
+for (const isCompacted of [false, true])
+  test(`a deleted file is a gap, which ${isCompacted ? "causes a backup" : "is filled from the log"}`, async (t) => {
+    using _ = lowerLimits({ archiveScanMsMin: 500 });
+    const one = await start(t);
+    await one.run.client().call("SET", "key", "deleted");
+    await one.complete();
+    const path = one.paths.find((file) => one.disk.peek(file)!.includes("deleted"))!;
+    await one.outage(isCompacted ? 6 : 0);
+    const history = one.run.durable.history!;
+    while (isCompacted && (await history.read(1, 1)).length > 0) await one.outage(6);
+    await one.complete();
+    await one.disk.remove(path);
+    await until(() => !one.archiver.isOk);
+    await one.complete();
+    assert.deepEqual(
+      [one.archiver.gaps, one.has("deleted"), one.backups.names!.length],
+      [1, !isCompacted, isCompacted ? 2 : 1],
+    );
+  });
+
 test("an isolated leader archives neither its uncommitted entries nor coverage", async (t) => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { ...options, writeTimeoutMs: 1000 });
   t.after(() => cluster.close());

@@ -45,6 +45,10 @@ export class LogArchiver implements ArchiveState {
   #position: Position | undefined;
   #hasResumed = false;
   #isInGap = false;
+  /** Whether files may be missing, so that the archive must be listed before it counts as complete. */
+  #isSuspect = false;
+  /** When the last periodic listing ended, in monotonic ms; infinite during one. */
+  #scannedMs: number;
   /** When the last successful linearizable read began. Every entry that was committed by then has been applied. */
   #confirmed: { readonly wallMs: number; readonly monotonicMs: number } | undefined;
   /** When the archive was last complete, and when the next attempt is due, in monotonic ms. */
@@ -66,6 +70,7 @@ export class LogArchiver implements ArchiveState {
     this.#parts = parts;
     this.#store = new ArchiveStore(plan, parts);
     this.#completeMs = parts.clock.monotonicMs();
+    this.#scannedMs = this.#completeMs;
     this.#timer = parts.clock.every(pollMs, () => this.#poll());
   }
 
@@ -113,6 +118,8 @@ export class LogArchiver implements ArchiveState {
   #poll(): void {
     const { clock, backups } = this.#parts;
     const nowMs = clock.monotonicMs();
+    const scanMs = Math.max(limits.archiveScanMsMin, this.#store.listedFiles * limits.archiveScanMsPerFile);
+    if (nowMs >= this.#scannedMs + scanMs) void this.#scan();
     const isDue = nowMs >= this.#dueMs || (this.#parts.history()?.appendedBytes ?? 0) >= this.#dueBytes;
     if (this.#work !== undefined || !isDue) return;
     const history = this.#history;
@@ -134,6 +141,7 @@ export class LogArchiver implements ArchiveState {
       const isCurrent = await this.#confirm(history);
       await this.#archive(history);
       if (isCurrent) await this.#requestBackupIfNeeded(history);
+      if (this.#isInGap) this.#dueMs = startMs + retryMs;
       if (this.#position === undefined) return;
       // Half a poll of tolerance keeps timer jitter from postponing the attempt to the following poll.
       this.#dueMs = startMs + (isCurrent ? this.#everyMs : retryMs) - pollMs / 2;
@@ -169,11 +177,16 @@ export class LogArchiver implements ArchiveState {
     if (persistence.fsync === "interval") await persistence.sync();
     while (this.#position.index < appliedIndex && !this.#isClosed) {
       const entries = await readForFile(history, this.#position.index + 1, appliedIndex);
-      if (entries.length === 0) return this.#beginGap(history, this.#position.index);
+      if (entries.length === 0) return this.#beginGap(history, notInLog(this.#position));
       await this.#append(history, entries, entries.at(-1)!.index === appliedIndex ? confirmed.wallMs : 0);
     }
     if (this.#isClosed) return;
     if (this.#position.coveredWallMs < confirmed.wallMs) await this.#append(history, [], confirmed.wallMs);
+    if (this.#isSuspect) {
+      const loss = await this.#findLoss(history, this.#position);
+      this.#isSuspect = false;
+      if (loss !== undefined) return this.#beginGap(history, loss);
+    }
     this.#completeMs = confirmed.monotonicMs;
     this.#isInGap = false;
   }
@@ -194,9 +207,34 @@ export class LogArchiver implements ArchiveState {
       coveredWallMs,
       skipped: history.skipped,
     };
-    await this.#store.append({ header, entries });
+    if (!(await this.#store.append({ header, entries }))) this.#isSuspect = true;
     this.#position = { index, term, coveredWallMs };
     history.archivedIndex = index;
+  }
+
+  /** Looks for missing files concurrently with the archiving, because listing a large bucket is slow. */
+  async #scan(): Promise<void> {
+    const history = this.#history;
+    if (history === undefined || this.#position === undefined) return;
+    this.#scannedMs = Number.POSITIVE_INFINITY;
+    const problem = await this.#findLoss(history, this.#position).catch(String);
+    this.#scannedMs = this.#parts.clock.monotonicMs();
+    if (problem === undefined) return;
+    // The next attempt confirms the problem and reports it.
+    this.#isSuspect = true;
+    this.#dueMs = 0;
+  }
+
+  /** Describes what the destination lacks for a recovery from the newest backup up to `end`, if anything. */
+  async #findLoss({ clusterId, group }: LogHistory, end: EntryId): Promise<string | undefined> {
+    // The files are listed first, so that any that were pruned meanwhile precede the backup.
+    const files = await this.#store.list(clusterId, group);
+    await this.#parts.backups.refresh();
+    const backup = await this.#newestBackup();
+    if (backup?.clusterId !== clusterId) return "its backup is missing";
+    let { index } = backup;
+    for (const file of files) if (file.previousIndex <= index) index = Math.max(index, file.lastIndex);
+    return index < end.index ? `the file with entry ${index + 1} is missing` : undefined;
   }
 
   /** Finds the end of the archive, or else a backup, from which the log continues. */
@@ -207,23 +245,24 @@ export class LogArchiver implements ArchiveState {
       if (last !== undefined) {
         const end = { index: last.lastIndex, term: last.lastTerm, coveredWallMs: last.coveredWallMs };
         if (history.continuesAfter(end)) return end;
-        this.#beginGap(history, end.index);
+        this.#beginGap(history, notInLog(end));
       }
     }
+    if (this.#isInGap) await this.#parts.backups.refresh();
     const backup = await this.#newestBackup();
     if (backup?.clusterId !== history.clusterId || !history.continuesAfter(backup)) return undefined;
     history.archivedIndex = backup.index;
+    this.#isSuspect = true;
     return { index: backup.index, term: backup.term, coveredWallMs: Math.floor(baseOf(backup).wallMs) };
   }
 
-  #beginGap(history: LogHistory, afterIndex: number): void {
+  #beginGap(history: LogHistory, cause: string): void {
     this.gaps++;
     this.#isInGap = true;
     this.#position = undefined;
-    this.#dueMs = 0;
     history.archivedIndex = history.appliedIndex;
     this.#parts.logger.error(
-      `the log archive in ${this.#directory} has a gap after entry ${afterIndex}, because this member no longer has the next entry; it continues from a new backup`,
+      `the log archive in ${this.#directory} has a gap, because ${cause}; it restarts from a backup`,
     );
   }
 
@@ -232,7 +271,8 @@ export class LogArchiver implements ArchiveState {
     const { backups, replica } = this.#parts;
     const { lastMs } = backups;
     const backup = await this.#newestBackup();
-    // The schedule takes the first backup by itself.
+    // The schedule takes the first backup by itself, but is slow to replace a lost one.
+    if (backups.lastMs === 0 && this.#isInGap) backups.request();
     if (backup === undefined || backups.lastMs !== lastMs) return;
     const { ownership } = replica.store.shard;
     const { first, last } = ownershipOf(backup);
@@ -252,7 +292,7 @@ export class LogArchiver implements ArchiveState {
     this.#isPruning = true;
     this.#prunedFor = backups.names?.[0];
     await this.#store
-      .prune(() => backups.names ?? [])
+      .prune(() => backups.refresh())
       .catch(({ message }: Error) => {
         if (!this.#isClosed)
           logger.error(
@@ -269,6 +309,10 @@ export class LogArchiver implements ArchiveState {
     this.#failedMs = clock.monotonicMs();
     logger.error(`cannot archive the log in ${this.#directory}: ${(error as Error).message}; retrying`);
   }
+}
+
+function notInLog(lastArchived: EntryId): string {
+  return `this member no longer has entry ${lastArchived.index + 1}`;
 }
 
 /** Reads as many entries of a range as fit into one file. */

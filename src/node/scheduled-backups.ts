@@ -92,6 +92,17 @@ export class ScheduledBackups implements BackupState {
     this.#timer = this.#checkAfter(0);
   }
 
+  /** Updates `names` and `lastMs` from the destination, and resolves with the names. */
+  async refresh(): Promise<string[]> {
+    const { lastMs } = this;
+    const all = await this.#backups();
+    // Ignore backups dated far in the future: they were created while the clock was wrong.
+    const last = all.findLast(({ atMs }) => atMs - this.#parts.clock.wallMs() < this.#plan.everyMs);
+    // The listing may lack a backup that has finished meanwhile.
+    if (this.lastMs === lastMs) this.lastMs = last?.atMs ?? 0;
+    return all.map(({ name }) => name);
+  }
+
   /** Stops the schedule, aborts a backup in progress and waits for it to end. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -172,10 +183,8 @@ export class ScheduledBackups implements BackupState {
     const { clock, logger, nodeId, replica } = this.#parts;
     const { everyMs } = this.#plan;
     const nowMs = clock.wallMs();
-    // Ignore backups dated far in the future: they were created while the clock was wrong.
-    const last = (await this.#backups()).findLast(({ atMs }) => atMs - nowMs < everyMs);
-    this.lastMs = last?.atMs ?? 0;
-    if (last !== undefined && nowMs - last.atMs < everyMs && !this.#isRequested) return;
+    await this.refresh();
+    if (this.lastMs > 0 && nowMs - this.lastMs < everyMs && !this.#isRequested) return;
     const name = backupName(nodeId, nowMs);
     const keys = await this.#write(name).catch((error: unknown) => {
       if (!isNotCurrent(error)) this.#retryMs = retryMsFor(replica.store.residentBytes);

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseArchiveName } from "../../src/log/archive/archive-name.ts";
+import { Cluster } from "../support/cluster.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 test("a split causes backups of both shards, and status reports the range and an unavailable archive", async () => {
   using folder = new TemporaryFolder();
@@ -31,4 +33,32 @@ test("a split causes backups of both shards, and status reports the range and an
   rmSync(log);
   await cluster.until(async () => (await status()).includes("All 2 shards are healthy"));
   assert.deepEqual([backupsOf("n1"), backupsOf("n1.1")], [2, 1]);
+});
+
+test("the archive is complete again after its volume was unmounted and mounted", async () => {
+  using folder = new TemporaryFolder();
+  await using cluster = new Cluster([]);
+  const backups = join(folder.path, "backups");
+  const log = join(backups, "log");
+  const reports = (gaps: number): Promise<void> =>
+    until(async () => {
+      const info = String(await cluster.call("n1", "INFO", "persistence"));
+      return info.includes(`log_archive_gaps:${gaps}`) && info.includes("log_archive_status:ok");
+    });
+  const has = (text: string): boolean =>
+    readdirSync(log).some((name) => {
+      const file = parseArchiveName(name);
+      return file && file.lastIndex > file.previousIndex && readFileSync(join(log, name)).includes(text);
+    });
+  cluster.start("n1", "--backup-dir", backups, "--backup-log-interval", "1");
+  await cluster.serving("n1");
+  await until(() => existsSync(log));
+  renameSync(backups, `${backups}.volume`);
+  await cluster.call("n1", "SET", "key", "unmounted");
+  await reports(1);
+  assert.ok(readdirSync(backups).some((name) => name.endsWith(".kvorum")));
+  renameSync(backups, `${backups}.hidden`);
+  renameSync(`${backups}.volume`, backups);
+  await reports(2);
+  assert.ok(has("unmounted"));
 });

@@ -236,6 +236,10 @@ export const storageLimits = {
   retentionSteps: 4,
   /** The log that compaction keeps for an unavailable archive, or twice the size of the data if that is more. */
   archiveBacklogBytes: 1_073_741_824, // 1 GiB
+  /** The minimum interval at which the log archive is listed to detect missing files. */
+  archiveScanMsMin: 10_000,
+  /** That interval per file in a large archive. It limits the cost to one S3 request in 10 seconds on average. */
+  archiveScanMsPerFile: 10,
   /** How long a shutdown waits for the archive. It is half of the time that Docker allows by default. */
   archiveCloseMsMax: 5_000,
   /** A file of the log archive ends with the entry that reaches this size. It is built and read in memory. */
