@@ -10,6 +10,7 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 
 const page = readFileSync(join(import.meta.dirname, "../../../docs/operations/recovery.md"), "utf8");
+const runbook = page.split("\n## ").find((section) => section.startsWith("Recover from an accidental"))!;
 const { skip } = requireProgram("redis-cli");
 
 test("the manual's steps recover from an accidental delete", { skip }, async () => {
@@ -19,10 +20,10 @@ test("the manual's steps recover from an accidental delete", { skip }, async () 
   await using _ = {
     [Symbol.asyncDispose]: async () => void (await Promise.all(started.map((node) => node.kill()))),
   };
-  const blocks = [...page.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]!.trim());
+  const blocks = [...runbook.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]!.trim());
   let index = "";
 
-  /** Runs the next block of the page with this cluster's addresses, and returns its output. */
+  /** Runs the next block of the runbook with this cluster's addresses, and returns its output. */
   async function nextStep(): Promise<string> {
     let output = "";
     for (const line of blocks.shift()!.split(/(?<!\|)\n\s*/)) {

@@ -22,7 +22,7 @@ export class FollowImport {
   readonly #abort = new AbortController();
   #source: RedisSource;
   /** The nodes of the source, which are tried in turn if one is unavailable. */
-  #addresses: readonly string[] = [];
+  #addresses: readonly string[];
   /** The last statistics of the previous session. */
   #stats: SourceStats | undefined;
 
@@ -31,13 +31,18 @@ export class FollowImport {
     this.#control = control;
     this.#metadata = new MetadataTransfer(parts, "copy");
     this.#source = new RedisSource(parts.name, parts.options);
+    this.#addresses = [this.#source.address];
   }
 
   async run(): Promise<void> {
     const parts = this.#parts;
     const control = this.#control;
     await this.#refuseOppositeImport();
-    let feed = await this.#connect();
+    let feed = await this.#connect().catch((error: unknown) => {
+      // Redis Cluster lists a new replica as a primary until the other nodes have heard of the change.
+      if (!(error instanceof ResyncError)) throw error;
+      return this.#reconnect(error, systemClock.monotonicMs() + limits.followRetryMsMax);
+    });
     control.notice(`copying all keys of ${this.#source.address}`);
     let deadlineMs: number | undefined;
     for (;;) {
