@@ -157,7 +157,7 @@ export const programLimits = {
   benchKeysMax: 1_000_000,
   /**
    * Maximum memory for one set of key names in `kvorum import --follow`, such as the changed keys or the streams.
-   * It holds a million names of 20 bytes.
+   * A million names of 20 bytes fit within the limit.
    */
   followedNamesBytesMax: 100_663_296, // 96 MiB
   /** How long `kvorum import --follow` tries to reconnect. It allows for a failover or a restart. */

@@ -238,7 +238,7 @@ export const storageLimits = {
   archiveBacklogBytes: 1_073_741_824, // 1 GiB
   /** The minimum interval at which the log archive is listed to detect missing files. */
   archiveScanMsMin: 10_000,
-  /** That interval per file in a large archive. It limits the cost to one S3 request in 10 seconds on average. */
+  /** The interval between listings of a large archive, per file: one S3 request in 10 seconds on average. */
   archiveScanMsPerFile: 10,
   /** How long a shutdown waits for the archive. It is half of the time that Docker allows by default. */
   archiveCloseMsMax: 5_000,

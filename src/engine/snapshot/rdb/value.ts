@@ -117,7 +117,7 @@ function hasFieldTtls(hash: Elements): boolean {
   return false;
 }
 
-// These three are in the order of `kinds`, which begins at 1.
+// `rdbKinds`, `classes` and `sharedCursors` are in the order of `kinds`, which begins at 1.
 const rdbKinds = ["list", "set", "hash", "zset"] as const;
 const classes: readonly (new () => Collection)[] = [List, MemberSet, Hash, SortedSet];
 const sharedCursors: readonly Collection[] = classes.map((Class) => new Class());
