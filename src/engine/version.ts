@@ -112,6 +112,12 @@ export const introducedIn = {
   backlogReports: 9,
   /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */
   interruptedBatches: 9,
+  /** Replies, errors and the order of argument checks are those of Redis 8 where it differs from Redis 7.0. */
+  redis8Replies: 9,
+  /** Existing commands accept the options of Valkey 9, such as HSETEX NX and GEOSEARCH BYPOLYGON. */
+  valkey9Arguments: 9,
+  /** An expiry time after `limits.deadlineMsMax` that Redis accepts is reduced to that limit. */
+  clampedDeadlines: 9,
   /** SORT is charged for the field names of its patterns. */
   countedSortFields: 9,
   /** Members tell the leader how far they have applied the log. */
