@@ -1,5 +1,7 @@
 /** The entry point `kvorum/keyv` of the package: a store for Keyv 5. */
+
 import { EventEmitter } from "node:events";
+import { isUint8Array } from "node:util/types";
 import type { KeyvEntry, KeyvStoreAdapter, StoredData } from "keyv";
 import type { Keyspace } from "../client/api/keyspace.ts";
 import { deleteAll, deleteNamed, existenceOf, inBatches, setAll, valuesOf } from "./keys.ts";
@@ -209,7 +211,7 @@ function prefixesOf(namespace: string | undefined): { prefix: string; prefixInKe
 
 /** Checks that Keyv has serialized a value. With `serialize: undefined` it would still be an object. */
 function serialized(value: unknown): string {
-  if (typeof value !== "object" || value instanceof Uint8Array) return value as string;
+  if (typeof value !== "object" || isUint8Array(value)) return value as string;
   throw new TypeError(
     "the value is an object, and KvorumKeyv stores text: Keyv needs `serialize` and `deserialize`",
   );

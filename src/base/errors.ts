@@ -101,3 +101,19 @@ export function isTransient(error: unknown): error is KvorumError {
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }
+
+interface BuiltInErrors {
+  readonly AggregateError: AggregateError;
+  readonly RangeError: RangeError;
+}
+
+/**
+ * Replaces `instanceof` for errors that Node.js throws. Jest runs code in a `vm` context, whose error classes are
+ * not those of Node.js.
+ */
+export function isBuiltInError<Name extends keyof BuiltInErrors>(
+  error: unknown,
+  name: Name,
+): error is BuiltInErrors[Name] {
+  return (error as Error | null | undefined)?.name === name;
+}

@@ -1,14 +1,7 @@
-import { join } from "node:path";
 import { formatAddress } from "../base/address.ts";
-import { systemFiles } from "../platform/disk/files.ts";
 import { topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
-
-/**
- * The dashboard's build output, dist/dashboard. This module runs either from dist/src/http or from the bundle
- * in dist/cli.
- */
-const folder = join(import.meta.dirname.replace(/(?<=[\\/]dist[\\/])(?:cli|src[\\/]http)$/, ""), "dashboard");
+import { readDashboardAsset } from "./dashboard-assets.ts";
 
 const files: Readonly<Record<string, { readonly name: string; readonly type: string }>> = {
   "/": { name: "index.html", type: "text/html; charset=utf-8" },
@@ -16,7 +9,6 @@ const files: Readonly<Record<string, { readonly name: string; readonly type: str
   "/page.css": { name: "page.css", type: "text/css; charset=utf-8" },
 };
 
-const fileBytesMax = 1_048_576;
 const read = new Map<string, string>();
 
 /**
@@ -26,7 +18,7 @@ const read = new Map<string, string>();
 export function dashboardFile(path: string): { readonly type: string; readonly text: string } | undefined {
   const file = Object.hasOwn(files, path) ? files[path] : undefined;
   if (file === undefined) return undefined;
-  const text = read.get(path) ?? systemFiles.readText(join(folder, file.name), fileBytesMax);
+  const text = read.get(path) ?? readDashboardAsset(file.name);
   read.set(path, text);
   return { type: file.type, text };
 }

@@ -1,3 +1,4 @@
+import { isUint8Array } from "node:util/types";
 import type { Command as Row } from "../../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
@@ -90,5 +91,5 @@ export function changesConnection(words: readonly RequestArgument[]): boolean {
 }
 
 export function lower(word: RequestArgument | undefined): string {
-  return word instanceof Uint8Array ? Buffer.from(word).toString().toLowerCase() : String(word).toLowerCase();
+  return isUint8Array(word) ? Buffer.from(word).toString().toLowerCase() : String(word).toLowerCase();
 }

@@ -1,3 +1,4 @@
+import { isPromise } from "node:util/types";
 import type { ConnectionError } from "../errors.ts";
 
 /** The events of a KvClient, for `client.on`. */
@@ -62,7 +63,7 @@ export class Events {
     for (const listener of this.#listeners.get(name) ?? []) {
       try {
         const returned = (listener as AnyListener<E>)(event);
-        if (returned instanceof Promise) returned.catch((error) => warn(name, error));
+        if (isPromise(returned)) returned.catch((error) => warn(name, error));
       } catch (error) {
         warn(name, error);
       }

@@ -1,3 +1,4 @@
+import { isUint8Array } from "node:util/types";
 import type { Reply } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import { KvClientError } from "../errors.ts";
@@ -290,7 +291,7 @@ export class Keyspace {
 
   #keys(keys: readonly Key[]): readonly Key[] {
     // An untyped caller may pass a single key. Do not treat its characters as separate keys.
-    if (typeof keys === "string" || keys instanceof Uint8Array) return [this.#key(keys)];
+    if (typeof keys === "string" || isUint8Array(keys)) return [this.#key(keys)];
     return this.#prefix === "" ? keys : keys.map((key) => this.#key(key));
   }
 }

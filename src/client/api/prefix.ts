@@ -1,3 +1,4 @@
+import { isUint8Array } from "node:util/types";
 /** The beginning of a key or channel name: text, which is sent as UTF-8, or bytes. */
 export type Prefix = string | Uint8Array;
 
@@ -18,7 +19,7 @@ export function unprefixed<T extends string | Buffer>(prefix: Prefix, name: T): 
 /** Returns the prefix of a view that is created inside another view. */
 export function nested(outer: Prefix, inner: Prefix): Prefix {
   // Copy bytes, which the caller may reuse. An untyped caller may pass a number, such as a tenant ID.
-  return prefixed(outer, inner instanceof Uint8Array ? Buffer.from(inner) : String(inner));
+  return prefixed(outer, isUint8Array(inner) ? Buffer.from(inner) : String(inner));
 }
 
 /** Returns a glob pattern for the names that start with the literal prefix and continue with `pattern`. */

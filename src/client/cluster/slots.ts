@@ -1,3 +1,4 @@
+import { isUint8Array } from "node:util/types";
 import { keySlot } from "../../protocol/key-slot.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { definitionOf, lower } from "../api/call.ts";
@@ -9,7 +10,7 @@ export const homeSlot = 0;
 const scratch = Buffer.allocUnsafeSlow(1024);
 
 export function slotOfKey(key: RequestArgument): number {
-  if (key instanceof Uint8Array) return keySlot(Buffer.from(key.buffer, key.byteOffset, key.length));
+  if (isUint8Array(key)) return keySlot(Buffer.from(key.buffer, key.byteOffset, key.length));
   const text = String(key);
   // A UTF-16 code unit takes at most three bytes in UTF-8.
   return 3 * text.length <= scratch.length

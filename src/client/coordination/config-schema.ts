@@ -181,9 +181,16 @@ function fieldsOf(settings: readonly Setting[], switched: ReadonlySet<Setting>):
   for (const setting of settings) {
     const value = switched.has(setting) ? setting.alternative : setting.value;
     // Copy objects, because nested keys are merged into them.
-    put(root, setting.path.split("/"), typeof value === "object" ? structuredClone(value) : value);
+    put(root, setting.path.split("/"), copyJson(value));
   }
   return root;
+}
+
+/** In Jest, `structuredClone` is missing or returns objects with the prototypes of another `vm` context. */
+function copyJson(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyJson);
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, copyJson(field)]));
 }
 
 function put(root: Fields, path: readonly string[], value: unknown): void {

@@ -1,3 +1,4 @@
+import { isUint8Array } from "node:util/types";
 import type { Address } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../../platform/awake.ts";
@@ -442,7 +443,7 @@ function appliedTo({ mayBeApplied }: Operation): "maybe" | "no" {
 function bytesOf(words: readonly RequestArgument[]): number {
   let bytes = 0;
   for (const word of words) {
-    if (typeof word === "string" || word instanceof Uint8Array) bytes += word.length;
+    if (typeof word === "string" || isUint8Array(word)) bytes += word.length;
     else if (typeof word === "bigint" || (typeof word === "number" && !Number.isNaN(word))) bytes += 8;
     else return -1;
   }

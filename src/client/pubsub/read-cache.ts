@@ -1,3 +1,4 @@
+import { isUint8Array } from "node:util/types";
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
@@ -188,7 +189,7 @@ function sizeOf(asked: string, reply: string | number | null): number {
 }
 
 function textOf(word: RequestArgument): string {
-  return word instanceof Uint8Array ? Buffer.from(word).toString() : String(word);
+  return isUint8Array(word) ? Buffer.from(word).toString() : String(word);
 }
 
 /** The estimated memory overhead of a cache entry. */

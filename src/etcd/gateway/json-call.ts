@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import { isBuiltInError } from "../../base/errors.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import { yieldToEventLoop } from "../../platform/clock.ts";
 import type { Call, CallHost, Method } from "../calls/call.ts";
@@ -141,7 +142,7 @@ export class JsonCall implements Call, Output {
     } catch (error) {
       // The JSON exceeds the maximum string length. Do not rethrow: the caller may be applying a log entry,
       // which must not throw.
-      if (!(error instanceof RangeError)) throw error;
+      if (!isBuiltInError(error, "RangeError")) throw error;
       this.refused(tooLong);
       return true;
     }

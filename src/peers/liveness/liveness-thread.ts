@@ -1,5 +1,4 @@
-import { join } from "node:path";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { activity } from "../../platform/activity.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
@@ -10,6 +9,7 @@ import type { MemberStatus } from "../contract.ts";
 import type { Hello } from "../hello.ts";
 import { IdleDetector } from "./idle-detector.ts";
 import { SharedStatus } from "./shared-status.ts";
+import { startWorker } from "./start-worker.ts";
 
 /** How members use TLS among themselves. */
 export interface MemberTls {
@@ -132,7 +132,7 @@ export class LivenessThread {
       activity: activity.current,
     };
     try {
-      this.#worker = new Worker(join(import.meta.dirname, "liveness-worker.js"), {
+      this.#worker = startWorker({
         workerData,
         // Options such as --import and --input-type are meant for the embedding program, not for this thread.
         execArgv: [],

@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { TextDecoder } from "node:util";
 import { KvorumError } from "../../base/errors.ts";
 
 /**

@@ -269,12 +269,14 @@ class SocketStream implements Stream {
 /**
  * Moves an accepted connection to a new socket that reads into the shared buffer, because Node.js does not
  * offer `onread` for accepted sockets. This saves an allocation and an event per read, which is a fifth of
- * the cost of a small request. Falls back to "data" events if the handle is not accessible.
+ * the cost of a small request. Falls back to "data" events if the handle cannot do that, as in Bun.
  */
 function readIntoShared(given: net.Socket, received: (length: number) => boolean): net.Socket {
-  const holder = given as unknown as { _handle: { reading?: boolean; readStop(): void } | null };
+  const holder = given as unknown as {
+    _handle: { reading?: boolean; readStop(): void; useUserBuffer?: unknown } | null;
+  };
   const handle = holder._handle;
-  if (handle === null || handle === undefined) return readWithDataEvents(given, received);
+  if (handle?.useUserBuffer === undefined) return readWithDataEvents(given, received);
   holder._handle = null;
   // On a TLS-enabled port, the handle is already reading in order to detect the protocol. Stop that read.
   if (handle.reading) {

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../base/errors.ts";
+import { isBuiltInError, KvorumError } from "../../base/errors.ts";
 import { valuesOf } from "./xml.ts";
 
 /** An error that a retry may fix, such as a connection failure or an overloaded server. */
@@ -22,7 +22,7 @@ export function isS3Code(error: unknown, ...codes: readonly string[]): boolean {
 /** Converts a connection error. Returns a `KvorumError` unchanged. */
 export function connectionError(server: URL, error: unknown): KvorumError {
   if (error instanceof KvorumError) return error;
-  const { message } = (error instanceof AggregateError ? error.errors[0] : error) as Error;
+  const { message } = (isBuiltInError(error, "AggregateError") ? error.errors[0] : error) as Error;
   return new TransientError("ERR", `${server.origin} does not answer: ${message}`, { cause: error });
 }
 

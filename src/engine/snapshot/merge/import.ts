@@ -1,4 +1,4 @@
-import { KvorumError } from "../../../base/errors.ts";
+import { isBuiltInError, KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import { readU32 } from "../../../base/numbers.ts";
 import { viewOf } from "../../../base/words.ts";
@@ -41,7 +41,7 @@ export function importBatch(state: State, batch: Buffer): boolean {
     }
     return true;
   } catch (error) {
-    if (error instanceof KvorumError || error instanceof RangeError || error instanceof SyntaxError)
+    if (error instanceof KvorumError || isBuiltInError(error, "RangeError") || error instanceof SyntaxError)
       return false;
     throw error;
   }

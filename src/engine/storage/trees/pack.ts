@@ -1,3 +1,4 @@
+import { isBuiltInError } from "../../../base/errors.ts";
 import { type Scratch, trackIfShared } from "../../../base/memory/scratch.ts";
 import { compareRanges, copyRange } from "../../../base/words.ts";
 import { type Item, type Shape, Span } from "./item.ts";
@@ -85,7 +86,7 @@ export class Pack implements Scratch {
       for (this.count = 0; at < this.end; this.count++) at = this.after(at);
     } catch (error) {
       // A length field is beyond the end of the bytes.
-      if (error instanceof RangeError) return false;
+      if (isBuiltInError(error, "RangeError")) return false;
       throw error;
     }
     return at === this.end;
