@@ -4,6 +4,7 @@ import type { Mode, WritingClient } from "./writing.ts";
 
 /** A Python program that executes one command per input line, with tab-separated arguments. */
 const program = `
+import logging
 import sys
 from redis import Redis
 from redis.cluster import ClusterNode, RedisCluster
@@ -15,8 +16,18 @@ connect = {
     "cluster": lambda: RedisCluster(startup_nodes=[ClusterNode(*each) for each in addresses], decode_responses=True),
     "sentinel": lambda: Sentinel(addresses, socket_timeout=2).master_for("mymaster", socket_timeout=5, decode_responses=True),
 }[sys.argv[1]]
+
+# "TTL exhausted" does not name the replies that used up the attempts. They are only logged.
+attempts = []
+class AttemptLog(logging.Handler):
+    def emit(self, record):
+        attempts.append(repr(record.exc_info[1]) if record.exc_info else record.getMessage())
+logging.getLogger("redis.cluster").addHandler(AttemptLog())
+logging.getLogger("redis.cluster").setLevel(logging.DEBUG)
+
 client = None
 for line in sys.stdin:
+    attempts.clear()
     try:
         client = client or connect()
         print("=" + str(client.execute_command(*line.strip().split("\\t"))), flush=True)
@@ -24,7 +35,7 @@ for line in sys.stdin:
         # RedisCluster 4.3.4 fails to copy its own options when it looks for another master, and never recovers.
         if "cannot pickle" in str(error):
             client = None
-        print("!" + type(error).__name__ + " " + str(error), flush=True)
+        print("!" + type(error).__name__, error, attempts if "TTL" in str(error) else "", flush=True)
 `;
 
 /**
