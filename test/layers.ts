@@ -75,7 +75,24 @@ export function layerViolations(file: string, source: string, entryPoints: reado
   );
   if (isTest(file)) return violations;
   if (module === "engine" && layerOf(engineLayers, enginePartOf(file)) < 0) return [hasNoLayer];
-  return pureModules.includes(module) ? [...violations, ...checkPurity(source)] : violations;
+  return [...violations, ...(pureModules.includes(module) ? checkPurity(source) : checkTimers(file, source))];
+}
+
+/** What the fake timers of test runners replace. */
+const fakeable =
+  /(?<![\w$.#])(?:globalThis\.)?(?:(?:set|clear)(?:Timeout|Interval|Immediate)|queueMicrotask|performance|Date\.now|new Date\(\)|process\.(?:nextTick|hrtime|uptime)|AbortSignal\.timeout)(?![\w$])/g;
+/** The source of real timers, and the modules that only the command line runs. */
+const mayUseFakeable = /^src\/(?:platform\/real-time\.ts|cli\/|migrate\/|backups\/)/;
+
+function checkTimers(file: string, source: string): string[] {
+  if (mayUseFakeable.test(file)) return [];
+  const modules = importsOf(source).filter((target) => /^(?:node:)?timers\b/.test(target));
+  return (
+    [...new Set([...modules, ...(withoutText(source).match(fakeable) ?? [])])]
+      // An adapter converts the dates of the application, so it must use the same `Date`.
+      .filter((name) => name !== "Date.now" || moduleOf(file) !== "adapters")
+      .map((name) => `fake timers replace ${name}: use a Clock or platform/real-time.ts`)
+  );
 }
 
 const hasNoLayer = "is in no layer: add its folder to test/layers.ts";

@@ -17,7 +17,7 @@ const blocks = new Map(
     code!,
   ]),
 );
-const forNode = ["store.test.mjs", "failover.test.mjs"];
+const forNode = ["store.test.mjs", "expiry.test.mjs", "failover.test.mjs"];
 const forVitest = ["store.spec.mjs", "eviction.spec.ts"];
 
 /** Runs a program, and returns its output if it succeeds. */

@@ -1,4 +1,5 @@
 /** The entry point `kvorum/express-session` of the package: a store for express-session 1. */
+import { callbackify } from "node:util";
 import { type SessionData, Store } from "express-session";
 import type { Keyspace } from "../client/api/keyspace.ts";
 import { allOf, deleteAll, resultsOf, valuesAtOnce } from "./keys.ts";
@@ -159,15 +160,12 @@ function updateExpiry(session: SessionData, end: number): void {
 }
 
 /**
- * Passes a promise's result to a Node.js-style callback. Uses `process.nextTick`, so that an error thrown by
- * the callback does not become a promise rejection.
+ * Passes a promise's result to a Node.js-style callback. An error thrown by the callback does not become a promise
+ * rejection. Unlike `process.nextTick`, `callbackify` is not affected by the fake timers of Jest.
  */
 function toCallback<T>(
   promise: Promise<T>,
   callback: ((error: unknown, value?: T) => void) | undefined,
 ): void {
-  promise.then(
-    (value) => process.nextTick(() => callback?.(null, value)),
-    (error: unknown) => process.nextTick(() => callback?.(error)),
-  );
+  callbackify(() => promise)(callback ?? (() => {}));
 }

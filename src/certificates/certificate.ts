@@ -8,6 +8,7 @@ import {
   X509Certificate,
 } from "node:crypto";
 import { KvorumError } from "../base/errors.ts";
+import { realWallMs } from "../platform/real-time.ts";
 import { bits, der, integer, objectId, octets, sequence, set, text, time, yes } from "./der.ts";
 
 /** A certificate with its private key, both in PEM. */
@@ -57,7 +58,7 @@ export function readAuthority(name: string, certificate: string, key: string): A
     privateKey.asymmetricKeyType === "ec" &&
     read.checkPrivateKey(privateKey);
   if (!isOwn) return undefined;
-  if (Date.parse(read.validTo) < Date.now())
+  if (Date.parse(read.validTo) < realWallMs())
     throw new KvorumError(
       "ERR",
       `the CA expired on ${read.validTo}: create new certificates in an empty directory`,
@@ -99,7 +100,7 @@ function certify(
   days: number,
   extensions: readonly Buffer[],
 ): string {
-  const now = Date.now();
+  const now = realWallMs();
   const algorithm = sequence(objectId("1.2.840.10045.4.3.2"));
   const keyIds = [
     extension("2.5.29.14", octets(keyId(subject.publicKey))),

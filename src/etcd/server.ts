@@ -3,6 +3,7 @@ import { limits } from "../base/limits.ts";
 import { type Clock, pause, type Timer } from "../platform/clock.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
+import { realMicrotask } from "../platform/real-time.ts";
 import { OutputPool } from "../protocol/output-pool.ts";
 import { catchUp } from "../replica/caller.ts";
 import type { MemberChanges } from "../replica/contract.ts";
@@ -321,7 +322,7 @@ export class EtcdServer implements CallHost {
   #flushSoon(connection: Http2Connection): void {
     if (this.#toFlush.length === 0) {
       if (this.#isFlushing) this.#server.clock.nextTurn(() => this.#flushAll());
-      else queueMicrotask(() => this.#flushAll());
+      else realMicrotask(() => this.#flushAll());
     }
     this.#toFlush.push(connection);
   }

@@ -2,7 +2,7 @@
 import { type Logger, silentLogger } from "../platform/logger.ts";
 import type { Platform } from "../platform/platform.ts";
 import { EmbeddedNode } from "./embedded/embedded-node.ts";
-import type { NodeOptions } from "./embedded/options.ts";
+import type { NodeOptions, PolicyOptions } from "./embedded/options.ts";
 import { type Node, startNode as startConfiguredNode } from "./node.ts";
 import type { NodeConfig } from "./node-config.ts";
 
@@ -16,7 +16,9 @@ export type { Ending, Node } from "./node.ts";
  * Starts a node in this process, and resolves when it serves clients. By default it listens on a free port of
  * 127.0.0.1, writes no files and logs nothing. Rejects if a setting is invalid or an address is in use.
  */
-export function startNode(options?: NodeOptions): Promise<EmbeddedNode>;
+export function startNode<Policy extends string = string>(
+  options?: NodeOptions & PolicyOptions<Policy>,
+): Promise<EmbeddedNode>;
 /** Starts a node from a complete internal configuration, as in earlier releases. Resolves when it listens. */
 export function startNode(config: NodeConfig, logger: Logger, platform?: Platform): Promise<Node>;
 export async function startNode(

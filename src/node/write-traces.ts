@@ -3,6 +3,7 @@ import { version } from "../base/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Random } from "../platform/random.ts";
+import { realTimeoutSignal } from "../platform/real-time.ts";
 import type { WriteTimings, WriteTracer } from "../replica/contract.ts";
 
 export interface TraceParts {
@@ -121,7 +122,7 @@ export class WriteTraces implements WriteTracer {
         method: "POST",
         headers: { "content-type": "application/json" },
         body: JSON.stringify({ resourceSpans: [{ resource: { attributes }, scopeSpans }] }),
-        signal: AbortSignal.timeout(sendEveryMs),
+        signal: realTimeoutSignal(sendEveryMs),
       });
       await response.body?.cancel();
       return response.ok ? "" : `status ${response.status}`;

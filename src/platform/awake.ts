@@ -1,6 +1,5 @@
-// Imported, because the fake timers of a test suite replace the globals.
-import { clearInterval, setInterval } from "node:timers";
 import type { Timer } from "./clock.ts";
+import { realTimeout } from "./real-time.ts";
 
 /** The longest timer delay that Node.js supports. */
 const intervalMs = 2 ** 31 - 1;
@@ -10,6 +9,10 @@ const intervalMs = 2 ** 31 - 1;
  * they are unref'd.
  */
 export function stayAwake(): Timer {
-  const timer = setInterval(() => {}, intervalMs);
-  return { cancel: () => clearInterval(timer) };
+  let timer: Timer;
+  const renew = (): void => {
+    timer = realTimeout(intervalMs, renew, true);
+  };
+  renew();
+  return { cancel: () => timer.cancel() };
 }

@@ -1,4 +1,5 @@
 import { uptime } from "node:os";
+import { realImmediate, realRunningMs, realTimeout, realWallMs } from "./real-time.ts";
 import { SteadyTime } from "./steady-time.ts";
 import { repeat } from "./system-timers.ts";
 
@@ -34,33 +35,18 @@ export interface Timer {
   cancel(): void;
 }
 
-/** The functions of Node.js that a clock uses, and that the fake timers of a test suite replace. */
-interface TimeFunctions extends Pick<typeof globalThis, "setTimeout" | "clearTimeout" | "setImmediate"> {
-  readonly Date: { now(): number };
-  readonly performance: { now(): number };
-}
+const steadyTime = new SteadyTime({ wallMs: realWallMs, runningMs: realRunningMs, upMs: machineUpMs });
 
-/** Creates a clock that looks up the functions in `host` at each call. */
-export function clockOf(host: TimeFunctions): Clock {
-  const wallMs = (): number => host.Date.now();
-  const time = new SteadyTime({ wallMs, runningMs: () => host.performance.now(), upMs: machineUpMs });
-  return {
-    wallMs,
-    monotonicMs: () => time.monotonicMs(),
-    get movedMs() {
-      return time.movedMs();
-    },
-    after(delayMs, task, keepsAlive = false) {
-      const timer = host.setTimeout(task, delayMs);
-      if (!keepsAlive) timer.unref();
-      return { cancel: () => host.clearTimeout(timer) };
-    },
-    every: repeat,
-    nextTurn: (task) => void host.setImmediate(task),
-  };
-}
-
-export const systemClock: Clock = clockOf(globalThis);
+export const systemClock: Clock = {
+  wallMs: realWallMs,
+  monotonicMs: () => steadyTime.monotonicMs(),
+  get movedMs() {
+    return steadyTime.movedMs();
+  },
+  after: realTimeout,
+  every: repeat,
+  nextTurn: realImmediate,
+};
 
 /** Returns the system uptime in ms, or NaN in a sandbox that hides it. */
 function machineUpMs(): number {

@@ -1,6 +1,7 @@
 import { constants, fstatSync, openSync, writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { limits } from "../base/limits.ts";
+import { systemClock, type Timer } from "./clock.ts";
 
 /** Delay before retrying to write buffered output. */
 const retryMs = 100;
@@ -24,7 +25,7 @@ export class LossyOutput {
   #bufferedBytes = 0;
   #lostLines = 0;
   #code = "";
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
 
   constructor(stream: { readonly fd: number }, onLoss: LossListener = () => {}) {
     this.#descriptor = reopenNonBlocking(stream.fd);
@@ -48,7 +49,7 @@ export class LossyOutput {
     this.#timer = undefined;
     this.#writeBuffered();
     if (this.#bufferedBytes > 0) {
-      this.#timer = setTimeout(() => this.#print(), retryMs).unref();
+      this.#timer = systemClock.after(retryMs, () => this.#print());
     } else if (this.#lostLines > 0) {
       const lines = this.#lostLines;
       this.#lostLines = 0;
@@ -74,11 +75,11 @@ export class LossyOutput {
    * exit.
    */
   #end(): void {
-    clearTimeout(this.#timer);
-    const endMs = performance.now() + endMsMax;
+    this.#timer?.cancel();
+    const endMs = systemClock.monotonicMs() + endMsMax;
     while (this.#bufferedBytes > 0) {
       this.#writeBuffered();
-      if (this.#bufferedBytes === 0 || this.#code !== "EAGAIN" || performance.now() > endMs) return;
+      if (this.#bufferedBytes === 0 || this.#code !== "EAGAIN" || systemClock.monotonicMs() > endMs) return;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
     }
   }

@@ -36,13 +36,14 @@ test("a loop watch measures how long the event loop was blocked, until it is res
 });
 
 test("a pause no longer counts as recent after 90 seconds", async (t) => {
-  t.mock.timers.enable({ apis: ["setInterval"] });
+  const every = t.mock.method(systemClock, "every");
   const watch = systemProcess.watchLoop();
   t.after(() => watch.stop());
   await blockSeenBy(watch);
-  t.mock.timers.tick(60_000);
+  const [periodMs, endPeriod] = every.mock.calls[0]!.arguments;
+  for (let ms = 0; ms < 60_000; ms += periodMs) endPeriod();
   assert.ok(watch.recentDelayMsMax >= 60);
-  t.mock.timers.tick(30_000);
+  endPeriod();
   assert.equal(watch.recentDelayMsMax, 0);
   assert.ok(watch.delayMsMax >= 60);
 });

@@ -3,7 +3,9 @@ import { machine, release, totalmem, type } from "node:os";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { containerLimit } from "./cgroup.ts";
+import { systemClock } from "./clock.ts";
 import { allocateReleasable } from "./mapped-memory.ts";
+import { realRunningMs } from "./real-time.ts";
 import { timerObservers } from "./system-timers.ts";
 
 /** Metrics (for INFO) and resource limits of the process in which a node runs. */
@@ -125,19 +127,19 @@ const periodMs = 30_000;
  * would wake up an idle node.
  */
 function watchLoop(): LoopWatch {
-  let resetMs = performance.now();
+  let resetMs = realRunningMs();
   let currentMs = 0;
   let earlierMs = 0;
   let periodsMs: number[] = [];
   const observe = (dueMs: number): void => {
-    currentMs = Math.max(currentMs, performance.now() - Math.max(dueMs, resetMs));
+    currentMs = Math.max(currentMs, realRunningMs() - Math.max(dueMs, resetMs));
   };
   timerObservers.add(observe);
-  const periods = setInterval(() => {
+  const periods = systemClock.every(periodMs, () => {
     earlierMs = Math.max(earlierMs, currentMs);
     periodsMs = [...periodsMs.slice(-1), currentMs];
     currentMs = 0;
-  }, periodMs).unref();
+  });
   return {
     get delayMsMax() {
       return Math.max(earlierMs, currentMs);
@@ -146,13 +148,13 @@ function watchLoop(): LoopWatch {
       return Math.max(...periodsMs, currentMs);
     },
     reset() {
-      resetMs = performance.now();
+      resetMs = realRunningMs();
       currentMs = 0;
       earlierMs = 0;
       periodsMs = [];
     },
     stop() {
-      clearInterval(periods);
+      periods.cancel();
       timerObservers.delete(observe);
     },
   };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { systemClock } from "./clock.ts";
+import { mockedClock } from "../../test/support/mocked-clock.ts";
 import { poll, retry } from "./retry.ts";
 
 /** Runs `task` for a second of mocked time. Returns its result or error, and when it ended. */
@@ -20,30 +20,30 @@ const slow = (): Promise<string> => new Promise((resolve) => setTimeout(() => re
 test("backs off, and rejects with the last error at the deadline", async (context) => {
   const times: number[] = [];
   const attempt = (): Promise<never> => Promise.reject(new Error(`attempt ${times.push(Date.now())}`));
-  assert.deepEqual(await timed(context, () => retry(systemClock, options, attempt)), ["attempt 4", 100]);
+  assert.deepEqual(await timed(context, () => retry(mockedClock, options, attempt)), ["attempt 4", 100]);
   assert.deepEqual(times, [0, 10, 30, 70]);
 });
 
 test("the deadline also ends an attempt in progress", async (context) => {
-  assert.deepEqual(await timed(context, () => retry(systemClock, options, slow)), [
+  assert.deepEqual(await timed(context, () => retry(mockedClock, options, slow)), [
     "timed out after 100 ms",
     100,
   ]);
 });
 
 test("finishesAttempt returns the outcome of an attempt that passes the deadline", async (context) => {
-  const task = (): Promise<string> => retry(systemClock, { ...options, finishesAttempt: true }, slow);
+  const task = (): Promise<string> => retry(mockedClock, { ...options, finishesAttempt: true }, slow);
   assert.deepEqual(await timed(context, task), ["late", 500]);
 });
 
 test("a permanent error is not retried", async (context) => {
   const task = (): Promise<never> =>
-    retry(systemClock, { ...options, retriesAfter: () => false }, () => Promise.reject(new Error("no")));
+    retry(mockedClock, { ...options, retriesAfter: () => false }, () => Promise.reject(new Error("no")));
   assert.deepEqual(await timed(context, task), ["no", 0]);
 });
 
 test("polling ends once the result is no longer wanted", async (context) => {
   const task = (): Promise<unknown> =>
-    poll(systemClock, { ...options, isWanted: () => Date.now() < 20 }, () => undefined);
+    poll(mockedClock, { ...options, isWanted: () => Date.now() < 20 }, () => undefined);
   assert.deepEqual(await timed(context, task), [undefined, 30]);
 });

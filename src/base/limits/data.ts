@@ -19,6 +19,8 @@ export const dataLimits = {
    * therefore expire slightly early, so its holder must not rely on the full TTL.
    */
   clusterTimeSlew: 0.1,
+  /** The total by which `advanceTime` can move the clock: 200 years, so that Unix time in microseconds stays below 2^53. */
+  advancedMsMax: 6_311_520_000_000,
   /**
    * The interval at which an idle cluster logs the time while TTLs are running. A crash of all members extends
    * TTLs by up to this much beyond the downtime. Each entry costs one fsync on every member.

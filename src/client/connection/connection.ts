@@ -4,6 +4,7 @@ import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { ConnectHandler, Dialer, DialledStream, TlsOptions } from "../../platform/net/net-connect.ts";
+import { realMicrotask } from "../../platform/real-time.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import { BROKEN, type BulkForm, PARTIAL, PUSH, ReplyDecoder } from "../../protocol/reply-decoder.ts";
 import { type RequestArgument, RequestWriter } from "../../protocol/request-encoder.ts";
@@ -221,7 +222,7 @@ class Connection {
       output.truncate(before);
       return new ConnectionError("BUSY", `too many calls are pending for ${this.address}: call again later`);
     }
-    if (before === 0) queueMicrotask(() => this.#flush());
+    if (before === 0) realMicrotask(() => this.#flush());
     if (this.#waiting.size === 0) this.#quietChecks = 0;
     this.#unsent += count;
     for (let i = 0; i < count; i++) this.#waiting.push(waiter);

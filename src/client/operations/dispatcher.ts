@@ -2,6 +2,7 @@ import { isUint8Array } from "node:util/types";
 import type { Address } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../../platform/awake.ts";
+import { realMicrotask } from "../../platform/real-time.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { ClientNode } from "../cluster/node.ts";
@@ -418,7 +419,7 @@ export class Dispatcher implements Owner {
     const isPrompt = mayBePrompt && attempts < promptTries && operation.node !== undefined;
     const delayMs = Math.min(delayMsMax, delayMsMin * 2 ** Math.max(0, attempts - promptTries));
     if (isPrompt) {
-      queueMicrotask(() => this.#try(operation));
+      realMicrotask(() => this.#try(operation));
       return;
     }
     this.#retries.after(delayMs * (0.5 + this.#parts.random()), operation);

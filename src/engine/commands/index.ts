@@ -25,6 +25,7 @@ import { hashListingCommands } from "./hash/listing.ts";
 import { hashDrawCommands } from "./hash/random-fields.ts";
 import { hyperloglogDebugCommands } from "./hyperloglog/debug.ts";
 import { hyperloglogCommands } from "./hyperloglog/hyperloglog.ts";
+import { advanceCommands } from "./internal/advance.ts";
 import { extendCommands } from "./internal/extend.ts";
 import { linkSessionCommands } from "./internal/link-sessions.ts";
 import { longArgumentCommands } from "./internal/long-arguments.ts";
@@ -151,6 +152,7 @@ const engineCommands: EngineCommands = {
   ...scriptUserCommands,
   ...waitCommands,
   ...extendCommands,
+  ...advanceCommands,
   ...listWaitCommands,
   ...sortedSetWaitCommands,
 };

@@ -14,6 +14,9 @@ export interface StoredSetting {
 /** The name of the row that holds `StoredSettings.etcdDatabase`. */
 export const etcdDatabaseRow = "etcd-database";
 
+/** The name of the row that holds `StoredSettings.advancedMs`. */
+export const advancedTimeRow = "advanced time";
+
 /**
  * Followed by a member's ID, the name of the row with its `MemberMemory`: both numbers, separated by a space.
  * The row is absent or empty if the member has no limit, or has left the cluster.
@@ -47,7 +50,7 @@ export const aclFileRows = {
 } as const;
 
 /**
- * The cluster-wide settings, stored in a system table. Only `etcdDatabase` and `limits` affect how log entries are
+ * The cluster-wide settings, stored in a system table. Only `etcdDatabase`, `advancedMs` and `limits` affect how log entries are
  * applied; the engine does not interpret the others. A row's key is the setting's name; its value is `changedAtMs`, a space
  * and the setting's value. All are latin1 text.
  */
@@ -58,6 +61,10 @@ export class StoredSettings {
   snapshotLoads = 0;
   /** The database that the etcd API serves, cached from its row. ETCD DATABASE changes it. */
   etcdDatabase = 0;
+  /** How far KVORUM ADVANCE has moved the cluster ahead of the system clocks, cached from its row. */
+  advancedMs = 0;
+  /** Called when `advancedMs` has changed. They must not throw. Not replicated. */
+  readonly advanceListeners: Set<() => void> = new Set();
   /** The members that have a memory limit, by ID, cached from their rows. */
   readonly memberMemory: Map<string, MemberMemory> = new Map();
   /** The limits that follow from the smallest values in `memberMemory`. */
@@ -110,7 +117,14 @@ export class StoredSettings {
     const db = Number(this.get(etcdDatabaseRow)?.value);
     this.etcdDatabase = Number.isInteger(db) && db > 0 && db < limits.databases ? db : 0;
     this.#reloadMemory();
+    this.#reloadAdvancedTime();
     this.onChange();
+  }
+
+  #reloadAdvancedTime(): void {
+    const beforeMs = this.advancedMs;
+    this.advancedMs = Number(this.get(advancedTimeRow)?.value) || 0;
+    if (this.advancedMs !== beforeMs) for (const listener of this.advanceListeners) listener();
   }
 
   #reloadMemory(): void {

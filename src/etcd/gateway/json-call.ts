@@ -2,6 +2,7 @@ import type { ServerResponse } from "node:http";
 import { isBuiltInError } from "../../base/errors.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import { yieldToEventLoop } from "../../platform/clock.ts";
+import { realMicrotask } from "../../platform/real-time.ts";
 import type { Call, CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import type { CallCredentials } from "../calls/credentials.ts";
@@ -190,7 +191,7 @@ export class JsonCall implements Call, Output {
 
   /** Counts the unread output in a microtask, because it may disconnect clients and the caller may be applying a write. */
   #countSoon(): void {
-    queueMicrotask(() => this.#unread.update());
+    realMicrotask(() => this.#unread.update());
   }
 
   #textOf(frames: Buffer, from: number, to: number): string {

@@ -1,12 +1,13 @@
 import type { Address } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { systemClock } from "../../platform/clock.ts";
 import { poll } from "../../platform/retry.ts";
+import { advanceTime, applySentCommands } from "./advance-time.ts";
 import { type PlannedMember, planMembers } from "./cluster-plan.ts";
 import { embeddedLogger } from "./logger.ts";
 import { ClusterMember, type Member } from "./member.ts";
 import { dataDiskFor, pollMs } from "./node-run.ts";
-import type { ClusterOptions, HostOptions } from "./options.ts";
-import { realClock } from "./real-clock.ts";
+import type { ClusterOptions, HostOptions, PolicyOptions } from "./options.ts";
 import { Resources } from "./resources.ts";
 
 /** A member of the cluster, or its ID. */
@@ -19,7 +20,9 @@ const waitElections = 100;
  * Starts a cluster in this process, and resolves when every member serves reads and writes. By default it has
  * three members on free ports of 127.0.0.1, writes no files and logs nothing.
  */
-export function startCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
+export function startCluster<Policy extends string = string>(
+  options: ClusterOptions & PolicyOptions<Policy> = {},
+): Promise<EmbeddedCluster> {
   return EmbeddedCluster.start(options);
 }
 
@@ -128,6 +131,19 @@ export class EmbeddedCluster implements AsyncDisposable {
     await this.#settle();
   }
 
+  /**
+   * Moves the clock of the store forward, so that TTLs, leases and blocking timeouts expire without waiting.
+   * Resolves when all members that can reach a majority have the new time. The others get it when they catch up.
+   */
+  readonly advanceTime: (ms: number) => Promise<void> = async (ms) => {
+    const leader = this.#find(await this.leader());
+    const { run } = leader;
+    if (run === undefined) return this.advanceTime(ms);
+    await applySentCommands(this.#reachableFrom(leader).map((member) => member.run!));
+    await advanceTime(run, ms);
+    await this.#settle();
+  };
+
   /** Ends all members, closes their connections, and releases every handle. Can be called again. */
   readonly stop: () => Promise<void> = async () => {
     this.#isStopped = true;
@@ -194,7 +210,7 @@ export class EmbeddedCluster implements AsyncDisposable {
 
   /** Polls `attempt` until it returns a value. `failure` is the beginning of the error message after a timeout. */
   async #waitFor<T>(failure: string, attempt: () => T | undefined | Promise<T | undefined>): Promise<T> {
-    const result = await poll(realClock, { timeoutMs: this.#waitMsMax, backoff: { minMs: pollMs } }, () => {
+    const result = await poll(systemClock, { timeoutMs: this.#waitMsMax, backoff: { minMs: pollMs } }, () => {
       this.#checkNotStopped();
       return attempt();
     });

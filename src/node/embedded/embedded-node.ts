@@ -3,6 +3,7 @@ import { ConfigError } from "../../settings/config-error.ts";
 import type { Ending, Node } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
 import type { PublicReplica } from "../public-replica.ts";
+import { advanceTime, applySentCommands } from "./advance-time.ts";
 import { Endpoints } from "./endpoints.ts";
 import { embeddedLogger } from "./logger.ts";
 import { dataDiskFor, NodeRun, pollMs } from "./node-run.ts";
@@ -22,6 +23,11 @@ export class EmbeddedNode extends Endpoints implements Node, AsyncDisposable {
   readonly stop: () => Promise<void> = () => this.#run.stop();
   /** Ends the node like SIGKILL: connections close, and pending commands get no reply. */
   readonly kill: () => Promise<void> = () => this.#run.kill();
+  /** Moves the clock of the store forward, so that TTLs, leases and blocking timeouts expire without waiting. */
+  readonly advanceTime: (ms: number) => Promise<void> = async (ms) => {
+    await applySentCommands([this.#run]);
+    await advanceTime(this.#run, ms);
+  };
   readonly #run: NodeRun;
 
   private constructor(config: NodeConfig, run: NodeRun) {

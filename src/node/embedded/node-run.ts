@@ -1,4 +1,5 @@
 import type { Address } from "../../base/address.ts";
+import { systemClock } from "../../platform/clock.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import { MemoryDisk } from "../../platform/disk/disk-memory.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
@@ -6,7 +7,6 @@ import type { Logger } from "../../platform/logger.ts";
 import { catchUp } from "../../replica/caller.ts";
 import { type Ending, type RunningNode, startNode } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
-import { realClock } from "./real-clock.ts";
 import { Resources } from "./resources.ts";
 
 export interface NodeRunParts {
@@ -23,7 +23,7 @@ export const pollMs = 5;
 
 /** Returns the disk for a node's data directory, which is in memory unless the setting `data` is given. */
 export function dataDiskFor({ sources }: NodeConfig): Disk {
-  return sources.data === "default" ? new MemoryDisk(realClock) : systemDisk;
+  return sources.data === "default" ? new MemoryDisk(systemClock) : systemDisk;
 }
 
 /** One run of an embedded node, from its start until its sockets and timers are released. */

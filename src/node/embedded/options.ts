@@ -1,5 +1,6 @@
 import type { Logger } from "../../platform/logger.ts";
 import type { SettingNameOf } from "./option-name.ts";
+import type { CheckedPolicy } from "./option-value.ts";
 import type { NodeSettings, SingleNodeOption } from "./settings.ts";
 
 /** The options of `startNode`: every setting, in camel case or under its documented name. */
@@ -11,6 +12,12 @@ export type ClusterOptions = BothSpellings<Omit<NodeSettings, SingleNodeOption |
     /** The number of members, from 1 to 9. The default is 3. */
     readonly nodes?: number | undefined;
   };
+
+/** Makes a misspelled eviction policy in a call a compile error. */
+export interface PolicyOptions<Policy extends string> {
+  readonly maxmemoryPolicy?: CheckedPolicy<Policy> | undefined;
+  readonly "maxmemory-policy"?: CheckedPolicy<Policy> | undefined;
+}
 
 /** The options that connect a node to the application that embeds it. */
 export interface HostOptions {

@@ -1,9 +1,8 @@
 import type { Address } from "../../base/address.ts";
-import { type Clock, type Timer, yieldToEventLoop } from "../../platform/clock.ts";
+import { type Clock, systemClock, type Timer, yieldToEventLoop } from "../../platform/clock.ts";
 import { type ConnectOptions, type DialledStream, systemDialer } from "../../platform/net/net-connect.ts";
 import { ClosableNet } from "../../platform/net/net-system.ts";
 import { type Platform, systemPlatform } from "../../platform/platform.ts";
-import { realClock } from "./real-clock.ts";
 
 /**
  * Tracks the sockets and timers of one node. The operating system releases them when a process exits, but an
@@ -23,19 +22,19 @@ export class Resources {
   constructor(isReachable: (address: Address) => boolean = () => true) {
     this.#isReachable = isReachable;
     const clock: Clock = {
-      ...realClock,
+      ...systemClock,
       get movedMs() {
-        return realClock.movedMs!;
+        return systemClock.movedMs!;
       },
       after: (delayMs, task, keepsAlive) => {
         const fire = (): void => {
           timer.cancel();
           task();
         };
-        const timer = this.#track(realClock.after(delayMs, fire, keepsAlive));
+        const timer = this.#track(systemClock.after(delayMs, fire, keepsAlive));
         return timer;
       },
-      every: (intervalMs, task) => this.#track(realClock.every(intervalMs, task)),
+      every: (intervalMs, task) => this.#track(systemClock.every(intervalMs, task)),
     };
     const dialer = { connect: (options: ConnectOptions) => this.#connect(options) };
     // The heap belongs to the host program, so the node must not force garbage collections.
@@ -61,8 +60,8 @@ export class Resources {
     this.disconnect();
     for (const timer of this.#timers) timer.cancel();
     // Handles are released in the last phase of an event loop iteration, after the immediate callbacks.
-    await yieldToEventLoop(realClock);
-    await yieldToEventLoop(realClock);
+    await yieldToEventLoop(systemClock);
+    await yieldToEventLoop(systemClock);
   }
 
   #track(timer: Timer): Timer {

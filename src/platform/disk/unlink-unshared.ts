@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { type FSWatcher, watch } from "node:fs";
 import { type FileHandle, link, open, rmdir, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
+import { realTimeoutSignal } from "../real-time.ts";
 
 /** An inotify event arrives in the next event loop iteration, unless the kernel's queue has overflowed. */
 const eventMsMax = 1_000;
@@ -52,8 +53,5 @@ export async function unlinkUnshared(path: string): Promise<FileHandle | undefin
 
 /** Waits for all earlier events by causing another one. The watchers of a thread share one queue. */
 async function receiveEvents(file: FileHandle, watcher: FSWatcher): Promise<void> {
-  await Promise.all([
-    once(watcher, "change", { signal: AbortSignal.timeout(eventMsMax) }),
-    file.chmod(0o600),
-  ]);
+  await Promise.all([once(watcher, "change", { signal: realTimeoutSignal(eventMsMax) }), file.chmod(0o600)]);
 }

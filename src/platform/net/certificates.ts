@@ -2,6 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { KvorumError } from "../../base/errors.ts";
+import { realWallMs } from "../real-time.ts";
 import { chainExpiryMs, isKeyOf, isSignedBy, lastExpiryMs, parseCertificates } from "./certificate-checks.ts";
 
 /** Paths of a node's PEM files: certificate, private key and CA bundle. */
@@ -43,7 +44,7 @@ export class Certificates {
     // Reject a certificate that is not yet valid only here, at startup. If `refresh` did so too, a renewed
     // file rejected because of slight clock skew would not be loaded until it changed again.
     const { validFrom } = this.#chain[0]!;
-    if (Date.parse(validFrom) > Date.now())
+    if (Date.parse(validFrom) > realWallMs())
       throw new KvorumError(
         "ERR",
         `tls-cert-file: ${files.cert} is not valid before ${validFrom}; check this machine's clock`,
@@ -115,7 +116,7 @@ export class Certificates {
       ...(authorities.length > 0 && { "tls-ca-cert-file": lastExpiryMs(authorities) }),
     };
     for (const [setting, atMs] of Object.entries(expiryMs)) {
-      if (atMs >= Date.now()) continue;
+      if (atMs >= realWallMs()) continue;
       const path = setting === "tls-cert-file" ? cert : ca;
       throw new KvorumError(
         "ERR",

@@ -15,6 +15,10 @@ const clockWaitMsMax = 1_000;
 /** The same once a majority has reported clocks that disagree. The remaining voters may be down. */
 const minorityWaitMsMax = 250;
 
+interface TimeState extends Pick<Engine, "version" | "wallAheadMs"> {
+  readonly settings?: { readonly advancedMs: number };
+}
+
 /**
  * Estimates cluster time, the timestamp in log entries. It advances with the leader's monotonic clock and
  * never goes back, so a system clock jump neither expires all keys nor keeps them from expiring.
@@ -39,10 +43,12 @@ const minorityWaitMsMax = 250;
  * ignores its own wall clock, which may be far off, even at the moment when it becomes leader. After a restart,
  * it continues from the last time in its log. Cluster time then lacks the downtime, which the next leader adds
  * to the offset before its first write.
+ *
+ * The time that KVORUM ADVANCE has added counts as part of every wall clock, so it does not look like a step.
  */
 export class ClusterTime {
   readonly #clock: Clock;
-  readonly #engine: Pick<Engine, "version" | "wallAheadMs">;
+  readonly #engine: TimeState;
   #leads: boolean;
   /** Estimated cluster time at the monotonic time `#monotonicMs`. */
   #timeMs: number;
@@ -67,9 +73,11 @@ export class ClusterTime {
   /** Whether `downtimeLogged` has been called since then, and the offset that it awaits in the engine's state. */
   #isDowntimeLogged: boolean;
   #pendingAheadMs: number | undefined;
+  /** The value of `#advancedMs` at the last estimate. */
+  #seenAdvancedMs = 0;
 
   /** Starts from this machine's wall clock. */
-  constructor(clock: Clock, engine: Pick<Engine, "version" | "wallAheadMs">, leads: boolean) {
+  constructor(clock: Clock, engine: TimeState, leads: boolean) {
     this.#clock = clock;
     this.#engine = engine;
     this.#leads = leads;
@@ -82,9 +90,11 @@ export class ClusterTime {
   estimate(): number {
     const monotonicMs = this.#clock.monotonicMs();
     const passedMs = Math.max(0, monotonicMs - this.#monotonicMs);
+    const jumpMs = Math.max(0, this.#advancedMs - this.#seenAdvancedMs);
+    this.#seenAdvancedMs += jumpMs;
     if (!this.#leads) return Math.floor(this.#timeMs + passedMs);
     const aheadMs = this.#timeMs + passedMs;
-    const offMs = this.#clock.wallMs() - this.#clockErrorMs - this.#engine.wallAheadMs - aheadMs;
+    const offMs = this.#wallMs() - this.#clockErrorMs - this.#engine.wallAheadMs - aheadMs;
     if (this.#pendingAheadMs === this.#engine.wallAheadMs) this.#pendingAheadMs = undefined;
     const isFarOff = Math.abs(offMs) > limits.wallClockOffMsMax;
     if (isFarOff) reached("wall-clock-far-off");
@@ -97,7 +107,7 @@ export class ClusterTime {
     // The wall clock has a resolution of 1 ms, so cluster time agrees with it while both show the same
     // millisecond.
     const missingMs = offMs > 0 ? offMs : Math.min(0, offMs + 0.999);
-    this.#timeMs = aheadMs + Math.max(-maxSlewMs, Math.min(maxSlewMs, missingMs));
+    this.#timeMs = aheadMs + Math.max(-maxSlewMs, Math.min(maxSlewMs + jumpMs, missingMs));
     this.#monotonicMs = monotonicMs;
     return Math.floor(this.#timeMs);
   }
@@ -116,7 +126,7 @@ export class ClusterTime {
     this.estimate();
     const stableMs = this.#monotonicMs - (this.#clock.movedMs ?? Number.NEGATIVE_INFINITY);
     if (stableMs < limits.wallClockSteadyMs) return 0;
-    const ownMs = this.#clock.wallMs() - this.#timeMs - wallAheadMs;
+    const ownMs = this.#wallMs() - this.#timeMs - wallAheadMs;
     const hasRestarted = this.#leaderTerm === 0;
     // Small differences are rounding errors, or the usual skew between this clock and the previous leader's.
     const significant = (ms: number): number =>
@@ -150,7 +160,7 @@ export class ClusterTime {
     if (!this.#leads || !rulesAt(version).calendarDeadlines) return undefined;
     this.estimate();
     if (this.#pendingAheadMs !== undefined) return undefined;
-    const ownAheadMs = this.#clock.wallMs() - this.#timeMs;
+    const ownAheadMs = this.#wallMs() - this.#timeMs;
     const medianMs = this.#medianAheadMs(ownAheadMs, otherVoters);
     const isWrong = Math.abs(ownAheadMs - medianMs) > limits.wallClockOffMsMax;
     this.#clockErrorMs = isWrong ? ownAheadMs - medianMs : 0;
@@ -184,7 +194,7 @@ export class ClusterTime {
   /** Returns the offset from cluster time to another member's wall clock, if that member has reported it. */
   #aheadMsOf(id: NodeId): number | undefined {
     const other = this.#otherClocks.get(id);
-    return other && other.wallMs + (this.#monotonicMs - other.atMs) - this.#timeMs;
+    return other && other.wallMs + this.#advancedMs + (this.#monotonicMs - other.atMs) - this.#timeMs;
   }
 
   /**
@@ -243,8 +253,16 @@ export class ClusterTime {
    * down. `timeMs`, the time of the recovered state, is the lower bound.
    */
   resume(timeMs: number): void {
-    this.#resetTo(this.#clock.wallMs() - this.#engine.wallAheadMs);
+    this.#resetTo(this.#wallMs() - this.#engine.wallAheadMs);
     this.notBefore(timeMs);
+  }
+
+  get #advancedMs(): number {
+    return this.#engine.settings?.advancedMs ?? 0;
+  }
+
+  #wallMs(): number {
+    return this.#clock.wallMs() + this.#advancedMs;
   }
 
   #resetTo(timeMs: number): void {

@@ -66,6 +66,9 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #resubmissions = new Map<Origin, Resubmission>();
   /** Receives a reply that cannot be written to its client now. */
   readonly #out = new ReplyWriter();
+  /** Cluster time minus monotonic time at the last `expire`, and the monotonic time of its last jump. */
+  #timeOffsetMs = Number.POSITIVE_INFINITY;
+  #jumpedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: WaitingClientsParts) {
     this.#parts = parts;
@@ -295,13 +298,17 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   /**
-   * Fails the clients whose commands should have timed out before `beforeMs`, in cluster time (the clock of
-   * the log). If any are still blocked, this node is partitioned from the others and does not know their
-   * outcome.
+   * Fails the clients whose commands should have timed out `graceMs` before `timeMs`, in cluster time (the clock
+   * of the log). If any are still blocked, this node is partitioned from the others and does not know their
+   * outcome. The grace period restarts when cluster time jumps forward.
    */
-  expire(beforeMs: number): void {
+  expire(timeMs: number, graceMs: number): void {
     const { waiters } = this.#parts.engine;
-    if (this.#clients.size === 0) return;
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (timeMs - nowMs - this.#timeOffsetMs > graceMs / 2) this.#jumpedMs = nowMs;
+    this.#timeOffsetMs = timeMs - nowMs;
+    if (this.#clients.size === 0 || nowMs - this.#jumpedMs < graceMs) return;
+    const beforeMs = timeMs - graceMs;
     // `earliest` does not cover waiters with an offer.
     for (const id of waiters.earliest > beforeMs ? this.confirmations.ids : this.#clients.keys()) {
       const client = this.#clients.get(id);

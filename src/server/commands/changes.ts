@@ -14,7 +14,7 @@ import {
   writeChanges,
 } from "../connection/key-watches.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
-import { longTimer } from "../long-timer.ts";
+import { blockingTimer } from "../long-timer.ts";
 import { notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
 
 /** CHANGES long-polls for key changes. WATCHKEYS pushes them until UNWATCHKEYS. */
@@ -56,7 +56,7 @@ function changes(client: ClientContext, args: Arguments): void {
     watch = server.watches.watch(range, from, {
       begun() {
         if (since === undefined && timeoutMs > 0)
-          timer = longTimer(server.clock, timeoutMs, () => late.unblockFrom(answer));
+          timer = blockingTimer(server, timeoutMs, () => late.unblockFrom(answer));
       },
       changed(batch) {
         received = batch;

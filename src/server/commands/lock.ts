@@ -5,7 +5,7 @@ import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { Blocked, type LockQueue, waitForLock } from "../../watches/wait.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
-import { longTimer } from "../long-timer.ts";
+import { blockingTimer } from "../long-timer.ts";
 import { notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
 
 /** The only blocking subcommand of LOCK. The engine implements the others. */
@@ -44,7 +44,7 @@ async function block(client: ClientContext, name: Buffer, lease: Buffer, timeout
   const stop = (): void => waiting.abort(unblocked);
   // The timeout is not passed to `late.block`, because the timeout reply must wait until the lease has left
   // the lock's queue.
-  const timer = timeoutMs > 0 ? longTimer(server.clock, timeoutMs, stop) : undefined;
+  const timer = timeoutMs > 0 ? blockingTimer(server, timeoutMs, stop) : undefined;
   late.block(0, answer, () => {
     timer?.cancel();
     stop();

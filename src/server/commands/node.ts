@@ -12,7 +12,7 @@ export const nodeHandlers: Readonly<Record<string, LocalHandler>> = {
 
 /** TIME: returns seconds and microseconds as in Redis, but with a resolution of 1 ms. */
 function time({ out, server }: ClientContext): void {
-  const now = server.clock.wallMs();
+  const now = server.clock.wallMs() + server.replica.store.settings.advancedMs;
   out.array(2);
   out.bulkText(String(Math.floor(now / 1000)));
   out.bulkText(String((now % 1000) * 1000));

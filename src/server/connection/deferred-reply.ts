@@ -1,9 +1,10 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
-import { longTimer } from "../long-timer.ts";
+import { type BlockingTimerParts, blockingTimer } from "../long-timer.ts";
 
 /** The part of a connection that `DeferredReply` uses. */
 interface Connection {
+  readonly server: BlockingTimerParts;
   readonly isGone: boolean;
   answersLater(): void;
   answered(): void;
@@ -56,7 +57,7 @@ export class DeferredReply {
     this.#begin();
     this.#onUnblock = onUnblock;
     this.#release = release;
-    if (timeoutMs > 0) this.#timer = longTimer(this.#clock, timeoutMs, () => this.unblock());
+    if (timeoutMs > 0) this.#timer = blockingTimer(this.#connection.server, timeoutMs, () => this.unblock());
   }
 
   /**

@@ -1,6 +1,12 @@
+/** A value of `maxmemory-policy`. */
+export type PolicyName =
+  | `${"volatile" | "allkeys"}-${"lru" | "lfu" | "random"}`
+  | "volatile-ttl"
+  | "noeviction";
+
 /** How keys are chosen for eviction: Redis' `maxmemory-policy`. */
 export interface EvictionPolicy {
-  readonly name: string;
+  readonly name: PolicyName;
   /** Whether only keys with a TTL are evicted. */
   readonly isVolatile: boolean;
   /** Which keys are evicted first: least recently used, least frequently used, random, or next to expire. */
