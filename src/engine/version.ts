@@ -108,6 +108,8 @@ export const introducedIn = {
   boundedServing: 9,
   /** Steps do not depend on whether a member changes a value in place, or on how full its tree nodes are. */
   layoutIndependentSteps: 9,
+  /** A large string that is edited is stored in chunks, and can grow to `limits.stringBytesMax`. */
+  chunkedStrings: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
   backlogReports: 9,
   /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */

@@ -1,4 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
+import { chunkNodeBytes } from "../engine/structures/strings/string-reader.ts";
 import { ReplyError } from "../protocol/reply.ts";
 import { visible } from "../remote/escape.ts";
 import type { SendCommand } from "./cluster-keys.ts";
@@ -41,12 +42,12 @@ export interface Group {
  * group.
  */
 export async function groupsOf(ask: SendCommand, page: readonly Buffer[]): Promise<readonly Group[]> {
-  const sizes = await Promise.all(page.map((key) => ask(["MEMORY", "USAGE", key])));
+  const sizes = await Promise.all(page.map((key) => sizeOf(ask, key)));
   const groups: Group[] = [];
   let keys: Buffer[] = [];
   let bytes = 0;
   for (const [i, key] of page.entries()) {
-    const size = typeof sizes[i] === "number" ? sizes[i] : unknownBytes;
+    const size = sizes[i]!;
     if (size > valueBytesMax) {
       groups.push({ keys: [key], isLarge: true });
       continue;
@@ -61,4 +62,14 @@ export async function groupsOf(ask: SendCommand, page: readonly Buffer[]): Promi
   }
   if (keys.length > 0) groups.push({ keys, isLarge: false });
   return groups;
+}
+
+/** Returns the approximate size of a value. In kvorum, a sparse bitmap is much longer than its memory usage. */
+async function sizeOf(ask: SendCommand, key: Buffer): Promise<number> {
+  const usage = await ask(["MEMORY", "USAGE", key]);
+  if (typeof usage !== "number") return unknownBytes;
+  if (usage < chunkNodeBytes || usage > valueBytesMax || String(await ask(["TYPE", key])) !== "string")
+    return usage;
+  const length = await ask(["STRLEN", key]);
+  return typeof length === "number" ? Math.max(usage, length) : usage;
 }

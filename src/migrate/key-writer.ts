@@ -1,4 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
 import { ReplyError } from "../protocol/reply.ts";
 import { encodeDump } from "../rdb/dump.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
@@ -66,6 +67,10 @@ export class KeyWriter implements ValueSink {
   }
 
   item(bytes: Buffer, from: number, to: number): void {
+    if (this.#kind === "string" && to - from > limits.valueBytesMax) {
+      this.#sendRanges(bytes.subarray(from, to));
+      return;
+    }
     this.#add(bytes, from, to);
     this.#sendFull();
   }
@@ -150,6 +155,24 @@ export class KeyWriter implements ValueSink {
   #sendPart(): void {
     if (this.#parts === undefined) this.#then([["DEL", this.#to.key]]);
     if (this.#texts.length > 0) this.#then(this.#additions());
+    this.#clear();
+  }
+
+  /** Writes a string that is too long for SET. The last byte comes first, so that parts of zero bytes can be skipped. */
+  #sendRanges(text: Buffer): void {
+    const { key } = this.#to;
+    const zeros = Buffer.alloc(partBytesMax);
+    const commands: Words[] = [
+      ["DEL", key],
+      ["SETRANGE", key, text.length - 1, zeros.subarray(0, 1)],
+    ];
+    for (let at = 0; at < text.length; at += partBytesMax) {
+      const part = text.subarray(at, at + partBytesMax);
+      if (part.equals(zeros)) continue;
+      commands.push(["SETRANGE", key, at, Buffer.from(part)]);
+      this.#bytes += part.length;
+    }
+    this.#then(commands);
     this.#clear();
   }
 

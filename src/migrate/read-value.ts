@@ -51,15 +51,30 @@ async function readInParts(
 }
 
 async function readString(ask: SendCommand, key: Buffer, sink: ValueSink): Promise<void> {
-  const { valueBytesMax } = limits;
-  if (Number(await ask(["STRLEN", key])) > valueBytesMax)
-    return sink.unknown(`a string of more than ${valueBytesMax} bytes`);
-  const text = valid(await ask(["GET", key]));
+  const { stringBytesMax } = limits;
+  const length = Number(await ask(["STRLEN", key]));
+  if (length > stringBytesMax) return sink.unknown(`a string of more than ${stringBytesMax} bytes`);
+  const whole = length > limits.valueBytesMax ? tooLarge : await ask(["GET", key]);
+  const text = isTooLarge(whole) ? await readRanges(ask, key, length) : valid(whole);
   if (!Buffer.isBuffer(text)) return;
   sink.begin("string", 1, false);
   sink.item(text, 0, text.length);
   sink.end();
 }
+
+/** Reads a string in pages. Returns null if it is deleted before the first one. */
+async function readRanges(ask: SendCommand, key: Buffer, length: number): Promise<Buffer | null> {
+  const text = Buffer.alloc(length);
+  let at = 0;
+  while (at < length) {
+    const page = valid(await ask(["GETRANGE", key, at, at + rangeBytes - 1])) as Buffer;
+    if (page.length === 0) break;
+    at += page.copy(text, at);
+  }
+  return at === 0 ? null : text.subarray(0, at);
+}
+
+const rangeBytes = 1_048_576; // 1 MiB
 
 /**
  * Reads a list in pages by index. Elements may be skipped or repeated if a client shifts them between two

@@ -321,6 +321,20 @@ export class ReplyWriter {
     return true;
   }
 
+  /**
+   * Writes a bulk string whose `size` bytes the caller must fill in. Returns their offset in `buffer`, or -1 if the
+   * reply is dropped.
+   */
+  blankBulk(size: number): number {
+    this.bulkBytes += size + bytesAroundBulk;
+    if (this.muted || !this.#reserve(size + 32)) return -1;
+    this.#header(36, size);
+    const at = this.length;
+    this.length += size;
+    this.#crlf();
+    return at;
+  }
+
   /** Writes the concatenation of `parts` as one bulk string. They must not be modified afterwards. */
   bulkOfParts(parts: readonly Buffer[]): void {
     const size = parts.reduce((bytes, { length }) => bytes + length, 0);

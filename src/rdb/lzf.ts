@@ -6,9 +6,9 @@
  *     nnnooooo oooooooo               a back-reference: n + 2 bytes (n = 1 to 6) at distance o + 1
  *     111ooooo nnnnnnnn oooooooo      a back-reference: n + 9 bytes at distance o + 1
  */
-const literalsMax = 32;
+export const literalsMax = 32;
 const distanceMax = 8_192;
-const repeatedMax = 264;
+export const repeatedMax = 264;
 const shortRepeat = 7;
 /** Maximum expansion ratio: three compressed bytes can encode a match of 264 bytes. */
 const growthMax: number = repeatedMax / 3;

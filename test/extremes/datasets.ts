@@ -25,6 +25,8 @@ export const dataGroups = [
 export function dataset(random: Prng, group: CommandGroup): Step[] {
   if (group === "generic") return manyKeys(random);
   return keysOf(group).flatMap((key) => {
+    if (group === "bitmap" && random.chance(0.5))
+      return times(3, () => single("SETBIT", key, size(random, 2 ** 32 - 1), 1));
     if (group === "string" || group === "bitmap") return [single("SET", key, text(random, 8 << 20))];
     const [count, element] = elements(random);
     if (group === "stream") return stream(random, key, Math.min(count, 3000), element);

@@ -110,6 +110,27 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       ...["LCS short short", "MGET a a a a a a a a", "GETSET a x"],
     ].flatMap(aloneAndNested),
   }),
+  bitmaps: (scale) => ({
+    setup: [
+      single("SETBIT", "sparse", 2 ** 32 - 1, 1),
+      single("SETBIT", "short", 60 * MiB * 8, 1),
+      pipeline(times(30_000 * scale, (i) => ["SETBIT", "dense", `${i * 32_000}`, "1"])),
+    ],
+    steps: [
+      ...[
+        ...["GET sparse", "GET short", "DUMP sparse", "DUMP dense", "BITCOUNT dense", "COPY dense b"],
+        ...["BITOP NOT b sparse", "BITOP NOT b short", "BITOP OR b sparse dense", "LCS sparse absent"],
+        "RANGE PREFIX s",
+      ].flatMap(aloneAndNested),
+      multi(times(20, () => ["GET", "short"])),
+      endless("redis.call('SETBIT', 'dense', i * 32000, 0)"),
+      single("DEL", "b"),
+      stepOf(["BITFIELD", "sparse", ...times(130_000, (i) => ["SET", "u1", `${i * 33_000}`, "1"]).flat()]),
+      pipeline(times(20, (i) => ["BITOP", "NOT", `b${i}`, "short"])),
+      single("DEL", "dense"),
+      pipeline(times(130_000, (i) => ["SETBIT", "sparse", `${i * 33_000}`, "1"])),
+    ],
+  }),
   restores: (scale) => ({
     steps: restores(scale),
   }),

@@ -9,6 +9,22 @@ export class Sha1 {
   /** Writes the 20-byte digest of bytes[from, to) to `into`, which may be the same buffer. */
   digest(bytes: Buffer, from: number, to: number, into: Buffer): void {
     this.#state.set(start);
+    this.#finish(bytes, from, to, to - from, into);
+  }
+
+  /** Like `digest`, for an input that is not contiguous. `read` returns a range of it. */
+  digestInParts(length: number, read: (from: number, to: number) => Buffer, into: Buffer): void {
+    this.#state.set(start);
+    let at = 0;
+    for (; length - at > partBytes; at += partBytes) {
+      const view = viewOf(read(at, at + partBytes));
+      for (let block = 0; block < partBytes; block += blockBytes) this.#mix(view, block);
+    }
+    this.#finish(read(at, length), 0, length - at, length, into);
+  }
+
+  /** Hashes the last part of an input of `length` bytes. */
+  #finish(bytes: Buffer, from: number, to: number, length: number, into: Buffer): void {
     const view = viewOf(bytes);
     let at = from;
     for (; to - at >= blockBytes; at += blockBytes) this.#mix(view, at);
@@ -17,7 +33,7 @@ export class Sha1 {
     const end = rest + 9 > blockBytes ? 2 * blockBytes : blockBytes;
     last.fill(0, rest, end);
     last[rest] = 0x80;
-    const bits = (to - from) * 8;
+    const bits = length * 8;
     const lastView = viewOf(last);
     lastView.setUint32(end - 8, Math.floor(bits / 2 ** 32));
     lastView.setUint32(end - 4, bits);
@@ -64,4 +80,5 @@ function rotateLeft(word: number, bits: number): number {
 
 export const sha1Bytes = 20;
 const blockBytes = 64;
+const partBytes = 512 * blockBytes;
 const start: readonly number[] = [0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0];

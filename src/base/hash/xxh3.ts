@@ -17,6 +17,17 @@ export function xxh3(view: DataView, from: number, to: number): bigint {
   return avalanche(length <= 240 ? sumMedium(view, from, to, start) : sumLong(view, from, to, start));
 }
 
+/** Like `xxh3`, for an input of more than 240 bytes that is not contiguous. `read` returns a range of it. */
+export function xxh3InParts(length: number, read: (from: number, to: number) => Buffer): bigint {
+  const partBytes = 32 * 64 * stripesPerBlock;
+  lanes.set(initialLanes);
+  for (let at = 0; at < length; at += partBytes) {
+    const part = read(at, Math.min(at + partBytes, length - 1));
+    addStripes(viewOf(part), 0, part.length);
+  }
+  return avalanche(mergeLanes(viewOf(read(length - 64, length)), 64, BigInt(length) * prime1));
+}
+
 function hashTiny(view: DataView, from: number, to: number): bigint {
   const length = to - from;
   if (length === 0) return avalancheOfXxh64(u64(secret, 56) ^ u64(secret, 64));
@@ -52,11 +63,21 @@ function sumMedium(view: DataView, from: number, to: number, start: bigint): big
 /** Accumulates a longer input in eight lanes, in stripes of 64 bytes, and adds the merged lanes to `start`. */
 function sumLong(view: DataView, from: number, to: number, start: bigint): bigint {
   lanes.set(initialLanes);
-  for (let at = from, stripe = 0; at + 64 < to; at += 64) {
+  addStripes(view, from, to - 1);
+  return mergeLanes(view, to, start);
+}
+
+/** Adds the whole stripes of a range that starts a block. */
+function addStripes(view: DataView, from: number, to: number): void {
+  for (let at = from, stripe = 0; at + 64 <= to; at += 64) {
     addStripe(view, at, 8 * stripe);
     stripe = (stripe + 1) % stripesPerBlock;
     if (stripe === 0) scramble();
   }
+}
+
+/** Adds the last stripe, which ends at `to`, and returns the sum of `start` and the merged lanes. */
+function mergeLanes(view: DataView, to: number, start: bigint): bigint {
   addStripe(view, to - 64, 121);
   let sum = start;
   for (let i = 0; i < 8; i += 2)

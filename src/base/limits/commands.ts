@@ -5,10 +5,16 @@ export const commandLimits = {
   /** Maximum key length. The length is stored in 16 bits of the record header. */
   keyBytesMax: 65_535,
   /**
-   * Maximum size of a string value, enough for a picture or a document. Reading a larger one would delay
-   * other clients, because it is copied into the reply.
+   * Maximum size of an argument, and of a string that is stored contiguously. Every member copies it in one step.
    */
   valueBytesMax: 67_108_864, // 64 MiB
+  /** Maximum size to which a string can grow in chunks. These are the 2^32 bits that Redis allows. */
+  stringBytesMax: 536_870_912, // 512 MiB
+  /**
+   * SETBIT, BITFIELD and SETRANGE convert a longer string to chunks. Copying this much for a rollback or a snapshot
+   * takes a few microseconds. A change needs a new engine version.
+   */
+  editedBytesMax: 65_536, // 64 KiB
   /** Maximum size of a collection element or Pub/Sub message. It equals `valueBytesMax`. */
   elementBytesMax: 67_108_864, // 64 MiB
   /** Maximum total size of the values in one MGET reply. It equals `listingBytesMax`. */

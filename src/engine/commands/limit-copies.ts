@@ -9,6 +9,7 @@ import { overCopyLimit } from "../state/scripts/growth-limit.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { countOf, isTree, kindOf, kinds } from "../storage/trees/head.ts";
 import { storedBytesAt, treeBytesOf } from "../structures/collections/size.ts";
+import { chunkNodeBytes } from "../structures/strings/string-reader.ts";
 
 /**
  * Returns a handler that applies the log entry's `GrowthLimit` if the command copies stored data. The source can be
@@ -48,7 +49,9 @@ function mayOutgrowRequest({ command, args, keyspace }: Execution): boolean {
       else bytes += storedBytesAt(keyspace, args, at);
     }
   // SORT with GET also reads keys that it does not name.
-  return hasTarget && (command.name === "sort" || bytes > requestGrowth(args));
+  // BITOP NOT fills the gaps of a chunked string.
+  const isUnbounded = command.name === "sort" || (command.name === "bitop" && bytes >= chunkNodeBytes);
+  return hasTarget && (isUnbounded || bytes > requestGrowth(args));
 }
 
 function runMeasured(x: Execution, run: Handler): void {

@@ -36,7 +36,7 @@ export function* holdsForRange(reader: RangeReader, compare: Compare): Steps<boo
 export function isTrue(compare: Compare, version: KeyVersion): boolean {
   const { result, target } = compare;
   if (target === targets.value && !version.exists) return false;
-  const order = orderOf(actualOf(target, version), expectedOf(compare));
+  const order = orderOf(actualOf(target, version, compare.bytes.length), expectedOf(compare));
   if (result === 0) return order === 0;
   if (result === 1) return order > 0;
   if (result === 2) return order < 0;
@@ -48,10 +48,10 @@ export function targetOf({ target }: Compare): number {
   return target >= targets.version && target <= targets.lease ? target : targets.modified;
 }
 
-/** Returns the field `target` of a key. A value is not copied, and is valid only until the next write. */
-export function actualOf(target: number, version: KeyVersion): Operand {
+/** Returns the field `target` of a key, for operands of up to `operandBytes`. A value is valid until the next write. */
+export function actualOf(target: number, version: KeyVersion, operandBytes: number): Operand {
   const { exists, value, lease } = version;
-  if (target === targets.value) return value.bytes.subarray(value.from, value.to);
+  if (target === targets.value) return value.comparable(operandBytes);
   if (target === targets.lease) return (exists ? lease : undefined) ?? noLease;
   if (!exists) return 0;
   if (target === targets.version) return version.version;

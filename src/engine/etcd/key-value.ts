@@ -1,7 +1,6 @@
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { viewOf } from "../../base/words.ts";
 import type { KeyVersion } from "../state/history/key-version.ts";
-import { kindNames } from "../storage/trees/head.ts";
 import type { Span } from "../storage/trees/item.ts";
 import { compacted } from "./fault.ts";
 
@@ -25,7 +24,7 @@ export function writeKeyValue(
   writer.number(4, version.version);
   if (!keysOnly) {
     if (version.kind === 0) writer.bytes(5, value.bytes, value.from, value.to);
-    else writer.text(5, `(${kindNames[version.kind]})`);
+    else writer.text(5, `(${version.typeName})`);
   }
   if (lease !== undefined) writer.int64(6, viewOf(lease).getInt32(0), viewOf(lease).getInt32(4));
   writer.end(begin);

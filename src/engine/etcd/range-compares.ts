@@ -22,6 +22,7 @@ export function* evaluateRanges(
   const results = new Map<Compare, boolean>();
   const columns = new Map<number, Column>();
   const bounds: Bound[] = [];
+  let operandBytes = 0;
   for (const compare of rangeCompares(request, [])) {
     const { from, to } = keyRangeOf(compare.key, compare.rangeEnd);
     results.set(compare, isTrue(compare, absent));
@@ -29,6 +30,7 @@ export function* evaluateRanges(
     const target = targetOf(compare);
     if (!columns.has(target)) columns.set(target, new Column());
     if (!isOrdering(compare)) columns.get(target)!.lookFor(expectedOf(compare));
+    operandBytes = Math.max(operandBytes, compare.bytes.length);
     bounds.push({ key: from, compare }, { key: to, compare });
   }
   spend(bounds.length * stepsPerCompareBound);
@@ -48,7 +50,7 @@ export function* evaluateRanges(
     const range = { from: key, to: bounds[segment + 1]!.key };
     yield* reader.forEach(range, false, (_, version) => {
       for (const [target, column] of columns) {
-        const actual = actualOf(target, version);
+        const actual = actualOf(target, version, operandBytes);
         spend(typeof actual === "number" ? stepsPerComparedNumber : stepsPerComparedValue + actual.length);
         column.add(segment, actual);
       }

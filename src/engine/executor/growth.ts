@@ -6,10 +6,11 @@ import { commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import { recordLength, valueLength } from "../storage/memory/record.ts";
-import { kindOf, kinds } from "../storage/trees/head.ts";
+import { recordLength } from "../storage/memory/record.ts";
+import { isChunked, kindOf, kinds, stringLength } from "../storage/trees/head.ts";
 import { storedBytesAt } from "../structures/collections/size.ts";
 import { pendingEntryBytes, undeliveredAt } from "../structures/streams/size.ts";
+import { chunkNodeBytes } from "../structures/strings/string-reader.ts";
 import type { CommandTable } from "./execution.ts";
 import { forEachQueued } from "./transaction.ts";
 import { deliveryOptionsOf } from "./write-memory.ts";
@@ -25,6 +26,8 @@ export class Growth {
   #requestBytes = 0;
   /** The largest value that a pending write creates or renames. A later write may find it under any key. */
   #largestBytes = 0;
+  /** The length of the longest chunked string that a pending write edits. Its gaps take no memory. */
+  #longestBytes = 0;
   /** Whether a pending write moves values away from their keys. */
   #hasMoves = false;
   #hasScripts = false;
@@ -64,6 +67,7 @@ export class Growth {
   reset(): void {
     this.#requestBytes = 0;
     this.#largestBytes = 0;
+    this.#longestBytes = 0;
     this.#hasMoves = false;
     this.#deliveredBytes = 0;
     for (const hash of this.#incomingHashes) this.#incomingBytes[hash] = 0;
@@ -102,7 +106,7 @@ export class Growth {
         if (isStreamAt(keyspace, args)) return unknown;
         return this.#ofResult(command, args, keyspace, 1) + this.#deliveredBytes;
       case "bitop":
-        return this.#ofResult(command, args, keyspace, 1);
+        return this.#ofFilledGaps(keyspace, args) + this.#ofResult(command, args, keyspace, 1);
       case "xreadgroup": {
         const bytes = this.#ofDeliveries(args, keyspace);
         this.#deliveredBytes += bytes;
@@ -156,11 +160,28 @@ export class Growth {
   #ofString(keyspace: Keyspace, args: Arguments, end: number, appended: number = 0): number {
     const { arena } = keyspace;
     const handle = this.#hasMoves ? 0 : keyspace.peek(args.bytes, args.start[1]!, args.end[1]!);
-    const before = handle === 0 ? 0 : valueLength(arena, handle);
-    const after = Math.min(Math.max(end, before + appended), limits.valueBytesMax);
+    const before = stringLength(arena, handle);
+    const after = Math.min(Math.max(end, before + appended), this.#state.stringBytesMax);
+    if (after > limits.valueBytesMax || isChunked(arena, handle)) {
+      this.#longestBytes = Math.max(this.#longestBytes, after);
+      // Each written range takes about four arguments, and can add a chunk at both ends.
+      const bytes = 2 * Math.max(1, args.count >> 2) * chunkNodeBytes;
+      this.#requestBytes += bytes;
+      return bytes;
+    }
     if (handle !== 0 && recordLength(arena, handle) + after - before <= arena.capacityOf(handle)) return 0;
     // The new slot has up to an eighth of spare capacity.
     return this.#creates(after * 1.125) - before;
+  }
+
+  /** Estimates what BITOP NOT stores for the gaps of a chunked string. */
+  #ofFilledGaps(keyspace: Keyspace, args: Arguments): number {
+    if (!args.is(1, "not")) return 0;
+    const { arena } = keyspace;
+    const handle = keyspace.peek(args.bytes, args.start[3]!, args.end[3]!);
+    return this.#creates(
+      Math.max(this.#longestBytes, isChunked(arena, handle) ? stringLength(arena, handle) : 0),
+    );
   }
 
   /** Estimates PFADD, which converts a sparse HyperLogLog to the dense encoding when it grows too long. */

@@ -4,15 +4,8 @@ import { StreamId } from "../../base/stream-id.ts";
 import { viewOf } from "../../base/words.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import {
-  bytesOf,
-  deadlineOf,
-  keyLength,
-  keyStart,
-  valueLength,
-  valueStart,
-} from "../storage/memory/record.ts";
-import { kindOf, kinds } from "../storage/trees/head.ts";
+import { bytesOf, deadlineOf, keyLength, keyStart } from "../storage/memory/record.ts";
+import { kinds, typeOf } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import { Hash } from "../structures/collections/hash.ts";
 import { List } from "../structures/collections/list.ts";
@@ -21,6 +14,7 @@ import { SortedSet } from "../structures/collections/sorted-set.ts";
 import { EntryText } from "../structures/streams/block.ts";
 import { EntryWalk } from "../structures/streams/entry-walk.ts";
 import { Stream } from "../structures/streams/stream.ts";
+import { openString, type StringReader } from "../structures/strings/string-reader.ts";
 
 /**
  * The digest of all keys in hex, as Redis 7.2's DEBUG DIGEST computes it, so that a copy can be compared with
@@ -53,7 +47,7 @@ export function valueDigest(keyspace: Keyspace, handle: number): string {
 
 function mixValue(digest: Digest, keyspace: Keyspace, handle: number): void {
   const { arena } = keyspace;
-  const kind = kindOf(arena, handle);
+  const kind = typeOf(arena, handle);
   digest.mixNumber(typeNumbers[kind]!);
   if (kind === kinds.list) {
     list.elements.openRecord(keyspace, handle);
@@ -92,10 +86,7 @@ function mixValue(digest: Digest, keyspace: Keyspace, handle: number): void {
         digest.mixSpan(text);
       }
     }
-  } else {
-    const start = valueStart(arena, handle);
-    digest.mix(bytesOf(arena, handle), start, start + valueLength(arena, handle));
-  }
+  } else digest.mixString(openString(keyspace, handle));
   if (deadlineOf(arena, handle) !== 0) digest.addText("!!expire!!");
 }
 
@@ -116,6 +107,12 @@ class Digest {
   /** Mixes in a byte range, so that the result depends on the order of inputs. */
   mix(bytes: Buffer, from: number, to: number): void {
     this.#xor(bytes, from, to);
+    sha1.digest(this.#bytes, 0, sha1Bytes, this.#bytes);
+  }
+
+  mixString(string: StringReader): void {
+    sha1.digestInParts(string.length, (from, to) => string.bytes(from, to), hashed);
+    this.#xorHashed();
     sha1.digest(this.#bytes, 0, sha1Bytes, this.#bytes);
   }
 
@@ -149,6 +146,10 @@ class Digest {
 
   #xor(bytes: Buffer, from: number, to: number): void {
     sha1.digest(bytes, from, to, hashed);
+    this.#xorHashed();
+  }
+
+  #xorHashed(): void {
     for (let i = 0; i < sha1Bytes; i++) this.#bytes[i]! ^= hashed[i]!;
   }
 }

@@ -242,6 +242,11 @@ export class State {
     return this.rules.longArguments ? limits.valueBytesMax : this.limits.elementBytesMax;
   }
 
+  /** Maximum size in bytes to which a string can grow. */
+  get stringBytesMax(): number {
+    return this.rules.chunkedStrings ? limits.stringBytesMax : this.valueBytesMax;
+  }
+
   /**
    * The cluster time at which the next key, field, lease, session or partly received argument expires;
    * Infinity if none does.

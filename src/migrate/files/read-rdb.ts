@@ -30,7 +30,7 @@ export function readRdb(
   };
   return withFile(systemDisk, path, { mode: "read" }, async (input) => {
     const size = await input.size();
-    const reader = new RdbReader(sink, limits.valueBytesMax, isPreamble);
+    const reader = new RdbReader(sink, limits.stringBytesMax, isPreamble);
     const piece = Buffer.alloc(readBytes);
     for (let at = 0; at < size && !(isPreamble && reader.isDone); ) {
       const count = await input.read(piece, 0, readBytes, at);

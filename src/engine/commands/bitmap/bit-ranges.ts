@@ -3,10 +3,12 @@ import type { Int64 } from "../../../base/int64.ts";
 import { bitsPerStep } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { bytesOf, valueLength, valueStart, wordsOf } from "../../storage/memory/record.ts";
+import { bytesOf, valueStart, wordsOf } from "../../storage/memory/record.ts";
+import { isChunked, stringLength } from "../../storage/trees/head.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
-import { readString } from "../shared/lookup.ts";
+import { readStringInParts } from "../shared/lookup.ts";
+import { countInChunks, findInChunks, scanChunks } from "./chunk-scans.ts";
 
 /** BITCOUNT and BITPOS, which scan all bits of a value or a range of them. */
 export const bitRangeCommands: EngineCommands = {
@@ -14,10 +16,11 @@ export const bitRangeCommands: EngineCommands = {
   bitpos: { run: bitpos, since: 4, allocates: "none", event: "none" },
 };
 
-/** BITCOUNT key [start end [BYTE | BIT]]. As in Redis, the range is validated only if the key exists. */
+/** BITCOUNT key [start end [BYTE | BIT]]. */
 function bitcount(x: Execution): void {
   const { count } = x.args;
-  const handle = readString(x, 1);
+  if (x.state.rules.redis8Replies && !checkBitcount(x)) return;
+  const handle = readStringInParts(x, 1);
   if (handle === undefined) return;
   if (handle === 0) {
     x.out.integer(0);
@@ -37,10 +40,12 @@ function bitcount(x: Execution): void {
   }
   const unit = readUnit(x, 4);
   if (unit === 0) return;
-  const size = valueLength(x.keyspace.arena, handle);
+  const size = stringLength(x.keyspace.arena, handle);
   const first = firstBit(start, size, unit);
   const last = lastBit(end, size, unit);
-  x.out.integer(first > last ? 0 : scanBits(x, countBits, handle, first, last, 1));
+  if (first > last) x.out.integer(0);
+  else if (isChunked(x.keyspace.arena, handle)) scanChunks(x, handle, { first, last }, countInChunks);
+  else x.out.integer(scanBits(x, countBits, handle, first, last, 1));
 }
 
 function bitpos(x: Execution): void {
@@ -51,7 +56,8 @@ function bitpos(x: Execution): void {
     x.out.error("ERR The bit argument must be 1 or 0.");
     return;
   }
-  const handle = readString(x, 1);
+  if (x.state.rules.redis8Replies && !checkBitpos(x)) return;
+  const handle = readStringInParts(x, 1);
   if (handle === undefined) return;
   if (handle === 0) {
     // A missing key is treated as an infinite string of zero bits.
@@ -68,14 +74,38 @@ function bitpos(x: Execution): void {
   if (unit === 0) return;
   const end = count < 5 ? -1 : readInteger(x, 4);
   if (end === undefined) return;
-  const size = valueLength(x.keyspace.arena, handle);
+  const size = stringLength(x.keyspace.arena, handle);
   const first = firstBit(start, size, unit);
   const last = lastBit(end, size, unit);
-  const found = first > last ? -1 : scanBits(x, findBit, handle, first, last, Number(bit));
   // When searching for 0 without an end argument, the value counts as padded with zeros, so the result is the
   // first bit after it.
-  const isPastEnd = found < 0 && bit === 0 && count < 5 && first <= last;
-  x.out.integer(isPastEnd ? size * 8 : found);
+  const notFound = bit === 0 && count < 5 ? size * 8 : -1;
+  if (first > last) x.out.integer(-1);
+  else if (isChunked(x.keyspace.arena, handle))
+    scanChunks(x, handle, { first, last, bit: Number(bit), notFound }, findInChunks);
+  else {
+    const found = scanBits(x, findBit, handle, first, last, Number(bit));
+    x.out.integer(found < 0 ? notFound : found);
+  }
+}
+
+/** Validates the range before the key is looked up, as Redis 8 does. Returns false after replying with an error. */
+function checkBitcount(x: Execution): boolean {
+  const { count } = x.args;
+  if (count === 2) return true;
+  if (count === 4 || count === 5)
+    return readInteger(x, 2) !== undefined && readInteger(x, 3) !== undefined && readUnit(x, 4) !== 0;
+  x.out.error(syntaxError);
+  return false;
+}
+
+/** Like `checkBitcount`, for BITPOS. */
+function checkBitpos(x: Execution): boolean {
+  const { count } = x.args;
+  const isValid = (index: number): boolean => index >= count || readInteger(x, index) !== undefined;
+  if (count <= 6) return isValid(3) && readUnit(x, 5) !== 0 && isValid(4);
+  x.out.error(syntaxError);
+  return false;
 }
 
 /**

@@ -1,14 +1,17 @@
 import { readField, writeField } from "../../../base/bit-field.ts";
 import { type Int64, parseInt64, toInt64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
 import { stepsPerBitfieldOperation } from "../../costs.ts";
+import { refusesMemory } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
+import { stringLength } from "../../storage/trees/head.ts";
+import { chunkBytes, chunkNodeBytes, openString } from "../../structures/strings/string-reader.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { reject, rejectSyntax } from "../shared/errors.ts";
-import { findString, readString } from "../shared/lookup.ts";
+import { findString, readStringInParts } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
-import { growValue } from "../shared/values.ts";
+import { beginEdit, overwrite } from "../string/in-place.ts";
 import { readBitOffset, readBitsMax, writtenBitsMax } from "./bits.ts";
 
 /** BITFIELD and BITFIELD_RO, which access integers of any width at any bit offset of a string. */
@@ -38,8 +41,9 @@ function bitfield(x: Execution, mayWrite: boolean): void {
     x.out.error("ERR BITFIELD_RO only supports the GET subcommand");
     return;
   }
-  const found = end === 0 ? readString(x, 1) : findString(x, 1);
+  const found = end === 0 ? readStringInParts(x, 1) : findString(x, 1);
   if (found === undefined) return;
+  if (end > limits.valueBytesMax && refusesMemory(x, writtenChunks(operations) * chunkNodeBytes)) return;
   const value = new EditedValue(x, found);
   if (end > value.size) value.edit(end);
   x.work += operations.length * stepsPerBitfieldOperation;
@@ -51,6 +55,18 @@ function bitfield(x: Execution, mayWrite: boolean): void {
 function endOf({ offset, width }: Operation): number {
   return Math.ceil((offset + width) / 8);
 }
+
+/** The number of distinct chunks that the operations can allocate or copy. */
+function writtenChunks(operations: readonly Operation[]): number {
+  const indexes = new Set<number>();
+  for (const { kind, offset, width } of operations)
+    if (kind !== "get")
+      indexes.add(Math.floor(offset / 8 / chunkBytes)).add(Math.floor((offset + width - 1) / 8 / chunkBytes));
+  return indexes.size;
+}
+
+/** The bytes that contain the current field. 64 bits span at most nine. */
+const field: Buffer = Buffer.alloc(9);
 
 /**
  * The string that BITFIELD works on. The key is marked as modified only when a field changes or the string
@@ -67,25 +83,26 @@ class EditedValue {
   }
 
   get size(): number {
-    return this.#handle === 0 ? 0 : valueLength(this.#x.keyspace.arena, this.#handle);
+    return stringLength(this.#x.keyspace.arena, this.#handle);
   }
 
-  read({ offset, width, isSigned }: Operation): Int64 {
-    if (this.#handle === 0) return 0;
-    const { arena } = this.#x.keyspace;
-    const start = valueStart(arena, this.#handle);
-    return readField(bytesOf(arena, this.#handle), start, start + this.size, offset, width, isSigned);
+  read(operation: Operation): Int64 {
+    const { offset, width, isSigned } = operation;
+    openString(this.#x.keyspace, this.#handle).copyTo(field, 0, offset >>> 3, endOf(operation));
+    return readField(field, 0, field.length, offset & 7, width, isSigned);
   }
 
-  write({ offset, width }: Operation, number: Int64): void {
+  /** Replaces the field that was read last. */
+  write(operation: Operation, number: Int64): void {
+    const { offset, width } = operation;
     if (!this.#isEdited) this.edit(0);
-    const { arena } = this.#x.keyspace;
-    writeField(bytesOf(arena, this.#handle), valueStart(arena, this.#handle), offset, width, number);
+    writeField(field, 0, offset & 7, width, number);
+    overwrite(this.#x, this.#handle, offset >>> 3, field, 0, endOf(operation) - (offset >>> 3));
   }
 
   /** Marks the key as modified, and grows its value to at least `size` bytes. */
   edit(size: number): void {
-    this.#handle = growValue(this.#x, this.#handle, size);
+    this.#handle = beginEdit(this.#x, this.#handle, size);
     this.#isEdited = true;
   }
 }

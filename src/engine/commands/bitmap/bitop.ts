@@ -1,13 +1,21 @@
 import { combineBits, countOccurrences } from "../../../base/bits.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { bitsPerStep } from "../../costs.ts";
-import { refusesWork } from "../../executor/command-work.ts";
+import { bitsPerStep, stepsPerLookup } from "../../costs.ts";
+import { refusesMemory, refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
+import { markRaw, valueLength } from "../../storage/memory/record.ts";
+import { isChunked, stringLength } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { treeBytesOf } from "../../structures/collections/size.ts";
+import { ChunkWriter } from "../../structures/strings/chunk-writer.ts";
+import { chunkBytes, openString } from "../../structures/strings/string-reader.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
-import { findKey, readString } from "../shared/lookup.ts";
+import { findKey, readStringInParts } from "../shared/lookup.ts";
+import { peekKey } from "../shared/peek.ts";
 import { putBytes, removeRecord } from "../shared/values.ts";
 
 export const bitopCommands: EngineCommands = {
@@ -63,56 +71,133 @@ function bitop(x: Execution): void {
   if (sources === undefined) return;
   const { arena } = x.keyspace;
   let size = 0;
-  for (const handle of sources) if (handle !== 0) size = Math.max(size, valueLength(arena, handle));
+  for (const handle of sources) size = Math.max(size, stringLength(arena, handle));
+  if (sources.some((handle) => isChunked(arena, handle))) {
+    storeChunked(x, operation, sources, size);
+    return;
+  }
   if (refusesWork(x, (sources.length * size * 8) / bitsPerStep)) return;
   if (size === 0) {
     const old = findKey(x, 2);
     if (old !== 0) removeRecord(x, old);
   } else {
-    markRaw(arena, putBytes(x, 2, combine(x, operation, sources, size), 0, size, 0));
+    markRaw(arena, putBytes(x, 2, combine(x, operation, sources, 0, Buffer.allocUnsafe(size)), 0, size, 0));
   }
   x.out.integer(size);
 }
 
-/** Applies an operator to the values of the records `sources`. The result has `size` bytes. */
-function combine(
+/** Stores a result of `size` bytes in chunks, in time slices if it is large. */
+function storeChunked(
   x: Execution,
   operation: Operation | NewOperator,
   sources: readonly number[],
   size: number,
+): void {
+  const { keyspace } = x;
+  let storedBytes = 0;
+  for (const handle of sources)
+    if (handle !== 0) storedBytes += valueLength(keyspace.arena, handle) + treeBytesOf(keyspace, handle);
+  // Only NOT fills the gaps that all sources have.
+  const resultBytes = operation === not ? size : Math.min(size, storedBytes);
+  if (refusesMemory(x, resultBytes)) return;
+  const lookups = sources.length * Math.ceil(resultBytes / chunkBytes);
+  runJob(x, {
+    isolation: "write",
+    elements: lookups,
+    bytes: Math.max(storedBytes, resultBytes),
+    work: lookups * stepsPerLookup + (storedBytes * 8) / bitsPerStep,
+    steps: (own, budget) => combineChunks(own, budget, operation, size),
+  });
+}
+
+function* combineChunks(
+  x: Execution,
+  budget: Budget,
+  operation: Operation | NewOperator,
+  size: number,
+): Steps {
+  const writer = new ChunkWriter().open(x);
+  const chunk = Buffer.alloc(chunkBytes);
+  let sources = peekSources(x);
+  for (let at = 0; ; at += chunkBytes) {
+    if (operation !== not) at = nextStored(x, sources, at, size);
+    if (at >= size) break;
+    writer.write(at, combine(x, operation, sources, at, chunk), 0, Math.min(chunkBytes, size - at));
+    if (!budget.spend(sources.length * stepsPerLookup)) continue;
+    yield;
+    // Records may move between slices.
+    sources = peekSources(x);
+  }
+  writer.put(2, size);
+  x.out.integer(size);
+}
+
+function peekSources(x: Execution): number[] {
+  return Array.from({ length: x.args.count - firstSource }, (_, i) => peekKey(x, firstSource + i));
+}
+
+/** Returns the first offset in [from, to) that is not a gap in all sources, or else `to`. */
+function nextStored(x: Execution, sources: readonly number[], from: number, to: number): number {
+  let next = to;
+  for (const handle of sources) {
+    const string = openString(x.keyspace, handle);
+    if (string.seek(from, next)) return from;
+    next = string.end;
+  }
+  return next;
+}
+
+/**
+ * Fills `joined` with the result from offset `at` on, and returns it. The range must not cross a chunk boundary
+ * in any of the records `sources`.
+ */
+function combine(
+  x: Execution,
+  operation: Operation | NewOperator,
+  sources: readonly number[],
+  at: number,
+  joined: Buffer,
 ): Buffer {
-  const joined = Buffer.allocUnsafe(size).fill(typeof operation === "object" ? operation.before : 0);
-  if (typeof operation === "object") for (const handle of sources) join(x, handle, operation, joined);
-  else if (operation === "one") keepUnique(x, sources, joined);
+  joined.fill(typeof operation === "object" ? operation.before : 0);
+  if (typeof operation === "object") for (const handle of sources) join(x, handle, at, operation, joined);
+  else if (operation === "one") keepUnique(x, sources, at, joined);
   else {
-    for (const handle of sources.slice(1)) join(x, handle, or, joined);
-    for (const step of withUnion[operation]) join(x, sources[0]!, step, joined);
+    for (const handle of sources.slice(1)) join(x, handle, at, or, joined);
+    for (const step of withUnion[operation]) join(x, sources[0]!, at, step, joined);
   }
   return joined;
 }
 
-function keepUnique(x: Execution, sources: readonly number[], joined: Buffer): void {
-  const { arena } = x.keyspace;
+function keepUnique(x: Execution, sources: readonly number[], at: number, joined: Buffer): void {
   const [once, repeated] = [viewOf(joined), viewOf(Buffer.alloc(joined.length))];
   for (const handle of sources) {
-    if (handle === 0) continue;
-    const length = valueLength(arena, handle);
+    const { view, from, length } = segmentOf(x, handle, at, joined.length);
     x.work += 2 * Math.ceil((length * 8) / bitsPerStep);
-    countOccurrences(once, repeated, viewOfPage(arena, handle), valueStart(arena, handle), length);
+    countOccurrences(once, repeated, view, from, length);
   }
 }
 
 /** Combines the value of record `handle` into the result `joined`. Handle 0 stands for an empty value. */
-function join(x: Execution, handle: number, { differing, common }: Operation, joined: Buffer): void {
-  const { arena } = x.keyspace;
-  const length = handle === 0 ? 0 : valueLength(arena, handle);
-  if (length > 0) {
-    x.work += Math.ceil((length * 8) / bitsPerStep);
-    const from = viewOfPage(arena, handle);
-    combineBits(viewOf(joined), from, valueStart(arena, handle), length, differing, common);
-  }
+function join(
+  x: Execution,
+  handle: number,
+  at: number,
+  { differing, common }: Operation,
+  joined: Buffer,
+): void {
+  const { view, from, length } = segmentOf(x, handle, at, joined.length);
+  x.work += Math.ceil((length * 8) / bitsPerStep);
+  combineBits(viewOf(joined), view, from, length, differing, common);
   if (differing === 0) joined.fill(0, length);
 }
+
+/** Returns up to `length` stored bytes of a string from offset `at` on; none in a gap. */
+function segmentOf(x: Execution, handle: number, at: number, length: number): Span {
+  const string = openString(x.keyspace, handle);
+  return string.seek(at, at + length) ? string.segment : noBytes;
+}
+
+const noBytes = new Span();
 
 function readOperation(x: Execution): Operation | NewOperator | undefined {
   const { args } = x;
@@ -139,9 +224,9 @@ function findSources(x: Execution): number[] | undefined {
   const sources: number[] = [];
   let bytes = 0;
   for (let i = firstSource; i < x.args.count; i++) {
-    const handle = readString(x, i);
+    const handle = readStringInParts(x, i);
     if (handle === undefined) return undefined;
-    if (handle !== 0) bytes += valueLength(arena, handle);
+    bytes += stringLength(arena, handle);
     sources.push(handle);
   }
   if (bytes <= x.state.limits.bitopBytesMax) return sources;

@@ -2,10 +2,11 @@ import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
+import { stringLength } from "../../storage/trees/head.ts";
+import { openString } from "../../structures/strings/string-reader.ts";
 import { reject } from "../shared/errors.ts";
-import { findString, readString } from "../shared/lookup.ts";
-import { growValue } from "../shared/values.ts";
+import { findString, readStringInParts } from "../shared/lookup.ts";
+import { beginEdit, overwrite } from "../string/in-place.ts";
 
 /** SETBIT and GETBIT. Bit 0 is the most significant bit of a value's first byte. */
 export const bitCommands: EngineCommands = {
@@ -15,14 +16,14 @@ export const bitCommands: EngineCommands = {
 
 /** The length in bits of the longest value that a command may write. */
 export function writtenBitsMax({ state }: Execution): number {
-  return state.valueBytesMax * 8;
+  return state.stringBytesMax * 8;
 }
 
 /**
  * The length in bits of the longest string that Redis allows. Reads may use any offset below it, and return 0
  * past the end of the value.
  */
-export const readBitsMax: number = limits.bulkBytesMax * 8;
+export const readBitsMax: number = limits.stringBytesMax * 8;
 
 const HASH = 35;
 
@@ -50,34 +51,26 @@ function setbit(x: Execution): void {
   }
   const handle = findString(x, 1);
   if (handle === undefined) return;
-  const old = bitAt(x, handle, offset);
-  if (old !== bit) write(x, handle, offset, bit ?? 0);
-  x.out.integer(old === 1 ? 1 : 0);
-}
-
-function write(x: Execution, handle: number, offset: number, bit: number): void {
-  const { arena } = x.keyspace;
-  const target = growValue(x, handle, (offset >>> 3) + 1);
-  const bytes = bytesOf(arena, target);
-  const at = valueStart(arena, target) + (offset >>> 3);
+  const at = offset >>> 3;
   const mask = 0x80 >>> (offset & 7);
-  bytes[at] = bit === 1 ? bytes[at]! | mask : bytes[at]! & ~mask;
+  const old = byteAt(x, handle, at);
+  edited[0] = bit === 1 ? old | mask : old & ~mask;
+  if (edited[0] !== old || at >= stringLength(x.keyspace.arena, handle))
+    overwrite(x, beginEdit(x, handle, at + 1), at, edited, 0, 1);
+  x.out.integer((old & mask) === 0 ? 0 : 1);
 }
 
 function getbit(x: Execution): void {
   const offset = readBitOffset(x, 2, readBitsMax);
   if (offset === undefined) return;
-  const handle = readString(x, 1);
-  if (handle !== undefined) x.out.integer(bitAt(x, handle, offset) ?? 0);
+  const handle = readStringInParts(x, 1);
+  if (handle !== undefined) x.out.integer((byteAt(x, handle, offset >>> 3) >>> (7 - (offset & 7))) & 1);
 }
 
-/**
- * Returns the bit at `offset` of a record's value, or undefined if the offset is past the end or `handle` is
- * 0 (a missing key).
- */
-function bitAt(x: Execution, handle: number, offset: number): number | undefined {
-  const { arena } = x.keyspace;
-  const byte = offset >>> 3;
-  if (handle === 0 || byte >= valueLength(arena, handle)) return undefined;
-  return (bytesOf(arena, handle)[valueStart(arena, handle) + byte]! >>> (7 - (offset & 7))) & 1;
+/** Returns a byte of a record's string; 0 after its end and for handle 0. */
+function byteAt(x: Execution, handle: number, at: number): number {
+  const string = openString(x.keyspace, handle);
+  return string.seek(at) ? string.segment.bytes[string.segment.from]! : 0;
 }
+
+const edited: Buffer = Buffer.alloc(1);

@@ -59,12 +59,14 @@ function orderOf({ args }: Execution, { attribute, operand, number }: Condition)
   const to = args.end[operand]!;
   if (attribute === "number") {
     const operandNumber = numberIn(args.bytes, from, to);
-    const actual = !exists ? 0 : version.kind === 0 ? numberIn(value.bytes, value.from, value.to) : undefined;
+    // A chunked string is too long to be a number, and yields only a prefix here.
+    const isWhole = version.kind === 0 && value.comparable(0).length === value.length;
+    const actual = !exists ? 0 : isWhole ? numberIn(value.bytes, value.from, value.to) : undefined;
     return actual === undefined || operandNumber === undefined ? undefined : compare(actual, operandNumber);
   }
   if (attribute === "value")
     return exists && version.kind === 0
-      ? value.bytes.compare(args.bytes, from, to, value.from, value.to)
+      ? value.comparable(to - from).compare(args.bytes, from, to)
       : undefined;
   if (!exists) return compare(0, number);
   if (attribute === "lease") return compare(lease === undefined ? 0 : viewOf(lease).getBigInt64(0), number);

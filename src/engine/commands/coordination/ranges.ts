@@ -14,7 +14,6 @@ import {
 import type { KeyVersion } from "../../state/history/key-version.ts";
 import { parseKeyRange } from "../../state/history/range-arguments.ts";
 import { skipped } from "../../state/history/skipped-rows.ts";
-import { kindNames } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { readInteger } from "../shared/arguments.ts";
@@ -138,11 +137,11 @@ function writeKey(
 ): void {
   if (answer === "full") scratch.array(2);
   scratch.bulk(key.bytes, key.from, key.to, key.view);
-  if (answer === "full") writeKeyStateFromRange(scratch, kindNames[version.kind]!, version.value, version);
+  if (answer === "full") writeKeyStateFromRange(scratch, version.typeName, version.value, version);
   else if (answer === "values") {
     const { value } = version;
     if (version.kind === 0) scratch.bulk(value.bytes, value.from, value.to, value.view);
-    else scratch.bulkText(`(${kindNames[version.kind]})`);
+    else scratch.bulkText(`(${version.typeName})`);
   }
 }
 

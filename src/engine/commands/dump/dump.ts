@@ -17,7 +17,7 @@ import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isLarge, runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
-import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
+import { isChunked, kindOf, kinds, mayHaveFieldTtls, stringLength } from "../../storage/trees/head.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -33,6 +33,7 @@ import {
   hasFieldDeadlines,
   openDumped,
   tooLarge,
+  writeLongString,
 } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { isTooRecent, recentPayloadAt } from "./recent-payloads.ts";
@@ -76,7 +77,14 @@ function dump(x: Execution): void {
     return;
   }
   if (kindOf(x.keyspace.arena, handle) === kinds.stream) {
-    dumpStream(x);
+    dumpWith(x, writeStream);
+    return;
+  }
+  if (
+    isChunked(x.keyspace.arena, handle) &&
+    stringLength(x.keyspace.arena, handle) > limits.rdbPackedBytesMax
+  ) {
+    dumpWith(x, writeLongString);
     return;
   }
   const hasDeadlines = hasFieldDeadlines(x, handle);
@@ -111,10 +119,10 @@ function* replyPayload(x: Execution, budget: Budget, value: Dumped | number, has
   replyDump(x, finishDump(out, version));
 }
 
-function dumpStream(x: Execution): void {
+function dumpWith(x: Execution, write: typeof writeLongString): void {
   const out = new Output();
   try {
-    replyDump(x, finishDump(out, writeStream(x, out)));
+    replyDump(x, finishDump(out, write(x, out)));
   } catch (error) {
     replyError(x, error);
   }

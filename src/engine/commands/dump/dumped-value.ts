@@ -1,19 +1,24 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
+import type { Output } from "../../../rdb/output.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
+import { valueTypes } from "../../../rdb/value.ts";
+import type { RdbVersion } from "../../../rdb/version.ts";
 import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
+import { encodedBytesOf, writeChunked } from "../../snapshot/rdb/chunked-string.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
-import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
+import { openString } from "../../structures/strings/string-reader.ts";
+import { peekKey } from "../shared/peek.ts";
 
 const hash = new Hash();
 const element = new Span();
@@ -38,14 +43,29 @@ const collections: Readonly<Record<number, Dumped>> = {
 
 /** Passes the string in record `handle` to `sink`. Throws KvorumError if it is too large. */
 export function emitString(x: Execution, handle: number, sink: ValueSink): void {
-  const { arena } = x.keyspace;
-  const start = valueStart(arena, handle);
+  const string = openString(x.keyspace, handle);
   const size = new DumpSize();
   size.begins(x, "string");
   sink.begin("string", 1, false);
-  size.add(valueLength(arena, handle));
-  sink.item(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+  size.add(string.length);
+  sink.item(string.bytes(), 0, string.length);
 }
+
+/** Encodes the chunked string at the first key, and returns the RDB version. Throws KvorumError if it is too large. */
+export function writeLongString(x: Execution, out: Output): RdbVersion {
+  const string = openString(x.keyspace, peekKey(x, 1));
+  const size = new DumpSize();
+  size.begins(x, "string");
+  // Gaps count too, because RESTORE must accept the payload and decompresses it whole.
+  size.add(string.length);
+  out.reserve(encodedBytesOf(string) + framingBytesMax);
+  out.byte(valueTypes.string);
+  for (const _ of writeChunked(out, string));
+  return 9;
+}
+
+/** Enough for the type, the lengths and the footer of a string's payload. */
+const framingBytesMax = 64;
 
 /** Passes the elements of a collection to `sink`. Throws KvorumError if it is too large. */
 export function* emitElements(
@@ -101,6 +121,7 @@ export function hasFieldDeadlines(x: Execution, handle: number): boolean {
 export function dumpBytesMaxOf(x: Execution, kind?: ValueKind): number {
   // The memory budget assumes a collection, which is copied more often, or a script that holds other values.
   const factor = kind === "string" && !x.state.isInTransaction ? 2 : 1;
+  if (x.state.rules.chunkedStrings) return factor * x.state.limits.dumpBytesMax;
   return x.state.rules.generalLimits
     ? Math.min(limits.dumpBytesMax, factor * x.state.limits.dumpBytesMax)
     : Math.max(earlierDumpBytesMax, x.state.valueBytesMax);

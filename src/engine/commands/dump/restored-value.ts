@@ -1,4 +1,5 @@
 import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
@@ -7,6 +8,7 @@ import { Hash } from "../../structures/collections/hash.ts";
 import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
+import { ChunkWriter } from "../../structures/strings/chunk-writer.ts";
 import { MemberTable } from "../set/member-table.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { putBytes } from "../shared/values.ts";
@@ -77,7 +79,7 @@ export class ValueCheck implements ValueSink {
   /** Counts an element of `bytes` bytes. `more` is the size of its field name, if it has one. */
   #count(bytes: number, more: number = 0): void {
     const limit =
-      this.#kind === "string" ? this.#x.state.valueBytesMax : this.#x.state.limits.elementBytesMax;
+      this.#kind === "string" ? this.#x.state.stringBytesMax : this.#x.state.limits.elementBytesMax;
     checkElementBytes(bytes, limit);
     this.#size.add(bytes + more);
     this.elements++;
@@ -126,7 +128,12 @@ export class RestoredValue implements ValueSink {
 
   item(bytes: Buffer, from: number, to: number): void {
     if (this.#kind === "string") {
-      putBytes(this.#x, 1, bytes, from, to, this.#deadline);
+      if (to - from <= limits.valueBytesMax) putBytes(this.#x, 1, bytes, from, to, this.#deadline);
+      else
+        new ChunkWriter()
+          .open(this.#x)
+          .write(0, bytes, from, to)
+          .put(1, to - from, this.#deadline);
       return;
     }
     const element = this.#element.set(bytes, from, to);

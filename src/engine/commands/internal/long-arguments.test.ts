@@ -138,11 +138,11 @@ test("incomplete or expired parts are rejected, and nothing is applied", () => {
 
 test("the newest engine version holds the largest value, and an older one does not", () => {
   const client = new EngineClient();
-  const last = limits.valueBytesMax - 1;
+  const last = limits.stringBytesMax - 1;
   const tooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)";
   assert.equal(client.run("SETRANGE", "k", limitsOf(1).elementBytesMax, "v"), tooLong);
   client.engine.raiseVersion(engineVersionMax);
-  assert.equal(client.run("SETRANGE", "k", last, "v"), String(limits.valueBytesMax));
+  assert.equal(client.run("SETRANGE", "k", last, "v"), String(limits.stringBytesMax));
   assert.equal(client.run("APPEND", "k", "v"), tooLong);
   assert.equal(client.run("GETRANGE", "k", last, -1), '"v"');
 });

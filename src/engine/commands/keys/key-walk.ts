@@ -8,7 +8,7 @@ import { runJob } from "../../executor/long/runner.ts";
 import type { ShardState } from "../../state/shard/shard-state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
-import { kindOf } from "../../storage/trees/head.ts";
+import { typeOf } from "../../storage/trees/head.ts";
 import { reject } from "../shared/errors.ts";
 
 /**
@@ -94,7 +94,7 @@ export class KeyWalk {
   #visit(handle: number): void {
     const { arena } = this.#keyspace;
     if (this.#shard.isForeign(this.#keyspace, handle)) return;
-    if (this.kind !== undefined && kindOf(arena, handle) !== this.kind) return;
+    if (this.kind !== undefined && typeOf(arena, handle) !== this.kind) return;
     const start = keyStart(arena, handle);
     const end = start + keyLength(arena, handle);
     const bytes = bytesOf(arena, handle);

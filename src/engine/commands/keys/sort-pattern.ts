@@ -4,9 +4,10 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerHashedByte, stepsPerPatternKey } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
-import { kindOf } from "../../storage/trees/head.ts";
+import { isChunked, kindOf, stringLength } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
+import { openString } from "../../structures/strings/string-reader.ts";
 
 /**
  * The GET patterns or the BY pattern of a SORT. The element replaces the first "*" to form a key name, and "#"
@@ -83,6 +84,13 @@ export class SortPatterns {
       if (!fields.elements.openRecord(keyspace, handle)) return false;
       if (!fields.find(element.set(bytes, keyEnd + 2, to))) return false;
       fields.readValue(element);
+      return true;
+    }
+    // A longer string cannot be an element, so it counts as another type.
+    if (isChunked(arena, handle) && stringLength(arena, handle) <= limits.elementBytesMax) {
+      const value = openString(keyspace, handle).bytes();
+      x.work += value.length;
+      element.set(value, 0, value.length);
       return true;
     }
     if (kindOf(arena, handle) !== 0) return false;

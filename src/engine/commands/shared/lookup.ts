@@ -1,7 +1,9 @@
 import type { Execution } from "../../executor/execution.ts";
 import { isCollection } from "../../storage/memory/record.ts";
+import { stringLength, typeOf } from "../../storage/trees/head.ts";
 import type { Stream } from "../../structures/streams/stream.ts";
 import { wrongType } from "./errors.ts";
+import { refusesReply } from "./reply.ts";
 
 /** Returns the record handle of the key in argument `index`, or 0 if the key does not exist. */
 export function findKey(x: Execution, index: number): number {
@@ -26,12 +28,20 @@ export function findString(x: Execution, index: number): number | undefined {
 }
 
 /** Finds a string as `findString` does, and counts a hit or a miss for INFO. For commands that read. */
-export function readString(x: Execution, index: number): number | undefined {
+export function readStringInParts(x: Execution, index: number): number | undefined {
   return asString(x, readKey(x, index));
 }
 
+/** Like `readStringInParts`, but also rejects a string that is too long for a reply. */
+export function readString(x: Execution, index: number): number | undefined {
+  const handle = readKey(x, index);
+  const { arena } = x.keyspace;
+  if (handle === 0 || !isCollection(arena, handle)) return handle;
+  return refusesReply(x, stringLength(arena, handle)) ? undefined : asString(x, handle);
+}
+
 function asString(x: Execution, handle: number): number | undefined {
-  if (handle === 0 || !isCollection(x.keyspace.arena, handle)) return handle;
+  if (handle === 0 || typeOf(x.keyspace.arena, handle) === 0) return handle;
   wrongType(x);
   return undefined;
 }

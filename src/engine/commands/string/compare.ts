@@ -1,19 +1,14 @@
-import { xxh3 } from "../../../base/hash/xxh3.ts";
+import { xxh3, xxh3InParts } from "../../../base/hash/xxh3.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerDigest, stepsPerDigestedByte } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import {
-  bytesOf,
-  isCollection,
-  modifiedOf,
-  valueLength,
-  valueStart,
-  viewOfPage,
-} from "../../storage/memory/record.ts";
+import { modifiedOf, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { isChunked, stringLength, typeOf } from "../../storage/trees/head.ts";
+import { openString } from "../../structures/strings/string-reader.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { notAnInteger, reject, wrongArity } from "../shared/errors.ts";
-import { findKey, findString, readString } from "../shared/lookup.ts";
+import { findKey, findString, readString, readStringInParts } from "../shared/lookup.ts";
 import { replyValue } from "../shared/reply.ts";
 import { removeRecord } from "../shared/values.ts";
 
@@ -50,7 +45,7 @@ function getrev(x: Execution): void {
 }
 
 function digest(x: Execution): void {
-  const handle = readString(x, 1);
+  const handle = readStringInParts(x, 1);
   if (handle === 0) x.out.null();
   else if (handle !== undefined) x.out.bulkText(digestOf(x, handle));
 }
@@ -65,7 +60,7 @@ function delex(x: Execution): void {
   if (args.count === 2) removeIf(x, handle, anything);
   else if (args.count !== 4) wrongArity(x);
   else if (args.is(2, "ifrev")) removeIfRevision(x, handle);
-  else if (handle !== 0 && isCollection(x.keyspace.arena, handle)) {
+  else if (handle !== 0 && typeOf(x.keyspace.arena, handle) !== 0) {
     x.out.error("ERR Key should be of string type if conditions are specified");
   } else if (args.is(2, "ifeq")) removeIf(x, handle, valueIs, 3);
   else if (args.is(2, "ifne")) removeIf(x, handle, valueIsNot, 3);
@@ -109,10 +104,9 @@ function valueIsNot(x: Execution, handle: number, index: number): boolean {
 /** Whether the value of a record equals an argument. */
 export function valueIs(x: Execution, handle: number, index: number): boolean {
   const { args } = x;
-  const { arena } = x.keyspace;
-  const start = valueStart(arena, handle);
-  const end = start + valueLength(arena, handle);
-  return bytesOf(arena, handle).compare(args.bytes, args.start[index]!, args.end[index]!, start, end) === 0;
+  const string = openString(x.keyspace, handle);
+  if (string.length !== args.lengthOf(index)) return false;
+  return string.bytes().compare(args.bytes, args.start[index]!, args.end[index]!) === 0;
 }
 
 /** Checks that an argument has the length of a digest. If not, replies with an error and returns false. */
@@ -134,11 +128,12 @@ function digestIsNot(x: Execution, handle: number, index: number): boolean {
 /** Returns the XXH3 hash of a record's value, in hexadecimal. */
 function digestOf(x: Execution, handle: number): string {
   const { arena } = x.keyspace;
-  const [start, length] = [valueStart(arena, handle), valueLength(arena, handle)];
+  const [start, length] = [valueStart(arena, handle), stringLength(arena, handle)];
   x.work += stepsPerDigest + length * stepsPerDigestedByte;
-  return xxh3(viewOfPage(arena, handle), start, start + length)
-    .toString(16)
-    .padStart(digestLength, "0");
+  const hash = isChunked(arena, handle)
+    ? xxh3InParts(length, (from, to) => openString(x.keyspace, handle).bytes(from, to))
+    : xxh3(viewOfPage(arena, handle), start, start + length);
+  return hash.toString(16).padStart(digestLength, "0");
 }
 
 const digestLength = 16;

@@ -1,9 +1,11 @@
+import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
+import { stringLength } from "../../storage/trees/head.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { findString } from "../shared/lookup.ts";
-import { growValue, putArgument } from "../shared/values.ts";
+import { putArgument } from "../shared/values.ts";
+import { beginEdit, overwrite } from "./in-place.ts";
 
 /** Commands that change a part of a string. */
 export const stringEditCommands: EngineCommands = {
@@ -20,9 +22,10 @@ function append(x: Execution): void {
     x.out.integer(added);
     return;
   }
-  const size = valueLength(x.keyspace.arena, handle);
+  const size = stringLength(x.keyspace.arena, handle);
   if (!isShortEnough(x, size + added)) return;
-  overwrite(x, handle, size, 2);
+  // Such strings are usually read whole, which needs no copy while they are contiguous.
+  writeArgument(x, beginEdit(x, handle, size + added, limits.valueBytesMax), size, 2);
   x.out.integer(size + added);
 }
 
@@ -35,7 +38,7 @@ function setrange(x: Execution): void {
   }
   const handle = findString(x, 1);
   if (handle === undefined) return;
-  const before = handle === 0 ? 0 : valueLength(x.keyspace.arena, handle);
+  const before = stringLength(x.keyspace.arena, handle);
   const added = x.args.lengthOf(3);
   if (added === 0) {
     x.out.integer(before);
@@ -43,21 +46,19 @@ function setrange(x: Execution): void {
   }
   const offset = Number(given);
   if (!isShortEnough(x, offset + added)) return;
-  overwrite(x, handle, offset, 3);
+  // As in Redis, SETRANGE on a missing key allocates the whole string.
+  const contiguousBytesMax = handle === 0 ? limits.valueBytesMax : limits.editedBytesMax;
+  writeArgument(x, beginEdit(x, handle, offset + added, contiguousBytesMax), offset, 3);
   x.out.integer(Math.max(before, offset + added));
 }
 
 function isShortEnough(x: Execution, size: number): boolean {
-  if (size <= x.state.valueBytesMax) return true;
+  if (size <= x.state.stringBytesMax) return true;
   x.out.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
   return false;
 }
 
-/** Copies argument `index` into the first key's value at `offset`, growing the value if needed. */
-function overwrite(x: Execution, handle: number, offset: number, index: number): void {
-  const { args } = x;
-  const { arena } = x.keyspace;
-  const target = growValue(x, handle, offset + args.lengthOf(index));
-  const at = valueStart(arena, target) + offset;
-  args.bytes.copy(bytesOf(arena, target), at, args.start[index]!, args.end[index]!);
+function writeArgument(x: Execution, handle: number, offset: number, index: number): void {
+  const { bytes, start, end } = x.args;
+  overwrite(x, handle, offset, bytes, start[index]!, end[index]!);
 }

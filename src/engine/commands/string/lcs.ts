@@ -3,7 +3,8 @@ import { noteAllocation } from "../../../base/memory/allocations.ts";
 import { stepsPerCell } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { bytesOf, isCollection, valueLength, valueStart } from "../../storage/memory/record.ts";
+import { typeOf } from "../../storage/trees/head.ts";
+import { StringReader } from "../../structures/strings/string-reader.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { reject, rejectSyntax } from "../shared/errors.ts";
 import { readKey } from "../shared/lookup.ts";
@@ -21,16 +22,16 @@ interface LcsOptions {
 
 /** Replies with the longest common subsequence of two values. */
 function lcs(x: Execution): void {
-  const a = valueAt(x, 1);
-  const b = valueAt(x, 2);
-  if (a === undefined || b === undefined) {
+  const first = stringAt(x, 1);
+  const second = stringAt(x, 2);
+  if (first === undefined || second === undefined) {
     x.out.error("ERR The specified keys must contain string values");
     return;
   }
   const wanted = parse(x);
   if (wanted === undefined) return;
   const { lcsCellsMax } = x.state.limits;
-  if ((a.length + 1) * (b.length + 1) > lcsCellsMax) {
+  if ((first.length + 1) * (second.length + 1) > lcsCellsMax) {
     x.out.error(
       x.state.rules.generalLimits
         ? "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"
@@ -38,6 +39,7 @@ function lcs(x: Execution): void {
     );
     return;
   }
+  const [a, b] = [first.bytes(), second.bytes()];
   x.work += (a.length + 1) * (b.length + 1) * stepsPerCell;
   const lengths = fillTable(a, b);
   const length = lengths[lengths.length - 1]!;
@@ -70,13 +72,10 @@ function parse(x: Execution): LcsOptions | undefined {
 }
 
 /** The value of a key: empty if the key is absent, undefined if it holds no string. */
-function valueAt(x: Execution, index: number): Buffer | undefined {
+function stringAt(x: Execution, index: number): StringReader | undefined {
   const handle = readKey(x, index);
-  if (handle === 0) return Buffer.alloc(0);
-  const { arena } = x.keyspace;
-  if (isCollection(arena, handle)) return undefined;
-  const start = valueStart(arena, handle);
-  return bytesOf(arena, handle).subarray(start, start + valueLength(arena, handle));
+  if (handle !== 0 && typeOf(x.keyspace.arena, handle) !== 0) return undefined;
+  return new StringReader().open(x.keyspace, handle);
 }
 
 /**

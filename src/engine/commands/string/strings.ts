@@ -3,10 +3,11 @@ import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
-import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { bytesOf, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { isChunked, stringLength, typeOf } from "../../storage/trees/head.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { readKey, readString } from "../shared/lookup.ts";
-import { replyValue, replyValueOrNull } from "../shared/reply.ts";
+import { readKey, readString, readStringInParts } from "../shared/lookup.ts";
+import { refusesReply, replyChunked, replyValue, replyValueOrNull } from "../shared/reply.ts";
 import { removeRecord } from "../shared/values.ts";
 
 /** Commands that read strings, and GETDEL. */
@@ -27,16 +28,20 @@ function get(x: Execution): void {
 /** MGET replies with null for a key that holds no string. */
 function mget(x: Execution): void {
   const { count } = x.args;
+  const { arena } = x.keyspace;
   if (count > found.length) found = new Int32Array(count);
   let bytes = 0;
   let copied = 0;
   for (let i = 1; i < count; i++) {
     const handle = readKey(x, i);
-    const isString = handle !== 0 && !isCollection(x.keyspace.arena, handle);
-    found[i] = isString ? handle : 0;
-    const length = isString ? valueLength(x.keyspace.arena, handle) : 0;
+    found[i] = handle !== 0 && typeOf(arena, handle) === 0 ? handle : 0;
+    const length = stringLength(arena, handle);
     bytes += length;
     if (length <= limits.wholeArgumentBytesMax) copied += length;
+    else if (isChunked(arena, handle)) {
+      if (refusesReply(x, length)) return;
+      copied += length;
+    }
   }
   const limit = x.state.rules.longArguments ? x.state.limits.mgetBytesMax : x.state.valueBytesMax;
   if (bytes > limit) {
@@ -72,9 +77,9 @@ function getdel(x: Execution): void {
 }
 
 function strlen(x: Execution): void {
-  const handle = readString(x, 1);
+  const handle = readStringInParts(x, 1);
   if (handle === undefined) return;
-  x.out.integer(handle === 0 ? 0 : valueLength(x.keyspace.arena, handle));
+  x.out.integer(stringLength(x.keyspace.arena, handle));
 }
 
 function getrange(x: Execution): void {
@@ -82,9 +87,9 @@ function getrange(x: Execution): void {
   if (first === undefined) return;
   const last = readInteger(x, 3);
   if (last === undefined) return;
-  const handle = readString(x, 1);
+  const handle = readStringInParts(x, 1);
   if (handle === undefined) return;
-  const size = handle === 0 ? 0 : valueLength(x.keyspace.arena, handle);
+  const size = stringLength(x.keyspace.arena, handle);
   const from = absoluteOffset(first, size);
   const to = Math.min(absoluteOffset(last, size), size - 1);
   // If both offsets are before the start of the value, Redis returns its first byte, unless they are in the
@@ -94,6 +99,10 @@ function getrange(x: Execution): void {
     return;
   }
   const { arena } = x.keyspace;
+  if (isChunked(arena, handle)) {
+    if (!refusesReply(x, to - from + 1)) replyChunked(x, handle, from, to + 1);
+    return;
+  }
   const start = valueStart(arena, handle);
   x.work += to - from + 1;
   x.out.bulk(bytesOf(arena, handle), start + from, start + to + 1, viewOfPage(arena, handle));

@@ -14,6 +14,8 @@ import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { Stream } from "../../structures/streams/stream.ts";
+import { StringReader } from "../../structures/strings/string-reader.ts";
+import { writeChunked } from "./chunked-string.ts";
 import { StreamEncoder } from "./stream.ts";
 
 /** A stored value that can be encoded in RDB format, repeatedly and without a size limit. */
@@ -41,6 +43,10 @@ export function openRdbValue(keyspace: Keyspace, handle: number, wallAheadMs: nu
       version: 9,
       write: (writer) => writeString(writer.beginEncoded(valueTypes.string), bytes, from, to),
     };
+  }
+  if (kind === kinds.chunked) {
+    const string = new StringReader().open(keyspace, handle);
+    return { version: 9, write: (writer) => writeChunked(writer.beginEncoded(valueTypes.string), string) };
   }
   if (kind === kinds.stream) {
     const stream = new Stream();

@@ -6,6 +6,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { isCollection, isEtcdKey, keyLength, modifiedOf, valueLength } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
+import { stringLength } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { EngineRules } from "../../version.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
@@ -229,14 +230,14 @@ export class History {
     const { revision } = this.#context;
     before.readRecord(keyspace, handle);
     if (before.value.length > limits.historyValueBytesMax) {
-      before.value.to = before.value.from;
+      before.value.clear();
       if (this.#parts.rules.historyJournal) before.isValueOmitted = true;
       else this.forget(db, revision);
     } else if (
       this.#entryBytes > this.#parts.limits.historyEntryBytesMax &&
       this.#mayOmit(keyspace, handle)
     ) {
-      before.value.to = before.value.from;
+      before.value.clear();
       before.isValueOmitted = true;
     }
     this.#savedValue(before.value.length);
@@ -342,7 +343,7 @@ function clearedBytes(keyspace: Keyspace, rules: EngineRules): number {
   if (!rules.exactFlushedBytes) return arena.usedBytes;
   let bytes = 0;
   keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
-    bytes += keyLength(arena, handle) + (isCollection(arena, handle) ? 0 : valueLength(arena, handle));
+    bytes += keyLength(arena, handle) + stringLength(arena, handle);
   });
   return bytes;
 }

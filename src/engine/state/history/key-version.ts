@@ -1,3 +1,4 @@
+import { limits } from "../../../base/limits.ts";
 import { copyRange } from "../../../base/words.ts";
 import type { KeyState } from "../../../protocol/key-state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
@@ -11,10 +12,11 @@ import {
   versionOf,
   viewOfPage,
 } from "../../storage/memory/record.ts";
-import { kindNames, kindOf } from "../../storage/trees/head.ts";
-import { Span } from "../../storage/trees/item.ts";
+import { kindNames, kindOf, kinds, stringLength } from "../../storage/trees/head.ts";
+import type { Span } from "../../storage/trees/item.ts";
 import type { LeaseId } from "../leases.ts";
 import { readNumber, writeNumberAt } from "../tables/row-key.ts";
+import { VersionValue } from "./version-value.ts";
 
 /**
  * A version of a key, read from its record or from the history. The object is reused: `value` points into
@@ -24,7 +26,7 @@ export class KeyVersion {
   exists = false;
   /**
    * 0 for a string; otherwise the collection's type number (list 1, set 2, hash 3, zset 4, stream 5). `value`
-   * is empty for a collection.
+   * is empty for a collection. A string over `limits.valueBytesMax` is treated like one, with the number 6.
    */
   kind = 0;
   created = 0;
@@ -32,12 +34,13 @@ export class KeyVersion {
   version = 0;
   /** The lease that the key is attached to. */
   lease: LeaseId | undefined;
-  readonly value: Span = new Span();
+  readonly value: VersionValue = new VersionValue();
   /** Whether the history has not saved the value, because it is too large. `value` is then empty. */
   isValueOmitted = false;
 
   /** Reads the version in a record. Handle 0 means that the key does not exist. */
-  readRecord({ arena, db, leases }: Keyspace, handle: number): void {
+  readRecord(keyspace: Keyspace, handle: number): void {
+    const { arena, db, leases } = keyspace;
     this.exists = handle !== 0;
     this.isValueOmitted = false;
     if (handle === 0) return;
@@ -50,6 +53,14 @@ export class KeyVersion {
     const bytes = bytesOf(arena, handle);
     this.value.set(bytes, start, start + size, viewOfPage(arena, handle));
     this.lease = leases.ownerOf(db, bytes, keyStart(arena, handle), start);
+    if (this.kind === kinds.chunked && stringLength(arena, handle) <= limits.valueBytesMax) {
+      this.kind = 0;
+      this.value.setChunked(keyspace, handle);
+    }
+  }
+
+  get typeName(): string {
+    return this.kind === kinds.chunked ? "large-string" : kindNames[this.kind]!;
   }
 
   /** The number of bytes that `write` needs. */
@@ -143,7 +154,7 @@ export function isVersion({ bytes, from, length }: Span): boolean {
  */
 export function stateOf({
   exists,
-  kind,
+  typeName,
   created,
   modified,
   version: written,
@@ -151,5 +162,5 @@ export function stateOf({
   value,
 }: KeyVersion): KeyState | undefined {
   if (!exists) return undefined;
-  return { value: value.copy(), type: kindNames[kind]!, created, modified, version: written, lease };
+  return { value: value.copy(), type: typeName, created, modified, version: written, lease };
 }

@@ -38,6 +38,7 @@ export type Allocation = "none" | "request" | "elements" | "value" | "result" | 
  *     copies    records with bytes from elsewhere, of any size: 1 page each
  *     results   a collection of up to limits.listingBytesMax, whose nodes are at least half full:
  *               classes + twice those bytes. The first large result ends a transaction, so it counts once.
+ *               Bitmap commands and SETRANGE count as results, because they can store a string in chunks.
  *
  * Nodes are larger when sorted set members have equal scores and a common prefix of 200 bytes or more. The
  * reserve (`pagesReserved`) covers that excess.
@@ -88,7 +89,8 @@ export class Demand {
       this.#elementBytes += bytes;
     } else {
       this.#copies++;
-      if (allocates === "result") this.#hasResult = true;
+      if (allocates === "result" || command.group === "bitmap" || command.name === "setrange")
+        this.#hasResult = true;
     }
   }
 

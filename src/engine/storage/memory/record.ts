@@ -23,7 +23,7 @@ export const historyFlag: number = 1 << 31;
 export const deadlineFlag: number = 1 << 30;
 /** The value was edited in place (APPEND, SETRANGE), so OBJECT ENCODING returns "raw". */
 export const rawFlag: number = 1 << 29;
-/** The value is a list, set, hash, sorted set or stream rather than a string. */
+/** The value is a collection or a chunked string, and begins with a header (../trees/head.ts). */
 export const collectionFlag: number = 1 << 28;
 /**
  * `rawFlag` and `collectionFlag` together mark a string that was written through the etcd API, which exempts
@@ -127,7 +127,7 @@ export function isRaw(arena: Arena, handle: number): boolean {
   return (wordsOf(arena, handle)[firstWord(handle)]! & etcdFlags) === rawFlag;
 }
 
-/** Whether the value is a collection. String commands reply WRONGTYPE for it. */
+/** Whether the value is a collection or a chunked string. */
 export function isCollection(arena: Arena, handle: number): boolean {
   return (wordsOf(arena, handle)[firstWord(handle)]! & etcdFlags) === collectionFlag;
 }

@@ -5,11 +5,11 @@ import type { Shape } from "./item.ts";
 import type { Nodes } from "./nodes.ts";
 import type { Tree } from "./tree.ts";
 
-/** The types of value other than string. These numbers are stored in memory and in snapshots. */
-export const kinds = { list: 1, set: 2, hash: 3, zset: 4, stream: 5 } as const;
+/** The kinds of value other than a contiguous string. Memory and snapshots store them in 3 bits; 7 is unused. */
+export const kinds = { list: 1, set: 2, hash: 3, zset: 4, stream: 5, chunked: 6 } as const;
 export type Kind = (typeof kinds)[keyof typeof kinds];
 
-/** The type names that TYPE returns and SCAN … TYPE accepts, indexed by kind. */
+/** The type names that TYPE returns and SCAN … TYPE accepts, indexed by `typeOf`. */
 export const kindNames: readonly string[] = ["string", "list", "set", "hash", "zset", "stream"];
 
 /**
@@ -29,7 +29,8 @@ export const kindNames: readonly string[] = ["string", "list", "set", "hash", "z
  *          last  f64  total bytes of the first tree's items; not in snapshots, but recomputed on load
  *
  * A stream is always a tree, even when empty. It counts rows instead of elements, and its metadata is stored
- * before the height (structures/streams/metadata.ts).
+ * before the height (structures/streams/metadata.ts). A chunked string (structures/strings) is always a tree too,
+ * and has its length there as a u32. Its first byte begins no number or HyperLogLog, so their parsers reject it.
  */
 export const smallHeadBytes = 3;
 export const treeBit = 8;
@@ -55,6 +56,7 @@ export const treeShapes: readonly Shape[] = [
   { prefixBytes: 4, isValued: true },
   { prefixBytes: 8, isValued: false },
   { prefixBytes: 4, isValued: true, growsAtEnds: true },
+  { prefixBytes: 4, isValued: true },
 ];
 
 /**
@@ -76,7 +78,7 @@ export function treeHeadBytes(kind: number): number {
 
 /** The offset, in the header of a large collection, of the total size of its items. Not for streams. */
 export function itemBytesAt(kind: number): number {
-  if (secondShapes[kind] === undefined) return 10;
+  if (secondShapes[kind] === undefined) return savedTreeBytes(kind) + 5;
   return kind === kinds.hash ? 19 : 15;
 }
 
@@ -111,8 +113,9 @@ export function writeTrees(
   const view = viewOfPage(arena, handle);
   const start = valueStart(arena, handle);
   view.setUint32(start + 1, count, true);
-  view.setUint8(start + 5, height);
-  view.setUint32(start + 6, root, true);
+  const at = start + savedTreeBytes(kind);
+  view.setUint8(at, height);
+  view.setUint32(at + 1, root, true);
   view.setFloat64(start + itemBytesAt(kind), itemBytes, true);
   if (secondShapes[kind] === undefined) return;
   view.setUint8(start + 10, second.height);
@@ -122,7 +125,8 @@ export function writeTrees(
 
 /** The number of header bytes that a snapshot stores for a large collection: those before the height. */
 export function savedTreeBytes(kind: number): number {
-  return kind === kinds.stream ? 5 + streamMetadataBytes : 5;
+  if (kind < kinds.stream) return 5;
+  return 5 + (kind === kinds.stream ? streamMetadataBytes : 4);
 }
 
 /** The size of a stream's metadata in bytes. See structures/streams/metadata.ts. */
@@ -133,9 +137,37 @@ function formOf(arena: Arena, handle: number): number {
   return viewOfPage(arena, handle).getUint8(valueStart(arena, handle));
 }
 
-/** Returns the type of a record's value: 0 for a string, otherwise one of `kinds`. */
+/** Returns the kind of a record's value: 0 for a contiguous string, otherwise one of `kinds`. */
 export function kindOf(arena: Arena, handle: number): number {
   return isCollection(arena, handle) ? formOf(arena, handle) & 7 : 0;
+}
+
+/** Returns the type that clients see: like `kindOf`, but 0 for every string. */
+export function typeOf(arena: Arena, handle: number): number {
+  const kind = kindOf(arena, handle);
+  return kind === kinds.chunked ? 0 : kind;
+}
+
+/** Whether a record holds a chunked string. False for handle 0. */
+export function isChunked(arena: Arena, handle: number): boolean {
+  return handle !== 0 && kindOf(arena, handle) === kinds.chunked;
+}
+
+/** The length of a record's string in bytes; 0 for another type and for handle 0. */
+export function stringLength(arena: Arena, handle: number): number {
+  if (handle === 0) return 0;
+  if (!isCollection(arena, handle)) return valueLength(arena, handle);
+  return isChunked(arena, handle)
+    ? viewOfPage(arena, handle).getUint32(valueStart(arena, handle) + 5, true)
+    : 0;
+}
+
+/** Writes the parts of a chunked string's header that `writeTrees` does not. */
+export function writeChunkedHead(arena: Arena, handle: number, length: number): void {
+  const view = viewOfPage(arena, handle);
+  const start = valueStart(arena, handle);
+  view.setUint8(start, kinds.chunked | treeBit);
+  view.setUint32(start + 5, length, true);
 }
 
 /** The number of elements of a collection. */
@@ -193,9 +225,9 @@ export function isTree(arena: Arena, handle: number): boolean {
 export function isCollectionHead(bytes: Buffer, from: number, to: number): boolean {
   const form = bytes[from]!;
   const kind = form & 7;
-  if (kind < kinds.list || kind > kinds.stream) return false;
+  if (kind < kinds.list || kind > kinds.chunked) return false;
   if ((form & treeBit) !== 0) return to - from === savedTreeBytes(kind);
-  return kind !== kinds.stream && to - from > smallHeadBytes;
+  return kind < kinds.stream && to - from > smallHeadBytes;
 }
 
 /**

@@ -42,6 +42,7 @@ export function encodingNameOf(keyspace: Keyspace, handle: number, thresholds: R
   const { arena } = keyspace;
   const kind = kindOf(arena, handle) as Kind;
   if (kind === kinds.stream) return "stream";
+  if (kind === kinds.chunked) return "raw";
   const elements = elementsByKind[kind]!;
   elements.openRecord(keyspace, handle);
   if (kind === kinds.list) return isLong(elements, thresholds.listSize) ? "quicklist" : "listpack";

@@ -3,9 +3,10 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { valueLength } from "../../storage/memory/record.ts";
 import { countOf, isTree, itemBytesOf, kindOf, kinds } from "../../storage/trees/head.ts";
 import { rowBytesOf } from "../streams/size.ts";
+import { chunkNodeBytes } from "../strings/string-reader.ts";
 
 /**
- * An estimate of the bytes that the nodes of a large collection or stream take; 0 for other values. All
+ * An estimate of the bytes that the nodes of a large collection, stream or chunked string take; 0 for other values. All
  * members get the same number, although their actual allocations differ.
  */
 export function treeBytesOf(keyspace: Keyspace, handle: number, streamSamples?: number): number {
@@ -13,6 +14,7 @@ export function treeBytesOf(keyspace: Keyspace, handle: number, streamSamples?: 
   if (!isTree(arena, handle)) return 0;
   const kind = kindOf(arena, handle);
   if (kind === kinds.stream) return rowBytesOf(keyspace, handle, streamSamples);
+  if (kind === kinds.chunked) return countOf(arena, handle) * chunkNodeBytes;
   const items = itemBytesOf(arena, handle);
   const second = kind === kinds.zset ? items + countOf(arena, handle) * moreBytesByHash : 0;
   return Math.ceil((items + second) * nodeBytesPerItemByte);

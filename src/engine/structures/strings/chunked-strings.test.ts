@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Prng } from "../../../../sim/prng.ts";
+import {
+  argumentsOf,
+  clientWithTimeLimit,
+  commandOf,
+  decode,
+  EngineClient,
+  newestClient,
+  type Word,
+} from "../../../../test/support/engine/harness.ts";
+import { startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { datasetDigest } from "../../snapshot/redis-digest.ts";
+import { stateHash } from "../../snapshot/state-hash.ts";
+import { introducedIn } from "../../version.ts";
+import { chunkBytes, chunkNodeBytes } from "./string-reader.ts";
+
+const lastBit = 2 ** 32 - 1;
+
+function contiguousClient(): EngineClient {
+  const client = new EngineClient();
+  client.engine.raiseVersion(introducedIn.chunkedStrings - 1);
+  return client;
+}
+
+function randomCommand(random: Prng): Word[] {
+  const key = (): string => random.pick(["a", "b", "c"]);
+  const byte = (): number => Math.max(0, random.below(24) * chunkBytes + random.below(12) - 6);
+  const bit = (): number => byte() * 8 + random.below(8);
+  const text = (): Buffer => Buffer.alloc(random.pick([1, 9, 9_000]), random.pick([0, 49, 255]));
+  const operator = random.pick(["AND", "OR", "XOR", "DIFF", "DIFF1", "ANDOR", "ONE"]);
+  if (random.chance(0.3))
+    return random.pick([
+      ["SETBIT", key(), bit(), random.below(2)],
+      ["SETRANGE", key(), byte(), text()],
+    ]);
+  return random.pick([
+    ["BITFIELD", key(), "INCRBY", "i64", bit(), -3, "SET", "u13", bit(), 4_097, "GET", "i64", bit()],
+    ["APPEND", key(), text()],
+    ["BITOP", operator, key(), key(), key(), key()],
+    ["BITOP", "NOT", key(), key()],
+    ["GETBIT", key(), bit()],
+    ["BITCOUNT", key(), bit(), bit(), "BIT"],
+    ["BITPOS", key(), random.below(2), bit(), bit(), "BIT"],
+    ["BITPOS", key(), random.below(2), byte()],
+    ["GETRANGE", key(), byte(), byte()],
+    [random.pick(["GET", "GETDEL", "STRLEN", "DIGEST", "DUMP", "BITCOUNT"]), key()],
+    [random.pick(["TYPE", "INCR", "PFCOUNT", "LLEN", "XLEN", "HGETALL", "TTL"]), key()],
+    random.pick([
+      ["COPY", key(), key(), "REPLACE"],
+      ["RENAME", key(), key()],
+      ["EXPIRE", key(), 100],
+      ["GETSET", key(), "x"],
+    ]),
+    random.pick([
+      ["MGET", key(), key()],
+      ["RANGE", "PREFIX", ""],
+      ["SCAN", 0, "TYPE", "string"],
+      ["OBJECT", "ENCODING", key()],
+      ["LCS", key(), "short"],
+      ["SORT", "list", "ALPHA", "GET", "*"],
+      ["DELEX", key(), "IFEQ", "x"],
+    ]),
+  ]);
+}
+
+test("chunked strings give the same replies as contiguous ones, also in transactions and during snapshots", () => {
+  const random = new Prng(1);
+  const [chunked, contiguous] = [newestClient(), contiguousClient()];
+  for (const client of [chunked, contiguous]) {
+    client.run("RPUSH", "list", "a", "b");
+    client.run("SET", "short", "11");
+  }
+  for (let round = 0; round < testSize(15, 500); round++) {
+    const advance = startSnapshot(chunked.engine, () => {});
+    for (let i = 0; i < 60; i++) {
+      const words = randomCommand(random);
+      const run = (client: EngineClient): string =>
+        i % 3 === 0 ? client.transaction(words).join() : client.run(...words);
+      assert.ok(run(chunked) === run(contiguous), `round ${round}: ${words.join(" ").slice(0, 80)}`);
+    }
+    while (advance(100));
+    assert.equal(chunked.engine.revision, contiguous.engine.revision);
+    assert.equal(datasetDigest(chunked.engine), datasetDigest(contiguous.engine));
+  }
+  assert.ok(chunked.engine.keyspaces[0]!.nodes.residentBytes > 0);
+});
+
+test("a bitmap has 2^32 bits, and its gaps take no memory", () => {
+  const c = newestClient();
+  assert.equal(c.reply("SETBIT", "k", lastBit, 1), 0);
+  assert.equal(c.reply("BITOP", "OR", "k", "k", "absent"), 2 ** 29);
+  assert.equal(c.reply("BITPOS", "k", 1), lastBit);
+  assert.equal(c.reply("BITCOUNT", "k"), 1);
+  assert.equal(c.run("BITFIELD", "k", "GET", "u4", lastBit - 1), "[4]");
+  assert.ok(Number(c.reply("MEMORY", "USAGE", "k")) < 2 * chunkNodeBytes);
+  assert.match(c.run("RANGE", "PREFIX", "k"), /"\(large-string\)"/);
+  assert.match(c.run("EVAL", "return redis.call('GET', 'k')", 0), /TOO_LARGE GET .* GETRANGE/);
+  assert.match(c.run("SETBIT", "k", lastBit + 1, 1), /out of range/);
+  assert.match(c.run("APPEND", "k", "x"), /exceeds maximum/);
+  assert.match(contiguousClient().run("SETBIT", "k", 2 ** 29, 1), /out of range/);
+});
+
+/** Stores 3 MiB of 1 bits in chunks at the key "k". */
+function withOnes(c: EngineClient): EngineClient {
+  c.run("SET", "k", Buffer.alloc(3 << 20, 255));
+  c.run("SETRANGE", "k", 0, Buffer.of(255));
+  return c;
+}
+
+test("an edit copies one chunk for a snapshot or a rollback", () => {
+  const c = withOnes(clientWithTimeLimit(20));
+  const keyspace = c.engine.keyspaces[0]!;
+  const advance = startSnapshot(c.engine, (copy) => assert.equal(copy.reply("BITPOS", "k", 0), 24 << 20));
+  const { usedBytes } = keyspace;
+  assert.deepEqual(c.transaction(["SETBIT", "k", 9, 0]), ["1"]);
+  const copiedBytes = keyspace.usedBytes - usedBytes;
+  assert.ok(copiedBytes >= chunkNodeBytes && copiedBytes < 2 * chunkNodeBytes);
+  while (advance(100));
+
+  c.run("SET", "contiguous", Buffer.alloc(100_000, 1));
+  const script = `for _, key in ipairs(KEYS) do redis.call('SETRANGE', key, 5, 'x') redis.call('SETBIT', key, 4e9, 1) end
+    while true do end`;
+  c.run("SCRIPT", "LOAD", script);
+  const hash = stateHash(c.engine);
+  assert.match(c.run("EVAL", script, 3, "k", "contiguous", "new"), /TOO_LARGE/);
+  assert.equal(stateHash(c.engine), hash);
+});
+
+test("BITOP and BITCOUNT run in slices, and BITCOUNT sees no later write", () => {
+  const c = withOnes(newestClient());
+  c.run("BITOP", "AND", "k", "k", "k");
+  assert.ok(c.turns > 2);
+  const [words, out] = [["BITCOUNT", "k"], new ReplyWriter()];
+  const slice = c.engine.executor.execute(commandOf(words), argumentsOf(words), 0, out)!;
+  c.run("SETBIT", "k", 23 << 20, 0);
+  c.run("DEL", "k");
+  while (!slice());
+  assert.deepEqual(decode(out), [24 << 20]);
+});
+
+test("DUMP compresses gaps if that makes the payload shorter", () => {
+  const c = withOnes(newestClient());
+  for (const offset of [(3 << 20) + 20_000, 5 << 20]) {
+    c.run("SETRANGE", "k", offset, "end");
+    const payload = c.reply("DUMP", "k") as Buffer;
+    assert.ok(payload.length < Math.min(offset + 30, 4 << 20));
+    assert.equal(c.run("RESTORE", "copy", 0, payload, "REPLACE"), "OK");
+    assert.equal(c.reply("DELEX", "k", "IFNE", c.reply("GET", "copy") as Buffer), 0);
+  }
+});
