@@ -1,6 +1,26 @@
 import { basename } from "node:path";
 import { type OutputFile, transform } from "esbuild";
 
+/** Generates the expressions that replace static and dynamic imports. `from` is a string literal. */
+interface Loader {
+  load(from: string): string;
+  import(from: string): string;
+}
+
+const linkedLoader: Loader = { load: (from) => `__load(${from})`, import: (from) => `__import(${from})` };
+
+const commonJsLoader: Loader = {
+  load(from) {
+    // `require` cannot load built-in modules after a bundler has converted the code to an ES module.
+    if (from.startsWith('"node:')) return `(process.getBuiltinModule?.(${from}) ?? require(${from}))`;
+    return `require(${from.replace(/^("\.\/.+)\.js"$/, '$1.cjs"')})`;
+  },
+  // Jest supports `import()` only with an experimental flag.
+  import: (from) => `(async () => ${commonJsLoader.load(from)})()`,
+};
+
+const exportStatement = /^export (\{[^}]*\});$/m;
+
 /**
  * Links the ES modules ("chunks") that esbuild's code splitting produces into the source of one function, which
  * takes `require` and `__dirname`. Each chunk becomes an inner function that runs when it is first imported.
@@ -13,7 +33,9 @@ export async function linkChunks(
   entry: string,
 ): Promise<string> {
   const functions = await Promise.all(
-    chunks.map(async ({ path, text }) => `"./${basename(path)}"() {\n${await toFunctionBody(text)}\n}`),
+    chunks.map(
+      async ({ path, text }) => `"./${basename(path)}"() {\n${await toFunctionBody(text, linkedLoader)}\n}`,
+    ),
   );
   // Buffer and performance are getters, which V8 would otherwise call on every use.
   return `(function (require, __dirname) {
@@ -34,21 +56,45 @@ __load("./${entry}");
 })`;
 }
 
+/** Converts a chunk to a CommonJS module, which expects the other chunks to have the extension `.cjs`. */
+export async function toCommonJs(chunk: string): Promise<string> {
+  // In a `vm` context, as in Jest, every access to a global variable calls into Node.js.
+  return `"use strict";
+const { Array, Buffer, Map, Math, Number, Object, Set, String } = globalThis;
+module.exports = (function () {
+${await toFunctionBody(chunk, commonJsLoader)}
+})();
+`;
+}
+
+export function exportedNames(chunk: string): string[] {
+  return exportStatement.exec(chunk)?.[1]?.match(/[\w$]+(?=,|\s*\})/g) ?? [];
+}
+
+/** Removes the underscore that esbuild adds to the name of a class that refers to itself. */
+export function restoreClassNames(chunk: string): string {
+  const names = new Set([...chunk.matchAll(/^var (\w+) = class _\1\b/gm)].map(([, name]) => name));
+  return chunk.replace(/\b_([A-Z]\w+)/g, (old, name: string) => (names.has(name) ? name : old));
+}
+
 /**
  * Rewrites the import and export statements of a chunk, in the forms that esbuild prints. Any other form is a
  * syntax error when the result is compiled.
  */
-async function toFunctionBody(chunk: string): Promise<string> {
+async function toFunctionBody(chunk: string, loader: Loader): Promise<string> {
   const { source, variables } = await restoreConstants(chunk);
   return source
-    .replace(/^import (".+");$/gm, "__load($1);")
-    .replace(/^import (?:\* as )?([\w$]+) from (".+");$/gm, "const $1 = __load($2);")
+    .replace(/^import (".+");$/gm, (_, from) => `${loader.load(from)};`)
+    .replace(
+      /^import (?:\* as )?([\w$]+) from (".+");$/gm,
+      (_, whole, from) => `const ${whole} = ${loader.load(from)};`,
+    )
     .replace(/^import (?:([\w$]+), )?(\{[^}]*\}) from (".+");$/gm, (_, whole, names: string, from) => {
-      const named = `const ${names.replaceAll(" as ", ": ")} = __load(${from});`;
-      return whole === undefined ? named : `const ${whole} = __load(${from}); ${named}`;
+      const named = `const ${names.replaceAll(" as ", ": ")} = ${loader.load(from)};`;
+      return whole === undefined ? named : `const ${whole} = ${loader.load(from)}; ${named}`;
     })
-    .replace(/\bimport\((?=")/g, "__import(")
-    .replace(/^export (\{[^}]*\});$/m, (_, names: string) => {
+    .replace(/\bimport\(("[^"]+")\)/g, (_, from) => loader.import(from))
+    .replace(exportStatement, (_, names: string) => {
       const mutable = names.match(/[\w$]+/g)?.find((name) => variables.has(name));
       if (mutable !== undefined)
         throw new Error(`the exported variable ${mutable} is reassigned: export a function that returns it`);

@@ -35,7 +35,7 @@ function namesOf(module: Record<string, unknown>): string[] {
 
 test("every export, method and setting of the first release is still there", needsRelease, async () => {
   for (const [entry, { default: path }] of Object.entries(entryPoints(oldRoot()))) {
-    const now = new Set(namesOf(await load(root, entryPoints(root)[entry]!.default)));
+    const now = new Set(namesOf(await import(`kvorum${entry.slice(1)}`)));
     const lost = namesOf(await load(oldRoot(), path)).filter((name) => !now.has(name));
     assert.deepEqual(lost, [], entry);
   }

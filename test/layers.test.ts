@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { readEntryPoints } from "../scripts/entry-points.ts";
 import {
   crowdedFolders,
   importsOf,
@@ -15,16 +16,8 @@ import {
 } from "./layers.ts";
 
 const root = join(import.meta.dirname, "../..");
-const entryPoints = readEntryPoints();
+const entryPoints = readEntryPoints().map(({ module }) => `${module}.ts`);
 const sources = readSources();
-
-/** The source files of the package's exports. */
-function readEntryPoints(): string[] {
-  const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
-    exports: Record<string, { default: string }>;
-  };
-  return Object.values(exports).map((entry) => entry.default.replace("./dist/", "").replace(/\.js$/, ".ts"));
-}
 
 function readSources(): Sources {
   const files = readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { test } from "node:test";
-import { runInThisContext } from "node:vm";
-import { linkChunks } from "../scripts/link-chunks.ts";
+import { compileFunction, runInThisContext } from "node:vm";
+import { exportedNames, linkChunks, restoreClassNames, toCommonJs } from "../scripts/link-chunks.ts";
 
 function link(chunks: Readonly<Record<string, string>>): Promise<string> {
   return linkChunks(
@@ -60,4 +60,25 @@ test("only variables that are never reassigned become constants", async () => {
 test("an exported variable that is reassigned fails the build, since importers would miss the change", async () => {
   const text = "var count = 0;\nfunction add() {\n  count++;\n}\nexport {\n  add,\n  count\n};";
   await assert.rejects(link({ "main.js": text }), /variable count is reassigned/);
+});
+
+test("a CommonJS chunk requires other chunks when they are imported, and keeps its class names", async () => {
+  const chunk = [
+    'import { basename } from "node:path";',
+    "var Key = class _Key {\n  static first = new _Key();\n};",
+    'var load2 = () => import("./lazy.js").then(basename);',
+    "export {\n  Key,\n  load2 as load\n};",
+  ].join("\n");
+  const source = await toCommonJs(restoreClassNames(chunk));
+  const required: string[] = [];
+  const require = (name: string): string => {
+    required.push(name);
+    return name;
+  };
+  const { Key, load } = compileFunction(`${source} return module.exports;`, ["require", "module"])(
+    require,
+    {},
+  );
+  assert.deepEqual([exportedNames(chunk), Key.name, required], [["Key", "load"], "Key", []]);
+  assert.equal(await load(), "lazy.cjs");
 });

@@ -26,9 +26,9 @@ test("installing the package runs no script", () => {
 
 test("compilers that do not read `exports` find the same types", () => {
   const { ".": client, ...others } = exports;
-  assert.deepEqual({ types, default: main }, client);
-  const named = Object.entries(others as Record<string, { types: string }>);
+  assert.deepEqual({ types, default: main }, client.require);
+  const named = Object.entries(others as Record<string, { require: { types: string } }>);
   assert.deepEqual(typesVersions, {
-    "*": Object.fromEntries(named.map(([name, entryPoint]) => [name.slice(2), [entryPoint.types]])),
+    "*": Object.fromEntries(named.map(([name, entryPoint]) => [name.slice(2), [entryPoint.require.types]])),
   });
 });

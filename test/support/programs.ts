@@ -20,11 +20,22 @@ const debianPackages = {
   patroni: "patroni",
   "prometheus-redis-exporter": "prometheus-redis-exporter",
   pg_ctl: "postgresql",
+  haproxy: "haproxy",
+  bwrap: "bubblewrap",
   ruby: "ruby",
   sidekiq: "ruby-sidekiq",
 } as const;
 
-export type ProgramName = keyof typeof debianPackages;
+/** Test runners from npm. They are too large to be development dependencies, which every build installs. */
+const npmPackages = { jest: "jest jest-environment-jsdom", bun: "bun" } as const;
+
+export type ProgramName = keyof typeof debianPackages | keyof typeof npmPackages;
+
+function installCommand(name: ProgramName): string {
+  return name === "jest" || name === "bun"
+    ? `npm install --global ${npmPackages[name]}`
+    : `apt-get install ${debianPackages[name]}`;
+}
 
 /** An external program. Pass it as the options of the tests and suites that need it. */
 export interface Program {
@@ -46,7 +57,7 @@ export interface Program {
 export function requireProgram(name: ProgramName): Program {
   const path = findProgram(name);
   if (path !== undefined) return { path, skip: false };
-  const reason = `needs ${name}: apt-get install ${debianPackages[name]}`;
+  const reason = `needs ${name}: ${installCommand(name)}`;
   if (process.env.KVORUM_TESTS_REQUIRE_ALL === "1") throw new Error(reason);
   return { path: name, skip: reason };
 }

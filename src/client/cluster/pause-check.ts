@@ -1,4 +1,3 @@
-import { setMaxListeners } from "node:events";
 import type { Address } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import type { Stream } from "../../platform/net/net.ts";
@@ -24,10 +23,10 @@ export async function isPaused(
   environment: ClientEnvironment,
   done: AbortController,
 ): Promise<boolean> {
-  setMaxListeners(all.length + 1, done.signal);
-  const reports = all.map((address) => reportsPause(address, settings, environment, done.signal));
+  const ended = new Promise((resolve) => done.signal.addEventListener("abort", resolve));
+  const reports = all.map((address) => reportsPause(address, settings, environment, ended));
   const first = Promise.any(reports).catch(() => true);
-  const isAccepted = acceptsConnections(silent, environment, done.signal);
+  const isAccepted = acceptsConnections(silent, environment, ended);
   const verdict = (await first) && (await isAccepted);
   done.abort();
   return verdict;
@@ -40,16 +39,14 @@ async function reportsPause(
   address: Address,
   { username, password, name, tls }: Settings,
   environment: ClientEnvironment,
-  signal: AbortSignal,
+  ended: Promise<unknown>,
 ): Promise<boolean> {
   const timeouts = { connectMs: responseMs, callMs: responseMs };
   const connection = dialled(
     { ...address, username, password, name, tls, bulkForm: "text", ...timeouts },
     environment,
   );
-  signal.addEventListener("abort", () =>
-    connection.destroy(new ConnectionError("CLOSED", "the check has ended")),
-  );
+  void ended.then(() => connection.destroy(new ConnectionError("CLOSED", "the check has ended")));
   await connection.introduce();
   const status = await connection.call(["KVORUM", "STATUS"]);
   return status instanceof Map && Number(status.get("paused_ms")) >= limits.longPauseMs;
@@ -59,7 +56,7 @@ async function reportsPause(
 function acceptsConnections(
   address: Address,
   { dialer, clock }: ClientEnvironment,
-  signal: AbortSignal,
+  ended: Promise<unknown>,
 ): Promise<boolean> {
   return new Promise((resolve) => {
     const end = (isAccepted: boolean): void => {
@@ -79,6 +76,6 @@ function acceptsConnections(
         ended() {},
       },
     });
-    signal.addEventListener("abort", () => end(false));
+    void ended.then(() => end(false));
   });
 }

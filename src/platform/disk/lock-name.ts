@@ -35,5 +35,8 @@ function nameOf(id: string): string | undefined {
   return `\0${`${id}-`.padEnd(socketNameBytes - 1, "x")}`;
 }
 
-/** Length of the path in a sockaddr_un. */
-const socketNameBytes = 108;
+/**
+ * Length of the path in a sockaddr_un. Bun reserves the last byte, so Bun and Node.js exclude each other only
+ * through the other locks of disk-lock.ts.
+ */
+const socketNameBytes = process.versions.bun === undefined ? 108 : 107;
