@@ -174,7 +174,7 @@ test("the checker accepts valid sources", () => {
       "src/server/x.ts",
       'import type { Replica } from "../replica/contract.ts"; import { readFile } from "./y.ts";',
     ],
-    ["src/platform/net/net-system.ts", 'import net from "node:net"; const now = Date.now();'],
+    ["src/platform/net/net-system.ts", 'import net from "node:net"; const now = new Date(0);'],
     [
       "src/engine/engine.ts",
       'import { assert } from "../base/assert.ts"; // not a Date\nconst f = { flag: "async" };',
