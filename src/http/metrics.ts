@@ -1,4 +1,3 @@
-import { limits } from "../base/limits.ts";
 import { MetricsText, type Sample } from "../base/metrics-text.ts";
 import { version } from "../base/version.ts";
 import { commands } from "../protocol/commands/table.ts";
@@ -140,7 +139,7 @@ function aboutData(text: MetricsText, server: ServerContext): void {
   const { replica, settings, stats } = server;
   const { store } = replica;
   const { hits, misses } = server.keyReads();
-  const databases = Array.from({ length: limits.databases }, (_, db) => ({
+  const databases = Array.from({ length: replica.store.settings.databases }, (_, db) => ({
     db,
     ...ownKeyspace(replica, db),
   }));

@@ -38,6 +38,7 @@ export class ClusterKeys {
   name: string;
   readonly #isLinearizable: boolean;
   #shardCheck: Promise<void> | undefined;
+  #databaseCount: number | undefined;
   #destroyed: ConnectionError | undefined;
 
   constructor(target: Target, name: string = "the cluster", isLinearizable: boolean = false) {
@@ -116,9 +117,28 @@ export class ClusterKeys {
     return Number(/^etcd_database:(\d+)/m.exec(String(info))?.[1] ?? 0);
   }
 
+  /** Returns the number of databases. It searches with SELECT, because CONFIG and INFO may be denied or disabled. */
+  async databaseCount(): Promise<number> {
+    if (this.#databaseCount !== undefined) return this.#databaseCount;
+    const likely: number[] = [limits.databases, limits.databases - 1];
+    let [min, max]: [number, number] = [1, limits.databasesMax];
+    while (min < max) {
+      const db = likely.find((each) => each >= min && each < max) ?? (min + max) >>> 1;
+      try {
+        await this.#clientOf(db);
+        min = db + 1;
+      } catch (error) {
+        if (!String(error).includes("DB index is out of range")) throw error;
+        max = db;
+      }
+    }
+    this.#databaseCount = min;
+    return min;
+  }
+
   /** Returns the key count of each non-empty database. */
   async databases(): Promise<Databases> {
-    const all = Array.from({ length: limits.databases }, (_, db) => this.size(db));
+    const all = Array.from({ length: await this.databaseCount() }, (_, db) => this.size(db));
     return new Map([...(await Promise.all(all)).entries()].filter(([, keys]) => keys > 0));
   }
 

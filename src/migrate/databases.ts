@@ -19,18 +19,19 @@ export function refusalToEmpty(): KvorumError {
  */
 export async function mirroredDatabases(cluster: ClusterKeys): Promise<number[]> {
   const reserved = await cluster.etcdDatabase();
-  return [...Array(limits.databases).keys()].filter((db) => db === 0 || db !== reserved);
+  return [...Array(await cluster.databaseCount()).keys()].filter((db) => db === 0 || db !== reserved);
 }
 
 export function totalOf(databases: Databases): number {
   return [...databases.values()].reduce((sum, keys) => sum + keys, 0);
 }
 
-/** Throws `KvorumError` if `db` is beyond the databases that kvorum supports. */
-export function checkDatabase(db: number): void {
-  if (db < limits.databases) return;
-  throw new KvorumError(
-    "ERR",
-    `there are keys in database ${db}, and kvorum has databases 0 to ${limits.databases - 1}`,
-  );
+/** Throws `KvorumError` unless `db` is one of `count` databases. */
+export function checkDatabase(db: number, count: number = limits.databasesMax): void {
+  if (db < count) return;
+  const problem =
+    db < limits.databasesMax
+      ? `kvorum has databases 0 to ${count - 1}: restart its members with --databases ${db + 1} or more`
+      : `kvorum supports databases 0 to ${limits.databasesMax - 1}: move them with SWAPDB`;
+  throw new KvorumError("ERR", `there are keys in database ${db}, and ${problem}`);
 }

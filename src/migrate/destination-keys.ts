@@ -1,3 +1,4 @@
+import { limits } from "../base/limits.ts";
 import { pause, systemClock } from "../platform/clock.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
@@ -84,6 +85,11 @@ export class DestinationKeys extends ClusterKeys {
 
   override keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
     return this.#redis?.nodes.keys(db) ?? super.keys(db);
+  }
+
+  /** For Redis, `size` and `call` handle a database that it lacks. */
+  override async databaseCount(): Promise<number> {
+    return this.isKvorum ? super.databaseCount() : limits.databasesMax;
   }
 
   override size(db: number): Promise<number> {

@@ -1,5 +1,4 @@
 import { type Alarm, notJoinedAlarm, refusalAlarm } from "../base/health.ts";
-import { limits } from "../base/limits.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import { corrupt, loading } from "../replica/errors.ts";
 import { stallTexts } from "../server/cluster/readiness.ts";
@@ -89,7 +88,7 @@ export class LocalAlarms {
 function hasEvictionCandidates({ replica }: ServerContext): boolean {
   if (replica.store.eviction.policy?.isVolatile !== true) return true;
   const { etcdDatabase } = replica.store;
-  for (let db = 0; db < limits.databases; db++)
+  for (let db = 0; db < replica.store.settings.databases; db++)
     if ((db === 0 || db !== etcdDatabase) && replica.store.keyspace(db).expires > 0) return true;
   return false;
 }

@@ -78,7 +78,6 @@ function toConfig(
     electionTimeoutMs: values.electionTimeoutMs,
     stateCheckIntervalMs: values.stateCheckIntervalMs,
     memory: values.memory || values.cacheBytes > 0,
-    isCache: values.cacheBytes > 0,
     data: values.data === "" ? `./kvorum-data/${values.id}` : values.data,
     fsync: values.fsync,
     otlpEndpoint: values.otlpEndpoint,
@@ -145,7 +144,7 @@ function publishedPeerAddress({ id, listen, announce, cluster }: SettingValues):
 /** Expands --cache into `maxmemory` and the policy allkeys-lru, unless another eviction policy is set. */
 function asCache(values: SettingValues): SettingValues {
   const maxmemoryPolicy = values.maxmemoryPolicy === noEviction ? "allkeys-lru" : values.maxmemoryPolicy;
-  return { ...values, maxmemoryBytes: values.cacheBytes, maxmemoryPolicy };
+  return { ...values, maxmemoryBytes: values.cacheBytes, maxmemoryPolicy, maxmemoryScope: "data" };
 }
 
 /**

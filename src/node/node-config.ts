@@ -49,8 +49,6 @@ export interface NodeConfig {
   /** The minimum time between two comparisons of the members' data; 0 or absent disables them. */
   readonly stateCheckIntervalMs?: number;
   readonly memory: boolean;
-  /** Whether the node was started with --cache, in which case `maxmemory` counts only the data. */
-  readonly isCache: boolean;
   /** The directory for the log and snapshots. */
   readonly data: string;
   readonly fsync: "always" | "interval";

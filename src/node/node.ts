@@ -179,7 +179,6 @@ export async function startNode(
   tls?.follow(server.settings, storage.network);
   server.stats.emptyProcessBytes =
     Math.ceil(emptyProcessBytes / limits.programStepBytes) * limits.programStepBytes;
-  server.budget.isCache = config.isCache;
   const shards: ShardService | undefined =
     storage.network &&
     new ShardService({

@@ -36,6 +36,7 @@ export class TextDecoder {
   position = 0;
   error = "";
   verb: TextVerb = "PING";
+  endsWithCrlf = false;
   /**
    * Always 0, because a line does not declare its length. Exists for compatibility with
    * `RequestDecoder.wanted`.
@@ -64,6 +65,7 @@ export class TextDecoder {
     }
     this.position = newline + 1;
     const stop = newline > at && bytes[newline - 1] === 0x0d ? newline - 1 : newline;
+    this.endsWithCrlf = stop < newline;
     return this.#line(bytes, at, stop);
   }
 

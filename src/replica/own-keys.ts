@@ -1,4 +1,3 @@
-import { limits } from "../base/limits.ts";
 import type { ShardView } from "../engine/state/shard/shard-state.ts";
 import type { Replica, Store } from "./contract.ts";
 
@@ -23,6 +22,6 @@ export function ownKeyspace(replica: Source, db: number): ReturnType<Store["keys
 /** Returns the number of this shard's keys in all databases. */
 export function ownKeyCount(replica: Source): number {
   let keys = 0;
-  for (let db = 0; db < limits.databases; db++) keys += ownKeyspace(replica, db).keys;
+  for (let db = 0; db < replica.store.settings.databases; db++) keys += ownKeyspace(replica, db).keys;
   return keys;
 }

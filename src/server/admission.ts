@@ -41,6 +41,7 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  *     over maxmemory                       refuse    x                  (2)
  *     not allowed while subscribed         refuse    x                         x
  *     the users may be outdated            hold      x                  x
+ *     databases or renames not stored yet  hold      x
  *     etcd-database is not stored yet      hold                         x
  *     CLIENT PAUSE                         hold      x                  x
  *
@@ -82,6 +83,8 @@ export class Admission {
     }
     const refusal = this.#refusalOf(command, args, client) || access.early.decide(waiter, command, client);
     if (refusal !== "") return refusal ?? HOLD;
+    const unsettled = client ? this.#server.engineSettings.decide(waiter, client.state, command, args) : "";
+    if (unsettled !== "") return unsettled ?? HOLD;
     if (awaitsWrites) return earlierWritesFailed;
     if (command.route !== "local") this.#server.memoryReport.submit();
     if (etcdDatabase.isPending && isEtcdRequest(command)) {
@@ -160,6 +163,7 @@ export class Admission {
       state.transaction === undefined &&
       state.subscriptions === undefined &&
       !pause.isOn &&
+      this.#server.engineSettings.isSettled(state.db) &&
       !this.#server.budget.wasExhausted &&
       !access.configured.isStarting &&
       replica.unavailability === undefined &&

@@ -34,6 +34,7 @@ import type { Reservations } from "./memory/reservations.ts";
 import type { WatchMemory } from "./memory/watch-memory.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
+import type { EngineSettings } from "./settings/engine-settings.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
 import type { MemoryReport } from "./settings/memory-report.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
@@ -102,6 +103,7 @@ export interface ServerContext {
   readonly settings: Settings;
   readonly replicatedSettings: ReplicatedSettings;
   readonly memoryReport: MemoryReport;
+  readonly engineSettings: EngineSettings;
   /** The limits that follow from this node's own memory, for what it does not replicate. */
   readonly ownLimits: ReplicatedLimits;
   readonly etcdDatabase: EtcdDatabase;

@@ -27,7 +27,7 @@ export interface ConfigInput {
 }
 
 /** The values of all settings, and the users of the ACL file or of the `user` lines if there are any. */
-export type StartupValues = SettingValues & { users?: readonly ConfiguredUser[] };
+export type StartupValues = SettingValues & { users?: readonly ConfiguredUser[]; hasConfigFile?: boolean };
 
 export interface StartupSettings {
   readonly values: Readonly<StartupValues>;
@@ -62,11 +62,11 @@ export function readSettings(input: ConfigInput): StartupSettings {
   translateEtcd(etcd, given);
   translateRedis(redis, given);
   implyEtcdPorts(etcd, given);
-  const values: StartupValues = { ...defaults };
+  const values: StartupValues = { ...defaults, ...(file && { hasConfigFile: true }) };
   for (const setting of allSettings) {
     const entry = given.get(setting.name);
     if (entry === undefined) continue;
-    const value = parse(setting, entry.value);
+    const value = parse(setting, withinCap(setting, entry, given));
     if (value instanceof Invalid) given.problems.push(invalidValue(setting, entry));
     else Object.assign(values, { [setting.key]: value });
   }
@@ -135,6 +135,13 @@ function readUsers(redis: readonly Directive[], values: StartupValues, given: Gi
     aclFile === "" ? readUserLines(lines, requirepass) : loadAclFile(aclFile, requirepass);
   given.problems.push(...problems);
   values.users = users;
+}
+
+/** Returns the given value, or with a warning the setting's `cap` if the value is higher. */
+function withinCap({ name, cap }: Setting, { value, source }: Given, given: GivenValues): unknown {
+  if (cap === undefined || !/^\d+$/.test(String(value)) || Number(String(value)) <= cap) return value;
+  given.warnings.push(`${name} (${source}) is lowered to ${cap}, the maximum in kvorum`);
+  return cap;
 }
 
 function parse(setting: Setting, given: unknown): unknown {

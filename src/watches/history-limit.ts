@@ -96,7 +96,7 @@ function allowancesOf(changes: ChangeReader, bytesMax: number, countedBytesMax: 
   const { etcdDatabase } = changes;
   const totalBytesMax = etcdDatabase === 0 ? countedBytesMax : bytesMax;
   const all: Allowance[] = [];
-  for (let db = 0; db < limits.databases; db++) {
+  for (let db = 0; db < limits.databasesMax; db++) {
     const bytes = changes.bytesOf(db);
     if (bytes > 0) all.push({ db, bytes, allowedBytes: etcdShare * totalBytesMax });
   }

@@ -59,11 +59,17 @@ test("a directive that is not applied is reported, and no message shows a passwo
     ["dir $DIR; dbfilename x; appendfilename dump.rdb", "warnings", /does not load dump.rdb/],
     ["slave-priority 0", "warnings", /every voter can become the leader/],
     ["proto-max-bulk-len 1gb", "warnings", /a value may have 64 MiB/],
-    ["databases 17", "warnings", /always 16 databases/],
+    ["databases 1000", "warnings", /^databases \(main:1\) is lowered to 256/],
+    ["slowlog-max-len 1000000", "warnings", /lowered to 100000,/],
+    ["notify-keyspace-events KEAS", "warnings", /no subkey notifications/],
+    ["acl-pubsub-default allchannels", "warnings", /add the rule allchannels/],
+    ["timeout 31536000", "notes", /--inline-protocol redis/],
     ["lua-time-limit 1", "warnings", /CONFIG SET busy-reply-threshold/],
     ["dir $DIR", "warnings", /does not load dump.rdb, and starts empty; .*kvorum import/],
     ["replicaof a 1", "errors", /^replicaof \(main:1\): .*kvorum import.*replica-of/],
-    ["rename-command CONFIG Zq9", "errors", /ACL rule/],
+    ["rename-command CONFIG Zq9; rename-command KEYS Zq9", "errors", /main:2.*that of another command/],
+    ["rename-command Zq9 a", "errors", /no such command/],
+    ["rename-command KEYS", "errors", /expected a command and its new name/],
     ["cluster-enabled yes", "errors", /list the members with cluster/],
     ["port 0", "errors", /cannot be disabled/],
     ["port x", "errors", /^port \(main:1\): expected a whole number/],
@@ -154,4 +160,28 @@ test("tls-port keeps Redis' requirements for clients", async () => {
 test("the announced host and port become one address", async () => {
   assert.equal((await conf("port 7000; replica-announce-ip ::2")).changed.announce, "[::2]:7000");
   assert.equal((await conf("cluster-announce-ip a; cluster-announce-port 1")).changed.announce, "a:1");
+});
+
+test("maxmemory limits only the data if it comes from Redis' configuration", async () => {
+  const files = { main: "timeout 1" };
+  for (const [sources, scope] of [
+    [{ files }, "data"],
+    [{ flags: { maxmemory: "1gb" }, foreign: "--shutdown-on-sigterm nosave now" }, "data"],
+    [{ flags: { maxmemory: "1gb" } }, "process"],
+    [{ files, environment: { KVORUM_MAXMEMORY: "1gb" } }, "process"],
+    [{ files: { main: "maxmemory: 1gb" }, foreign: "--port 1" }, "process"],
+    [{ files, flags: { "maxmemory-scope": "process" } }, "process"],
+  ] as const)
+    assert.equal((await configure(sources)).config?.server.maxmemoryScope, scope, JSON.stringify(sources));
+  assert.equal(
+    (await conf("maxmemory 1g; maxmemory-clients 5%")).config?.server.maxmemoryClients,
+    50_000_000,
+  );
+});
+
+test("a comment may be in Latin-1, but a value may not", async () => {
+  const read = (text: string): Promise<Outcome> =>
+    configure({ files: { main: Buffer.from(text, "latin1") } });
+  assert.equal((await read("# Größe\ntimeout 5")).changed.timeout, 5);
+  assert.match((await read("requirepass Größe")).errors, /not valid UTF-8/);
 });

@@ -85,7 +85,7 @@ export function findProgram(name: string): string | undefined {
   return (process.env.PATH ?? "")
     .split(delimiter)
     .filter((folder) => folder !== "")
-    .concat(postgresFolders())
+    .concat(postgresFolders(), "/usr/sbin")
     .map((folder) => join(folder, name))
     .find(isExecutable);
 }

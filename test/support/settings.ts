@@ -18,7 +18,7 @@ export interface Sources {
 }
 
 export interface Outcome {
-  /** The settings that are not at their defaults, as `kvorum config` shows them. */
+  /** The settings that are not at their defaults, as `kvorum config` shows them, except `maxmemory-scope`. */
   readonly changed: Readonly<Record<string, unknown>>;
   /** The errors and refusals, one per line. */
   readonly errors: string;
@@ -58,7 +58,7 @@ export async function configure({
       file,
     });
     const changed = settings
-      .filter(({ source }) => source !== "default")
+      .filter(({ name, source }) => source !== "default" && name !== "maxmemory-scope")
       .map(({ name, value }) => [name, typeof value === "string" ? shorten(value) : value]);
     return {
       changed: Object.fromEntries(changed),

@@ -3,8 +3,10 @@
  * processes. A time slice is the part of a long operation that runs before it yields to the event loop.
  */
 export const dataLimits = {
-  /** Number of databases (SELECT 0 to 15), as in the default Redis configuration. */
+  /** Default number of databases (SELECT 0 to 15), as in Redis. At least this many keyspaces always exist. */
   databases: 16,
+  /** Maximum number of databases. Log entries and system tables store a database number in one byte. */
+  databasesMax: 256,
   /** Maximum expiry time, as a Unix time in ms. It is the largest safe integer of a double. */
   deadlineMsMax: 9_007_199_254_740_991,
   /** Maximum expiry time of a hash field, as in Redis. It is a Unix time in ms, in the year 4199. */

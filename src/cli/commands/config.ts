@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { formatAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import type { ConfigReading } from "../../node/config.ts";
 import { ConfigError } from "../../settings/config-error.ts";
 import { colorsFor, write } from "../print/output.ts";
@@ -78,7 +79,10 @@ const noLines = Object.fromEntries(
 
 async function check(command: Command): Promise<void> {
   const { config, refusals, warnings, notes } = await read(command);
-  await report(notes, warnings);
+  const { countedBaseline, noRoomWarning } = await import("../../server/memory/baseline.ts");
+  const { server } = config;
+  const noRoom = noRoomWarning(server.maxmemoryBytes, countedBaseline(server, limits.programBytesMax));
+  await report(notes, warnings.concat(noRoom ?? []));
   if (refusals.length > 0) throw new ConfigError(refusals);
   const address = formatAddress(config);
   await write(process.stdout, `the configuration is valid: node ${config.id} would listen on ${address}\n`);

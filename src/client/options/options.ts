@@ -31,7 +31,7 @@ export interface OwnOptions extends ConsistencyOptions {
   readonly password?: string;
   /** Name of the connections in CLIENT LIST; "kvorum-client" by default. */
   readonly name?: string;
-  /** The database, from 0 to 15; 0 by default. */
+  /** The number of the database; 0 by default. */
   readonly database?: number;
   /**
    * Enables TLS. Either true or options for Node.js's `tls.connect`, such as `ca`, `cert`, `key` and

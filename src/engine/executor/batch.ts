@@ -1,5 +1,4 @@
 import { assert } from "../../base/assert.ts";
-import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
@@ -99,7 +98,6 @@ export class BatchReader {
       return false;
     }
     this.db = this.#payload[this.#at]!;
-    assert(this.db < limits.databases, "the database of a logged command is there");
     this.#at = readWholeCommand(this.#payload, this.#at + 1, this.args);
     this.command = commandOf(this.args);
     return true;

@@ -1,4 +1,3 @@
-import { limits } from "../../base/limits.ts";
 import { Exhausted, spend } from "../../lua/budget.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
@@ -55,7 +54,7 @@ function select(client: ScriptClient): void {
   const { args, out } = client;
   const db = args.integer(1);
   if (db === undefined) out.error("ERR value is not an integer or out of range");
-  else if (db < 0 || db >= limits.databases) out.error("ERR DB index is out of range");
+  else if (db < 0 || db >= client.state.settings.databases) out.error("ERR DB index is out of range");
   else {
     client.db = Number(db);
     out.ok();

@@ -14,6 +14,7 @@ import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { originalName } from "../../protocol/commands/renames.ts";
 import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
@@ -183,9 +184,10 @@ export class ScriptClient {
     if (this.isLoading) return "ERR redis.call/pcall can only be called inside a script invocation";
     if (values.length === 0) return "ERR Please specify at least one argument for this redis lib call";
     args.reserve(values.length);
+    const name = this.#originalName(values[0]);
     let at = 0;
     for (let i = 0; i < values.length; i++) {
-      const word = values[i];
+      const word = i === 0 ? name : values[i];
       args.start[i] = at;
       if (typeof word === "number" && isShortInteger(word) && at + digitsMax <= this.#bytes.length) {
         at = writeNumber(this.#bytes, at, word);
@@ -207,6 +209,12 @@ export class ScriptClient {
     args.from = 0;
     args.to = at;
     return "";
+  }
+
+  /** Applies `rename-command` to the first argument of a call. */
+  #originalName(name: Value): Value {
+    const { renames } = this.state.settings;
+    return renames === undefined || typeof name !== "string" ? name : originalName(renames, name);
   }
 
   #grow(used: number, more: number): void {

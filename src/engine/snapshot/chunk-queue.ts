@@ -10,7 +10,7 @@ import {
   elementsHeadBytes,
   elementsKind,
   headBytesMax,
-  recordsKind,
+  recordsKindOf,
   rowsKind,
   savedLength,
   sessionsKind,
@@ -47,7 +47,7 @@ export class ChunkQueue {
   add(db: number, arena: Arena, handle: number): void {
     const start = keyStart(arena, handle);
     const size = keyLength(arena, handle) + savedLength(arena, handle);
-    const at = this.#reserve(recordsKind, headBytesMax + size);
+    const at = this.#reserve(recordsKindOf(db), headBytesMax + size);
     const body = at + writeHead(this.#open, at, db, arena, handle);
     const page = bytesOf(arena, handle);
     copyRange(page, viewOfPage(arena, handle), start, start + size, this.#open, viewOf(this.#open), body);
@@ -60,7 +60,7 @@ export class ChunkQueue {
    */
   addLarge(db: number, arena: Arena, handle: number): void {
     const head = Buffer.allocUnsafe(1 + headBytesMax);
-    head[0] = recordsKind;
+    head[0] = recordsKindOf(db);
     const headEnd = 1 + writeHead(head, 1, db, arena, handle);
     const start = keyStart(arena, handle);
     const end = start + keyLength(arena, handle) + valueLength(arena, handle);

@@ -33,9 +33,10 @@ import { journalKind, loadJournalChunk, readJournalChunk } from "./journal-chunk
  *
  *     chunk    0  u8   kind: 1 records, 2 sessions, 4 elements of a collection, 5 rows, 6 a part of a long argument,
  *                      7 changes in the history (journal-chunk.ts); 3 users is reserved
+ *                      A chunk of records has the high 4 bits of their database numbers in the high 4 bits of this byte.
  *              1  …    contents, up to the end of the chunk
  *
- *     record   0  u8   database 4 bits | raw 1 bit | deadline 1 bit | history 1 bit | collection 1 bit
+ *     record   0  u8   database, low 4 bits | raw 1 bit | deadline 1 bit | history 1 bit | collection 1 bit
  *                      raw and collection both set: a string that was written through the etcd API
  *              1  u16  length of the key
  *              3  u32  length of the value
@@ -68,7 +69,7 @@ import { journalKind, loadJournalChunk, readJournalChunk } from "./journal-chunk
  *            │    u32  length, or 2^32 − 1 if not retained   │
  *            └    …    reply                                 ┘
  */
-export const recordsKind = 1;
+const recordsKind = 1;
 export const sessionsKind = 2;
 export const elementsKind = 4;
 export const rowsKind = 5;
@@ -82,6 +83,20 @@ const rawBit = 16;
 const deadlineBit = 32;
 const historyBit = 64;
 const collectionBit = 128;
+
+/** Returns the first byte of a chunk with records of this database. */
+export function recordsKindOf(db: number): number {
+  return recordsKind | (db & ~databaseMask);
+}
+
+export function hasRecords(chunk: Buffer): boolean {
+  return (chunk[0]! & databaseMask) === recordsKind;
+}
+
+/** Returns the lowest database that a chunk of records can contain. */
+export function firstDatabaseOf(chunk: Buffer): number {
+  return chunk[0]! & ~databaseMask;
+}
 
 /** The size of an elements chunk's header, before the key. */
 export const elementsHeadBytes = 4;
@@ -117,7 +132,7 @@ export function writeHead(
     (deadline === 0 ? 0 : deadlineBit) |
     (isNew ? 0 : historyBit) |
     (valueFlags & collectionFlag ? collectionBit : 0);
-  view.setUint8(at, db | flags);
+  view.setUint8(at, (db & databaseMask) | flags);
   view.setUint16(at + 1, keyLength(arena, handle), true);
   view.setUint32(at + 3, savedLength(arena, handle), true);
   setU48(view, at + 7, modified);
@@ -148,7 +163,7 @@ export function loadChunk(state: State, chunk: Buffer): void {
  */
 export function* loadSteps(state: State, chunk: Buffer): Iterable<void> {
   const { revision, sessions } = state;
-  if (chunk[0] === recordsKind) return yield* recordSteps(state, chunk);
+  if (hasRecords(chunk)) return yield* recordSteps(state, chunk);
   if (chunk[0] === elementsKind) return loadElements(state, chunk);
   if (chunk[0] === rowsKind) return loadRows(state, chunk);
   if (chunk[0] === journalKind) return loadJournalChunk(state.history, chunk);
@@ -173,7 +188,7 @@ function* recordSteps({ revision, keyspaces }: State, chunk: Buffer): Iterable<v
   for (let at = 1; at < chunk.length; ) {
     readRecord(chunk, at, revision);
     const { db, keyFrom, keyTo, valueTo } = location;
-    const keyspace = keyspaces[db]!;
+    const keyspace = keyspaces[firstDatabaseOf(chunk) + db] ?? refuse(at, "a record of no database");
     if (metadata.flags === collectionFlag && (chunk[keyTo]! & treeBit) !== 0) {
       if (!restoreTree(keyspace, metadata, chunk.subarray(keyFrom, keyTo), chunk.subarray(keyTo, valueTo)))
         refuse(at, "a second record of the same key");
@@ -193,7 +208,7 @@ function* recordSteps({ revision, keyspaces }: State, chunk: Buffer): Iterable<v
 /** Appends the elements of a chunk to their collection, whose record was loaded before. */
 function loadElements({ keyspaces }: State, chunk: Buffer): void {
   const keyTo = elementsStart(chunk);
-  const keyspace = keyspaces[chunk[1]!]!;
+  const keyspace = keyspaces[chunk[1]!] ?? refuse(0, "elements of no database");
   if (!appendElements(keyspace, chunk.subarray(elementsHeadBytes, keyTo), chunk.subarray(keyTo)))
     refuse(0, "elements of a collection that has no record, or that are damaged");
 }
@@ -207,8 +222,7 @@ function loadRows(state: State, chunk: Buffer): void {
 function readElementsHead(chunk: Buffer): number {
   if (chunk.length < elementsHeadBytes) refuse(0, "the chunk ends within its head");
   const length = viewOf(chunk).getUint16(2, true);
-  if (chunk[1]! > databaseMask || elementsHeadBytes + length > chunk.length)
-    refuse(0, "the chunk ends within a key");
+  if (elementsHeadBytes + length > chunk.length) refuse(0, "the chunk ends within a key");
   return length;
 }
 
@@ -236,7 +250,10 @@ export function countChunk(chunk: Buffer, revision: number, counts: Counts): voi
   forEachIn(
     chunk,
     revision,
-    () => counts.keys[location.db]!++,
+    () => {
+      const db = firstDatabaseOf(chunk) + location.db;
+      counts.keys[db] = (counts.keys[db] ?? 0) + 1;
+    },
     () => counts.sessions++,
   );
 }
@@ -248,7 +265,7 @@ function forEachIn(
   onRecord: (at: number) => void,
   onSession: (at: number, session: Session) => void,
 ): void {
-  if (chunk[0] === recordsKind) {
+  if (hasRecords(chunk)) {
     for (let at = 1; at < chunk.length; at = location.valueTo) {
       readRecord(chunk, at, revision);
       onRecord(at);
@@ -290,6 +307,7 @@ const metadata: RecordMetadata = {
 const location: RecordLocation = { db: 0, keyFrom: 0, keyTo: 0, valueTo: 0 };
 
 interface RecordLocation {
+  /** Relative to `firstDatabaseOf` the chunk. */
   db: number;
   keyFrom: number;
   keyTo: number;

@@ -37,7 +37,7 @@ export function* journalChunks(db: number, journal: JournalReader): Generator<Bu
 
 /** Visits the entries of a chunk. Throws KvorumError if the chunk is damaged. */
 export function readJournalChunk(chunk: Buffer, visit: (entry: JournalEntry) => void = () => {}): void {
-  if (chunk.length < headBytes || chunk[1]! >= limits.databases) refuseChunk(0, "changes of no database");
+  if (chunk.length < headBytes) refuseChunk(0, "changes of no database");
   const view = viewOf(chunk);
   const entry = new JournalEntry();
   for (let at = headBytes; at < chunk.length; at += entry.length) {

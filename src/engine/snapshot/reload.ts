@@ -11,7 +11,13 @@ export function reloadFault(state: State): string {
   if (state.image?.isBackground === false) return "a snapshot is being taken: try again when it is finished";
   const image = new SnapshotImage(state);
   const copy = new State(state.keyspaces[0]!.hashKey);
-  copy.beginLoading(image.revision, image.now, [], state.version, state.wallAheadMs);
+  copy.beginLoading(
+    image.revision,
+    image.now,
+    state.keyspaces.map(() => 0),
+    state.version,
+    state.wallAheadMs,
+  );
   for (let hasMore = true; hasMore; ) {
     hasMore = image.next(recordsPerStep);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())

@@ -1,4 +1,3 @@
-import { limits } from "../../base/limits.ts";
 import type { JournalReader } from "../state/history/journal-reader.ts";
 import type { State } from "../state/state.ts";
 import { Rows, Tables, tables } from "../state/tables/tables.ts";
@@ -26,14 +25,14 @@ export class RowsPart {
     const { history } = state;
     this.#state = state;
     this.#chunks = chunks;
-    for (let db = 0; db < limits.databases; db++)
+    for (let db = 0; db < state.keyspaces.length; db++)
       if (history.isKept(db))
         this.#journals.set(db, history.of(db).journal.beginImage(history.firstKnown(db)));
     state.waiters.flush();
     const rows = new Rows(state.tables);
     const leaf = rows.firstLeaf();
     state.tables.beginImage();
-    const hasJournal = state.rules.historyJournal || history.kept === 0;
+    const hasJournal = state.rules.historyJournal || this.#journals.size === 0;
     this.#steps = hasJournal ? this.#addWithJournals(rows, leaf) : this.#addAsRows(rows);
   }
 

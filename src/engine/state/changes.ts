@@ -127,9 +127,9 @@ export class Changes {
    * Reports that the leader's snapshot has replaced all data, with one "replaced" change per database. Any
    * key may have changed; the individual changes since the last report are not reported.
    */
-  replaced(revision: number): void {
+  replaced(revision: number, databases: number = limits.databases): void {
     if (!this.isHeard) return;
-    for (let db = 0; db < limits.databases; db++) this.database(db, "replaced");
+    for (let db = 0; db < databases; db++) this.database(db, "replaced");
     this.flush(revision);
   }
 

@@ -29,7 +29,13 @@ export class Databases {
     const observerOf = (keyspace: Keyspace): KeyNotifier => new KeyNotifier(keyspace, parts);
     this.#parts = parts;
     this.#shared = { pages, segments, hashKey, context, accesses, leases, observerOf };
-    for (let db = 0; db < limits.databases; db++) this.keyspaces.push(new Keyspace(this.#shared, db));
+    this.grow(limits.databases);
+  }
+
+  /** Adds empty keyspaces until there are `count`. Commands may name only `StoredSettings.databases` of them. */
+  grow(count: number): void {
+    for (let db = this.keyspaces.length; db < count; db++)
+      this.keyspaces.push(new Keyspace(this.#shared, db));
   }
 
   /**
@@ -88,7 +94,7 @@ export class Databases {
    * one that last had work. Returns whether any work was done.
    */
   maintain(): boolean {
-    this.#lastChecked = (this.#lastChecked + 1) % limits.databases;
+    this.#lastChecked = (this.#lastChecked + 1) % this.keyspaces.length;
     if (!this.keyspaces[this.#lastChecked]!.maintain()) return this.keyspaces[this.#lastBusy]!.maintain();
     this.#lastBusy = this.#lastChecked;
     return true;

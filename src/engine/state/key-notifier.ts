@@ -101,7 +101,7 @@ export class KeyNotifier implements KeyObserver {
   }
 
   #hasHistory(): boolean {
-    return ((this.#history.kept >>> this.#keyspace.db) & 1) !== 0;
+    return this.#history.isKept(this.#keyspace.db);
   }
 }
 

@@ -52,12 +52,12 @@ export class Leases {
   readonly #context: ApplyContext;
   readonly #rows: Rows;
   /** The number of keys that have a lease, by database. */
-  readonly #keys: Int32Array = new Int32Array(limits.databases);
+  readonly #keys: Int32Array = new Int32Array(limits.databasesMax);
   /**
    * One flag per database and first key byte (see `initialOf`), set if such a key may have a lease. Writes of
    * other keys skip the lease lookup.
    */
-  readonly #initials: Uint8Array = new Uint8Array(256 * limits.databases);
+  readonly #initials: Uint8Array = new Uint8Array(256 * limits.databasesMax);
 
   constructor(store: Tables, context: ApplyContext) {
     this.#tables = store;
@@ -219,7 +219,7 @@ export class Leases {
     const rows = this.#rows;
     rows.seek(tables.leased, rowKeyOf(id));
     const first = rows.rank;
-    rows.seek(tables.leased, rowKeyOf(id).byte(limits.databases));
+    this.#seekAfter(tables.leased, id);
     return rows.rank - first;
   }
 
@@ -343,8 +343,7 @@ export class Leases {
       const db = bytes[from]!;
       const initial = initialOf(db, bytes, from + 1, to);
       const { rank } = rows;
-      row.clear().byte((initial + 1) >>> 8);
-      rows.seek(tables.owners, (initial & 255) === 255 ? row : row.byte((initial + 1) & 255));
+      this.#seekAfter(tables.owners, Buffer.from([db, initial & 255]));
       this.#keys[db]! += rows.rank - rank;
       this.#initials[initial] = 1;
     }
@@ -356,6 +355,20 @@ export class Leases {
       ? readNumber(this.#rows.readKey(found), 0)
       : Number.POSITIVE_INFINITY;
     endsAt(this.#context, this.earliest);
+  }
+
+  /** Seeks the first row after those of a table whose keys start with `prefix`. */
+  #seekAfter(table: Table, prefix: Buffer): void {
+    const last = prefix.findLastIndex((byte) => byte < 255);
+    if (last < 0) this.#seekFirst((table + 1) as Table);
+    else
+      this.#rows.seek(
+        table,
+        row
+          .clear()
+          .rest(prefix, 0, last)
+          .byte(prefix[last]! + 1),
+      );
   }
 
   /** Seeks the first row of a table. Returns false if it has none. */

@@ -48,7 +48,7 @@ export interface ActiveSnapshot {
 }
 
 /**
- * The replicated state machine's data: sixteen databases, sessions, leases, history, users and scripts, with
+ * The replicated state machine's data: databases, sessions, leases, history, users and scripts, with
  * one revision and one cluster time. It reads no clock, since each log entry carries its time. Fields marked
  * "Local" are not replicated.
  */
@@ -114,7 +114,8 @@ export class State {
   isWritingInSlices = false;
   /**
    * A bit set of the databases in which a write that is paused between time slices has changed some keys but
-   * not all. Reads of these databases must wait until it ends.
+   * not all. Reads of these databases must wait until it ends. Databases whose numbers are equal modulo 32
+   * share a bit.
    */
   partlyWritten = 0;
   /** Local: notifies listeners of changed keys. */
@@ -462,10 +463,11 @@ export class State {
     wallAheadMs: number = 0,
   ): void {
     assert(
-      this.revision === 0 && keys.length <= limits.databases,
+      this.revision === 0 && keys.length <= limits.databasesMax,
       "a snapshot is loaded into an empty state",
     );
     this.settings.snapshotLoads++;
+    this.databases.grow(keys.length);
     this.raiseVersion(version);
     this.context.wallAheadMs = wallAheadMs;
     this.revision = revision;

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { decodeRenames, type Renames } from "../../protocol/commands/renames.ts";
 import { limitsOf, limitsWithin, type MemberMemory, type ReplicatedLimits } from "../replicated-limits.ts";
 import { Span } from "../storage/trees/item.ts";
 import { type EngineRules, introducedIn } from "../version.ts";
@@ -16,6 +17,18 @@ export const etcdDatabaseRow = "etcd-database";
 
 /** The name of the row that holds `StoredSettings.advancedMs`. */
 export const advancedTimeRow = "advanced time";
+
+/** The name of the row with the number of databases. */
+export const databasesRow = "databases";
+
+/** Followed by a member's ID, the name of the row with its encoded `Renames`. */
+export const renamesRowPrefix = "renames of ";
+
+/** The parts of the state that the settings read or resize. */
+interface Parts {
+  readonly rules: EngineRules;
+  readonly databases: { grow(count: number): void };
+}
 
 /**
  * Followed by a member's ID, the name of the row with its `MemberMemory`: both numbers, separated by a space.
@@ -50,7 +63,7 @@ export const aclFileRows = {
 } as const;
 
 /**
- * The cluster-wide settings, stored in a system table. Only `etcdDatabase`, `advancedMs` and `limits` affect how log entries are
+ * The cluster-wide settings, stored in a system table. Only those with a cached value affect how log entries are
  * applied; the engine does not interpret the others. A row's key is the setting's name; its value is `changedAtMs`, a space
  * and the setting's value. All are latin1 text.
  */
@@ -65,15 +78,21 @@ export class StoredSettings {
   advancedMs = 0;
   /** Called when `advancedMs` has changed. They must not throw. Not replicated. */
   readonly advanceListeners: Set<() => void> = new Set();
+  /** The number of databases, cached from its row; undefined if no member has configured it. */
+  storedDatabases: number | undefined = undefined;
+  /** The encoded `Renames` of the members that have any, by ID, cached from their rows. */
+  memberRenames: ReadonlyMap<string, string> = new Map();
+  /** The union of `memberRenames`, which applies to scripts; undefined if it is empty. */
+  renames: Renames | undefined = undefined;
   /** The members that have a memory limit, by ID, cached from their rows. */
   readonly memberMemory: Map<string, MemberMemory> = new Map();
   /** The limits that follow from the smallest values in `memberMemory`. */
   limits: ReplicatedLimits = limitsOf(introducedIn.memoryBudgets);
-  readonly #state: { readonly rules: EngineRules };
+  readonly #state: Parts;
   readonly #tables: Tables;
   readonly #rows: Rows;
 
-  constructor(engineTables: Tables, state: { readonly rules: EngineRules }) {
+  constructor(engineTables: Tables, state: Parts) {
     this.#state = state;
     this.#tables = engineTables;
     this.#rows = new Rows(engineTables);
@@ -90,6 +109,11 @@ export class StoredSettings {
   /** Whether the cluster's engine version enforces `limits`. */
   get hasBudgets(): boolean {
     return this.#state.rules.memoryBudgets;
+  }
+
+  /** The number of databases that commands may name. */
+  get databases(): number {
+    return this.storedDatabases ?? limits.databases;
   }
 
   get(name: string): StoredSetting | undefined {
@@ -115,7 +139,12 @@ export class StoredSettings {
   /** Updates the cached values and calls `onChange`, after rows were written, loaded or restored by an undo. */
   reload(): void {
     const db = Number(this.get(etcdDatabaseRow)?.value);
-    this.etcdDatabase = Number.isInteger(db) && db > 0 && db < limits.databases ? db : 0;
+    this.etcdDatabase = Number.isInteger(db) && db > 0 && db < limits.databasesMax ? db : 0;
+    const count = Number(this.get(databasesRow)?.value);
+    this.storedDatabases = count >= 1 && count <= limits.databasesMax ? count : undefined;
+    this.#state.databases.grow(this.databases);
+    this.memberRenames = this.#valuesByMember(renamesRowPrefix);
+    this.renames = this.memberRenames.size === 0 ? undefined : decodeRenames(...this.memberRenames.values());
     this.#reloadMemory();
     this.#reloadAdvancedTime();
     this.onChange();
@@ -127,17 +156,27 @@ export class StoredSettings {
     if (this.advancedMs !== beforeMs) for (const listener of this.advanceListeners) listener();
   }
 
-  #reloadMemory(): void {
+  /** Returns the values that are not empty of the rows whose name is `prefix` and a member's ID. */
+  #valuesByMember(prefix: string): Map<string, string> {
     const rows = this.#rows;
+    const values = new Map<string, string>();
+    for (rows.seek(tables.settings, bytesOf(prefix, key)); rows.isAt(tables.settings); rows.next()) {
+      const name = rows.readKey(found).copy().toString("latin1");
+      if (!name.startsWith(prefix)) break;
+      const row = rows.readValue(found).copy().toString("latin1");
+      const text = row.slice(row.indexOf(" ") + 1);
+      if (text !== "") values.set(name.slice(prefix.length), text);
+    }
+    return values;
+  }
+
+  #reloadMemory(): void {
     const smallest = { processBytes: Number.POSITIVE_INFINITY, heapBytes: Number.POSITIVE_INFINITY };
     this.memberMemory.clear();
-    for (rows.seek(tables.settings, bytesOf(memoryRowPrefix, key)); rows.isAt(tables.settings); rows.next()) {
-      const name = rows.readKey(found).copy().toString("latin1");
-      if (!name.startsWith(memoryRowPrefix)) break;
-      const text = rows.readValue(found).copy().toString("latin1");
-      const memory = decodeMemberMemory(text.slice(text.indexOf(" ") + 1));
+    for (const [id, text] of this.#valuesByMember(memoryRowPrefix)) {
+      const memory = decodeMemberMemory(text);
       if (memory === undefined) continue;
-      this.memberMemory.set(name.slice(memoryRowPrefix.length), memory);
+      this.memberMemory.set(id, memory);
       smallest.processBytes = Math.min(smallest.processBytes, memory.processBytes);
       smallest.heapBytes = Math.min(smallest.heapBytes, memory.heapBytes);
     }

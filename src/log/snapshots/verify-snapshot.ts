@@ -30,7 +30,8 @@ export async function verifySnapshot(
  * match.
  */
 export function countProblem(found: Counts, meta: SnapshotMeta): string {
-  if (!found.keys.every((count, db) => count === meta.keys[db]))
+  const differs = (_: number, db: number): boolean => (found.keys[db] ?? 0) !== (meta.keys[db] ?? 0);
+  if (found.keys.some(differs) || meta.keys.some(differs))
     return `it holds ${found.keys} keys, and should hold ${meta.keys}`;
   if (found.sessions !== meta.sessions)
     return `it holds ${found.sessions} sessions, and should hold ${meta.sessions}`;

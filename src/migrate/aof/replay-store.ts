@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { Engine } from "../../engine/engine.ts";
+import { databasesRow } from "../../engine/state/stored-settings.ts";
 import { engineVersionMax } from "../../engine/version.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemRandom } from "../../platform/random.ts";
@@ -46,6 +47,7 @@ export class ReplayStore implements KeySource {
     this.#engine.raiseVersion(engineVersionMax);
     this.#engine.advance(nowMs, 0);
     this.#engine.setWallAhead(-nowMs);
+    this.#engine.settings.set(new Map([[databasesRow, String(limits.databasesMax)]]), 0, false);
   }
 
   /** Ends the replay and deletes the expired keys. Returns the number of keys that expired. */
@@ -101,7 +103,9 @@ export class ReplayStore implements KeySource {
   }
 
   async databases(): Promise<Databases> {
-    const sizes = Array.from({ length: limits.databases }, (_, db) => Number(this.execute(db, ["DBSIZE"])));
+    const sizes = Array.from({ length: limits.databasesMax }, (_, db) =>
+      Number(this.execute(db, ["DBSIZE"])),
+    );
     return new Map([...sizes.entries()].filter(([, keys]) => keys > 0));
   }
 

@@ -84,7 +84,7 @@ export class Replay {
       return;
     }
     const db = this.#db;
-    if (db >= limits.databases && (name === "FLUSHALL" || name === "FLUSHDB")) {
+    if (db >= limits.databasesMax && (name === "FLUSHALL" || name === "FLUSHDB")) {
       if (name === "FLUSHALL") this.#store.execute(0, words);
       return;
     }

@@ -4,7 +4,7 @@ import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { FileSink } from "../../rdb/file.ts";
 import { locateAof } from "../aof/locate.ts";
 import { onlyThere } from "../compare.ts";
-import { mirroredDatabases, refusalToEmpty } from "../databases.ts";
+import { checkDatabase, mirroredDatabases, refusalToEmpty } from "../databases.ts";
 import { isBoltFile } from "../etcd/bolt-file.ts";
 import { EtcdImport } from "../etcd/etcd-import.ts";
 import { SnapshotSource } from "../etcd/snapshot-source.ts";
@@ -36,6 +36,7 @@ export class FileImport implements Source {
     const { cluster, report, isMirror, skipsFunctions } = this.#parts;
     const check = new FileCheck();
     await this.#read("checking", check, new InFlightWrites());
+    checkDatabase(check.highestDatabase, await cluster.databaseCount());
     if (isMirror && check.keys === 0) throw refusalToEmpty();
     const inFlight = new InFlightWrites();
     const copy = new FileCopy((db, words) => cluster.ask(db, words), report, inFlight);
@@ -53,8 +54,8 @@ export class FileImport implements Source {
     const comparison = new FileComparison(this.#parts, inFlight);
     await this.#read("comparing", comparison, inFlight);
     const { cluster, report } = this.#parts;
-    const sizes = await Promise.all(comparison.there.map((_, db) => cluster.size(db)));
-    if (sizes.some((size, db) => size > comparison.there[db]!))
+    const sizes = [...(await cluster.databases())];
+    if (sizes.some(([db, size]) => size > comparison.there[db]!))
       await this.#forEachForeign(comparison.keys, async (db, key) => report.add(onlyThere, db, key));
     if (!this.#parts.skipsFunctions) await new LibraryTransfer(this.#parts).compare(comparison.libraries);
   }
@@ -101,7 +102,8 @@ export class FileImport implements Source {
     for (let pass = 0; pass < passes; pass++) {
       const names = new FileNames(pass, passes);
       await this.#read("comparing names", names, new InFlightWrites());
-      for (const db of await mirroredDatabases(cluster))
+      const filled = await cluster.databases();
+      for (const db of (await mirroredDatabases(cluster)).filter((each) => filled.has(each)))
         for await (const page of cluster.keys(db))
           await Promise.all(page.filter((key) => names.lacks(db, key)).map((key) => visit(db, key)));
     }

@@ -17,9 +17,11 @@ import type { SourceParts } from "../source.ts";
  */
 export class FileCheck implements FileSink {
   keys = 0;
+  highestDatabase = 0;
 
   key({ db }: Readonly<KeyMetadata>, _bytes: Buffer, _from: number, _to: number): void {
     this.keys++;
+    this.highestDatabase = Math.max(this.highestDatabase, db);
     checkDatabase(db);
   }
 
@@ -82,7 +84,7 @@ export class FileCopy extends KeyWriter implements FileSink {
 export class FileComparison extends Fingerprint implements FileSink {
   /** The number of keys in the file. `there` counts those that also exist in the cluster, by database. */
   keys = 0;
-  readonly there: number[] = Array<number>(limits.databases).fill(0);
+  readonly there: number[] = Array<number>(limits.databasesMax).fill(0);
   /** The source code of the file's function libraries. */
   readonly libraries: Buffer[] = [];
   readonly #parts: SourceParts;

@@ -37,6 +37,8 @@ export class KeyMirror {
   readonly #streams = new KeyNames<true>();
   readonly #failures = new KeyNames<string>();
   #hasComparedStreams = false;
+  /** The number of databases of the destination. */
+  #databaseCount: number | undefined;
 
   constructor(parts: SourceParts, source: RedisSource, feed: ChangeFeed) {
     this.#parts = parts;
@@ -53,6 +55,7 @@ export class KeyMirror {
   async copyAll(): Promise<void> {
     const { cluster, bars } = this.#parts;
     const source = this.#source;
+    this.#databaseCount = await cluster.databaseCount();
     this.#writableDatabases = await mirroredDatabases(cluster);
     const sizes = await source.databases();
     const filled = [...(await cluster.databases()).keys()].filter(
@@ -137,7 +140,7 @@ export class KeyMirror {
   #addDatabases(databases: Iterable<number>): void {
     for (const db of databases) {
       if (!this.#source.includes(db)) continue;
-      checkDatabase(db);
+      checkDatabase(db, this.#databaseCount);
       if (!this.#writableDatabases.includes(db))
         throw new KvorumError(
           "ERR",

@@ -185,7 +185,7 @@ export class KeyTransfer {
 
   async #databases(): Promise<Databases> {
     const databases = await this.#source.databases();
-    for (const db of databases.keys()) checkDatabase(db);
+    checkDatabase(Math.max(0, ...databases.keys()), await this.#parts.cluster.databaseCount());
     return databases;
   }
 
@@ -316,8 +316,9 @@ export class KeyTransfer {
     const { cluster } = this.#parts;
     // List the databases again, so that one that has just received its first keys is not treated as empty.
     const databases = await this.#databases();
+    const filled = await cluster.databases();
     for (const db of await mirroredDatabases(cluster)) {
-      if (!(this.#source.isWhole || databases.has(db)) || (await cluster.size(db)) === 0) continue;
+      if (!(this.#source.isWhole || databases.has(db)) || !filled.has(db)) continue;
       const ask: SendCommand = databases.has(db) ? this.#source.open(db) : async () => 0;
       for await (const keys of cluster.keys(db)) {
         const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));

@@ -94,6 +94,11 @@ export interface NodeSettings {
    */
   readonly memory?: OptionValue<"memory">;
   /**
+   * `databases COUNT`: number of databases, at most 256; the cluster keeps the highest number that a member
+   * has been started with
+   */
+  readonly databases?: OptionValue<"databases">;
+  /**
    * `fsync MODE`: when a write is synced to disk; always: before the reply; interval: within a second (single
    * voter only)
    */
@@ -306,6 +311,11 @@ export interface NodeSettings {
    * limit
    */
   readonly maxmemory?: OptionValue<"maxmemoryBytes">;
+  /**
+   * `maxmemory-scope MODE`: what an explicit maxmemory limits: process (the data and 80 MiB for the process)
+   * or data, as in Redis; a redis.conf and the flags of redis-server imply data
+   */
+  readonly maxmemoryScope?: OptionValue<"maxmemoryScope">;
   /**
    * `maxmemory-policy POLICY`: which keys to evict above maxmemory, as in Redis: allkeys-lru, allkeys-lfu,
    * volatile-ttl …; noeviction: none

@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
 import {
   appendFileSync,
@@ -26,6 +27,8 @@ export interface Files {
   readText(path: string, bytesMax: number): string;
   /** Reads a text file in UTF-8 or UTF-16, as editors save it. Throws KvorumError for other encodings. */
   readSavedText(path: string, bytesMax: number): string;
+  /** Like `readSavedText`, but lines that start with # may be in a legacy encoding such as Latin-1. */
+  readCommentedText(path: string, bytesMax: number): string;
   /** Writes a file that only its owner can read. Replaces an existing one. */
   writePrivate(path: string, text: string): void;
   /** Like `writePrivate`, but a crash or a full disk leaves either the old contents or the new ones. */
@@ -56,6 +59,13 @@ export const systemFiles: Files = {
   },
   readSavedText(path, bytesMax) {
     return readBounded(path, bytesMax, decodeText);
+  },
+  readCommentedText(path, bytesMax) {
+    return readBounded(path, bytesMax, (bytes) => {
+      // UTF-16 has zero bytes, and its lines cannot be found before it is decoded.
+      if (isUtf8(bytes) || bytes.includes(0)) return decodeText(bytes);
+      return decodeText(Buffer.from(bytes.toString("latin1").replace(/^[ \t]*#.*/gm, ""), "latin1"));
+    });
   },
   writePrivate(path, text) {
     try {

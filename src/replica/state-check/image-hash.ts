@@ -3,8 +3,9 @@ import type { Engine } from "../../engine/engine.ts";
 import {
   elementsKind,
   elementsStart,
+  firstDatabaseOf,
+  hasRecords,
   recordEnd,
-  recordsKind,
   rowsKind,
   sessionsKind,
 } from "../../engine/snapshot/chunk.ts";
@@ -61,16 +62,16 @@ export class SnapshotImageHash {
     if (kind === elementsKind) yield* this.#addElements(first);
     else if (kind === rowsKind) this.#rowsCrc = yield* crcSteps([first.subarray(1)], this.#rowsCrc);
     else if (kind === sessionsKind) this.#addSessions(first);
-    else if (kind === recordsKind && others.length === 0) this.#addRecords(first);
+    else if (hasRecords(first) && others.length === 0) this.#addRecords(first);
     // The chunk holds one large record, changes in the history, or one part of a command argument that is split across log entries.
-    else this.#add(yield* crcSteps([first.subarray(1), ...others], 0));
+    else this.#add(yield* crcSteps([first.subarray(1), ...others], firstDatabaseOf(first)));
     yield;
   }
 
   #addRecords(chunk: Buffer): void {
     for (let at = 1; at < chunk.length; ) {
       const end = recordEnd(chunk, at);
-      this.#add(crc32(chunk, at, end));
+      this.#add(crc32(chunk, at, end, firstDatabaseOf(chunk)));
       at = end;
     }
   }

@@ -1,5 +1,4 @@
 import { KvorumError } from "../../base/errors.ts";
-import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 
 export const syntaxError = "ERR syntax error";
@@ -11,13 +10,13 @@ export function errorOf(failure: Error): string {
 }
 
 /** The database that an argument of SELECT names, or an error. */
-export function databaseAt(args: Arguments, index: number): number | string {
+export function databaseAt(args: Arguments, index: number, databases: number): number | string {
   const database = args.integer(index);
   if (database === undefined) return notAnInteger;
   if (database < -int32Max - 1 || database > int32Max) {
     return `ERR value is out of range, value must between ${-int32Max - 1} and ${int32Max}`;
   }
-  if (database < 0 || database >= limits.databases) return "ERR DB index is out of range";
+  if (database < 0 || database >= databases) return "ERR DB index is out of range";
   return Number(database);
 }
 

@@ -18,6 +18,12 @@ import { abort, discardWithError, exec, executeTransactionCommand, queueCommand 
  */
 export function dispatch(connection: Connection, args: Arguments): boolean {
   const top = findCommand(args);
+  const { renamedCommands } = connection.server;
+  // A member that forwards a command has already resolved its name.
+  if (renamedCommands?.affects(top) && !connection.state.port.isPreauthenticated) {
+    const resolved = renamedCommands.resolve(args);
+    return dispatchSlowly(connection, resolved.top, resolved.args);
+  }
   if (
     connection.canUseFastPath &&
     top?.isPlain &&
@@ -36,6 +42,10 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
     args.routedSlot = -1;
     return isSubmitted;
   }
+  return dispatchSlowly(connection, top, args);
+}
+
+function dispatchSlowly(connection: Connection, top: Command | undefined, args: Arguments): boolean {
   const isAccepted = admitAndRoute(connection, top, args);
   refreshFastPath(connection);
   return isAccepted;

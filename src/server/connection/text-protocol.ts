@@ -48,9 +48,11 @@ export class TextProtocol {
       this.#executeLocalVerb();
       return true;
     }
+    const { verb, endsWithCrlf } = this.#decoder;
+    connection.server.inlineWarning.checkCommand(connection.state.remoteAddress, verb, args, endsWithCrlf);
     if (this.#redirectToLeader()) return true;
     this.#replyOffset = connection.out.length;
-    this.#verb = this.#decoder.verb;
+    this.#verb = verb;
     if (!dispatch(connection, this.#verb === "AUTH" ? this.#withUser(args) : args)) return false;
     if (connection.isWaiting) this.#awaitReply();
     else this.#translate();
@@ -91,7 +93,9 @@ export class TextProtocol {
   /** Writes an error line. */
   error(reason: string): void {
     this.#hasHadLine = true;
-    this.#connection.out.raw(textLine(`ERROR ${reason}`));
+    const { server, state, out } = this.#connection;
+    server.inlineWarning.checkError(state.remoteAddress, reason);
+    out.raw(textLine(`ERROR ${reason}`));
   }
 
   /**

@@ -1,9 +1,9 @@
 import { limits } from "../../base/limits.ts";
-import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { type Compaction, overdueChanges, RecentRevisions } from "../../watches/history-limit.ts";
 import type { Stats } from "../stats/stats.ts";
+import { countedBaseline, smallestCacheBytes } from "./baseline.ts";
 import { SplitSurplus } from "./split-surplus.ts";
 
 /**
@@ -12,8 +12,6 @@ import { SplitSurplus } from "./split-surplus.ts";
  * The default maxmemory of a container covers that database too, because it has to protect the whole process.
  */
 export class MemoryBudget {
-  /** Whether the node was started with --cache, in which case the limit applies only to the data. */
-  isCache = false;
   /** `isExhausted` at the server's last tick, for code that cannot afford to compute it. */
   wasExhausted = false;
   readonly recentRevisions: RecentRevisions = new RecentRevisions();
@@ -39,17 +37,10 @@ export class MemoryBudget {
     return this.#settings.hasDefaultLimit ? this.#surplus.bytes : 0;
   }
 
-  /**
-   * The process' baseline memory that counts toward maxmemory. It is 0 with --cache, and for an evicting node
-   * whose limit is within the baseline (such as the 64mb common with Redis), which would otherwise evict
-   * every key.
-   */
+  /** The process' baseline memory that counts toward maxmemory. The default limit of a container always includes it. */
   get programBytes(): number {
-    const { maxmemoryBytes, maxmemoryPolicy } = this.#settings;
     const bytes = Math.min(this.#stats.emptyProcessBytes, limits.programBytesMax);
-    if (this.#settings.hasDefaultLimit) return bytes;
-    const isSmall = maxmemoryBytes >= smallestCacheBytes && maxmemoryBytes <= bytes;
-    return this.isCache || (isSmall && maxmemoryPolicy !== noEviction) ? 0 : bytes;
+    return this.#settings.hasDefaultLimit ? bytes : countedBaseline(this.#settings, bytes);
   }
 
   get countedBytes(): number {
@@ -187,11 +178,6 @@ export class MemoryBudget {
   }
 }
 
-/**
- * A maxmemory below this does not count as a small cache (see `programBytes`). Redis has no space for data at
- * such limits either, and its users set `maxmemory 1` to reject every write.
- */
-const smallestCacheBytes = 1_048_576;
 /** Maximum fraction of the memory available for data that the history may use. */
 const historyShare = 0.1;
 /** The same for leases, and again for sessions and cached scripts together. Eviction cannot free any of them. */

@@ -25,10 +25,15 @@ export function memberShareOf(containerBytes: number, shares: number): number {
 }
 
 /** Returns a warning if the process is likely to exceed its container's memory limit, otherwise undefined. */
-export function containerWarning(containerBytes: number, maxmemoryBytes: number): string | undefined {
+export function containerWarning(
+  containerBytes: number,
+  maxmemoryBytes: number,
+  scope?: ServerSettings["maxmemoryScope"],
+): string | undefined {
   const limit = `the container's memory limit of ${Math.round(containerBytes / 2 ** 20)} MiB`;
-  if (maxmemoryBytes >= containerBytes)
-    return `maxmemory is not below ${limit}, so this node can be killed before it rejects writes: lower maxmemory, or leave it out`;
+  const addsProcess = scope === "data" && maxmemoryBytes > 0;
+  if (maxmemoryBytes + (addsProcess ? limits.programBytesMax : 0) >= containerBytes)
+    return `maxmemory${addsProcess ? " plus the memory of the process" : ""} is not below ${limit}, so this node can be killed before it rejects writes: lower maxmemory, or leave it out`;
   if (containerBytes < limits.containerBytesSafe)
     return `heavy load can exceed ${limit}: allow at least ${limits.containerBytesSafe / 2 ** 20} MiB`;
   return undefined;

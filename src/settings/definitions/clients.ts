@@ -17,6 +17,7 @@ export class ClientSettings {
   readonly maxclients: Definition<number> = {
     name: "maxclients",
     type: types.integer(1, limits.clientsConfiguredMax),
+    cap: limits.clientsConfiguredMax,
     default: String(limits.clientsMax),
     scope: "node",
     help: "maximum number of connections; reduced if the open file limit (ulimit -n) is too low",
@@ -37,14 +38,14 @@ export class ClientSettings {
   };
   readonly idleMsMax: Definition<number> = {
     name: "timeout",
-    type: types.seconds(0, limits.timeoutSecondsMax, types.int32Max),
+    type: types.seconds(0, types.int32Max),
     default: "0",
     scope: "node",
     help: "disconnect clients that are idle for this time; 0: never",
   };
   readonly tcpKeepAliveMs: Definition<number> = {
     name: "tcp-keepalive",
-    type: types.seconds(0, limits.timeoutSecondsMax, types.int32Max),
+    type: types.seconds(0, types.int32Max),
     default: "300",
     scope: "node",
     help: "send TCP keepalive probes after this idle time (at most 32767 takes effect); 0: never",

@@ -46,11 +46,21 @@ export class CompatibilitySettings {
     "no",
     "whether the node appears as part of a Redis Cluster; see redis-mode",
   );
-  readonly databases: Definition<number> = readOnly(
-    "databases",
-    count,
-    `${limits.databases}`,
-    "number of databases",
+  /** The encoded `Renames`. */
+  readonly renamedCommands: Definition<string> = {
+    ...readOnly(
+      "rename-command",
+      types.text(/^/, "two names"),
+      "",
+      "renames or disables a command; CONFIG does not report it",
+    ),
+    isSecret: true,
+  };
+  readonly dir: Definition<string> = readOnly(
+    "dir",
+    types.directory,
+    "",
+    "absolute path of the data directory; with memory, the working directory",
   );
   readonly bulkBytesMax: Definition<number> = readOnly(
     "proto-max-bulk-len",
@@ -98,9 +108,14 @@ export const ignoredParameters: readonly Definition<unknown>[] = [
   { ...ignored("rdb-key-save-delay", int32, "0"), isHidden: true },
   { ...ignored("key-load-delay", int32, "0"), isHidden: true },
   ignored("sanitize-dump-payload", types.oneOf(["no", "yes", "clients"]), "no"),
-  ...["dynamic-hz", "activerehashing", "rdbcompression", "aof-use-rdb-preamble", "jemalloc-bg-thread"].map(
-    (name) => ignored(name, yesOrNo, "yes"),
-  ),
+  ...[
+    "dynamic-hz",
+    "activerehashing",
+    "rdbcompression",
+    "stop-writes-on-bgsave-error",
+    "aof-use-rdb-preamble",
+    "jemalloc-bg-thread",
+  ].map((name) => ignored(name, yesOrNo, "yes")),
   ...["eviction", "expire", "server-del", "user-del", "user-flush"].map((event) =>
     ignored(`lazyfree-lazy-${event}`, yesOrNo, "no"),
   ),

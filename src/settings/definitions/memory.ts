@@ -12,6 +12,13 @@ export class MemorySettings {
     scope: "cluster",
     help: "memory limit, such as 500mb; above it, keys are evicted according to maxmemory-policy, or commands that need memory are rejected; 0: no limit; in a container, the default is half of its memory limit",
   };
+  readonly maxmemoryScope: Definition<"process" | "data"> = {
+    name: "maxmemory-scope",
+    type: types.oneOf(["process", "data"]),
+    default: "process",
+    scope: "start",
+    help: "what an explicit maxmemory limits: process (the data and 80 MiB for the process) or data, as in Redis; a redis.conf and the flags of redis-server imply data",
+  };
   readonly maxmemoryPolicy: Definition<string> = {
     name: "maxmemory-policy",
     type: types.oneOf(policyNames),
@@ -23,6 +30,7 @@ export class MemorySettings {
   readonly maxmemorySamples: Definition<number> = {
     name: "maxmemory-samples",
     type: types.integer(1, limits.evictionSamplesMax),
+    cap: limits.evictionSamplesMax,
     default: "5",
     scope: "cluster",
     help: "number of keys sampled for each evicted key",

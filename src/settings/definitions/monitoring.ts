@@ -38,6 +38,7 @@ export class MonitoringSettings {
     name: "slowlog-max-len",
     aliases: ["commandlog-slow-execution-max-len"],
     type: types.integer(0, limits.slowlogEntriesMax),
+    cap: limits.slowlogEntriesMax,
     default: String(limits.slowlogEntries),
     scope: "node",
     help: "number of entries that SLOWLOG keeps",
@@ -53,6 +54,7 @@ export class MonitoringSettings {
   readonly largeRequestEntries: Definition<number> = {
     name: "commandlog-large-request-max-len",
     type: types.integer(0, limits.slowlogEntriesMax),
+    cap: limits.slowlogEntriesMax,
     default: String(limits.slowlogEntries),
     scope: "node",
     help: "number of large requests that COMMANDLOG keeps",
@@ -68,6 +70,7 @@ export class MonitoringSettings {
   readonly largeReplyEntries: Definition<number> = {
     name: "commandlog-large-reply-max-len",
     type: types.integer(0, limits.slowlogEntriesMax),
+    cap: limits.slowlogEntriesMax,
     default: String(limits.slowlogEntries),
     scope: "node",
     help: "number of large replies that COMMANDLOG keeps",

@@ -89,6 +89,7 @@ export class SecuritySettings {
   readonly acllogMaxLen: Definition<number> = {
     name: "acllog-max-len",
     type: types.integer(0, limits.slowlogEntriesMax),
+    cap: limits.slowlogEntriesMax,
     default: "128",
     scope: "node",
     help: "number of entries that ACL LOG keeps",

@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
@@ -17,6 +18,15 @@ export class StorageSettings {
     default: "false",
     scope: "start",
     help: "keep all data in memory only; it is lost when the node stops",
+  };
+  readonly databases: Definition<number> = {
+    name: "databases",
+    isHidden: false,
+    type: types.integer(1, limits.databasesMax),
+    cap: limits.databasesMax,
+    default: String(limits.databases),
+    scope: "start",
+    help: `number of databases, at most ${limits.databasesMax}; the cluster keeps the highest number that a member has been started with`,
   };
   readonly fsync: Definition<"always" | "interval"> = {
     name: "fsync",

@@ -5,7 +5,7 @@ import { isRedisDirective } from "./redis.ts";
 
 /** The directives of Redis that take several arguments on the command line. */
 const variadic =
-  /^(?:bind|save|user|replicaof|slaveof|rename-command|loadmodule|sentinel|oom-score-adj-values)$/;
+  /^(?:bind|save|user|replicaof|slaveof|rename-command|loadmodule|sentinel|oom-score-adj-values|shutdown-on-sig\w+)$/;
 
 /**
  * Parses the command-line arguments that are not kvorum's own as flags of Redis or etcd. Stops at the first

@@ -17,12 +17,6 @@ export const redisRules: Rules = [
     ),
   ],
   [
-    "rename-command",
-    refused(
-      "commands cannot be renamed; deny them with an ACL rule, such as `user default on >PASSWORD ~* &* +@all -flushall`",
-    ),
-  ],
-  [
     "sentinel",
     refused("kvorum needs no Sentinel processes; set sentinel-listen and sentinel-name on its members"),
   ],
@@ -35,17 +29,10 @@ export const redisRules: Rules = [
         : unapplied("a write always needs a majority of the voters; write-quorum raises that number"),
   ],
   [
-    "databases cluster-databases",
-    (value) =>
-      Number(value) <= limits.databases
-        ? unneeded(`there are always ${limits.databases} databases`)
-        : unapplied(`there are always ${limits.databases} databases, so SELECT fails for higher numbers`),
-  ],
-  [
     "acl-pubsub-default",
     unless(
       /^resetchannels$/,
-      refused("new users have no channels; add the rule allchannels to each user that needs them"),
+      unapplied("new users have no channels; add the rule allchannels to each user that needs them"),
     ),
   ],
   [

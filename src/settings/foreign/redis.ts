@@ -1,7 +1,8 @@
 import { formatAddress } from "../../base/address.ts";
-import type { GivenValues } from "../given-values.ts";
+import { type GivenValues, ranks } from "../given-values.ts";
 import { unknownSettingHint } from "../suggestions.ts";
-import { allSettings, type Setting } from "../table.ts";
+import { allSettings, defaults, type Setting } from "../table.ts";
+import { bytes } from "../types.ts";
 import {
   type Directive,
   hasNodeData,
@@ -12,6 +13,7 @@ import {
   unapplied,
   unneeded,
 } from "./directive.ts";
+import { translateRenames } from "./redis-renames.ts";
 import { redisRules } from "./redis-rules.ts";
 
 /** The directives that advertise a host, and those that advertise a port, in the order of precedence. */
@@ -30,7 +32,16 @@ const announcedPorts = [
 
 /** The directives that depend on others, or that have another name or meaning in kvorum. */
 const translated: readonly string[] = [
-  ...["port", "tls-port", "bind", "protected-mode", "tls-replication", "user"],
+  ...[
+    "port",
+    "tls-port",
+    "bind",
+    "protected-mode",
+    "tls-replication",
+    "user",
+    "rename-command",
+    "cluster-databases",
+  ],
   ...["dir", "appendonly", "appendfsync", "cluster-enabled", ...announcedHosts, ...announcedPorts],
 ];
 
@@ -51,6 +62,10 @@ export function translateRedis(directives: readonly Directive[], given: GivenVal
     const isPlain = !translated.includes(name) && !name.startsWith("tls-") && !ruleFor(redisRules, name);
     if (setting !== undefined && isPlain) t.apply(takeValue(t, name, setting), setting.name);
   }
+  translateRenames(t);
+  dropAbsentEventClasses(given);
+  translateMemory(directives, given);
+  adviseOnInlineCommands(directives, given);
   translatePorts(t);
   translateAnnounce(t);
   translateMode(t);
@@ -73,6 +88,49 @@ function takeValue(t: Translation, name: string, { key, type }: Setting): Option
   // Each line sets the limits of one class of clients.
   const lines = t.takeAll(name);
   return { ...lines.at(-1)!, value: lines.flatMap(({ args }) => args).join(" ") };
+}
+
+/** Gives the memory limits Redis' meaning, unless `maxmemory` comes from one of kvorum's variables or from its YAML. */
+function translateMemory(directives: readonly Directive[], given: GivenValues): void {
+  const [first] = directives;
+  const isFromRedis = (name: string): boolean => {
+    const origin = given.get(name);
+    return (
+      origin === undefined ||
+      origin.rank === ranks.flag ||
+      directives.some(({ source }) => source === origin.source)
+    );
+  };
+  if (first === undefined || !isFromRedis("maxmemory")) return;
+  const limit = given.get("maxmemory");
+  given.imply(limit ?? first, "maxmemory-scope", "data", "because Redis applies maxmemory to the data");
+  const clients = given.get("maxmemory-clients");
+  const percent = /^([1-9]\d?|100)%$/.exec(String(clients?.value))?.[1];
+  if (percent === undefined || !isFromRedis("maxmemory-clients")) return;
+  const limitBytes = bytes.parse(String(limit?.value), "start");
+  if (typeof limitBytes === "number" && limitBytes > 0)
+    given.set("maxmemory-clients", { ...clients!, value: Math.ceil((limitBytes * Number(percent)) / 100) });
+  else given.note("maxmemory-clients", "a percentage of the machine's memory, because maxmemory is not set");
+}
+
+/** Removes Redis 8.8's class for arrays and its channels for hash fields from `notify-keyspace-events`. */
+function dropAbsentEventClasses(given: GivenValues): void {
+  const name = "notify-keyspace-events";
+  const events = given.get(name);
+  const value = String(events?.value).replace(/[aSTIV]/g, "");
+  if (typeof events?.value !== "string" || value === events.value) return;
+  given.set(name, { ...events, value });
+  given.warnings.push(
+    `${name} (${events.source}): a, S, T, I and V are not applied; kvorum has no arrays and no subkey notifications`,
+  );
+}
+
+function adviseOnInlineCommands(directives: readonly Directive[], given: GivenValues): void {
+  if (directives.length === 0 || given.has("inline-protocol")) return;
+  given.note(
+    "inline-protocol",
+    "not set, so plain lines such as `AUTH password` or `SET key value EX 60` get kvorum's text protocol; add --inline-protocol redis if HAProxy's health check or a script with nc sends them",
+  );
 }
 
 function translatePorts(t: Translation): void {
@@ -151,6 +209,13 @@ function isSet({ value }: Option): boolean {
 
 function translateMode(t: Translation): void {
   const enabled = t.takeSwitch("cluster-enabled");
+  const databases = t.take("cluster-databases");
+  if (
+    enabled?.value === "yes" &&
+    Number(databases?.value) > Number(t.given.get("databases")?.value ?? defaults.databases)
+  )
+    t.given.set("databases", databases!);
+  else t.report(databases, unneeded("databases applies to a cluster too"));
   if (enabled?.value === "yes" && !t.given.isClustered)
     t.report(
       enabled,

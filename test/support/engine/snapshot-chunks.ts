@@ -56,7 +56,13 @@ function takeChunks(image: SnapshotImage): Buffer[] {
 function load(engine: Engine, image: SnapshotImage, chunks: readonly Buffer[]): Engine {
   image.close();
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
-  copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
+  copy.beginLoading(
+    image.revision,
+    image.now,
+    engine.keyspaces.map(() => 0),
+    engine.version,
+    engine.wallAheadMs,
+  );
   for (const chunk of chunks) loadChunk(copy, chunk);
   for (const _ of finishLoading(copy));
   return copy;

@@ -1,10 +1,17 @@
+import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { configuredPasswordRow, requirepassRow } from "../../state/stored-settings.ts";
+import {
+  configuredPasswordRow,
+  databasesRow,
+  renamesRowPrefix,
+  requirepassRow,
+} from "../../state/stored-settings.ts";
 import { syntaxError } from "../shared/errors.ts";
 
 export const settingCommands: EngineCommands = {
   "kvorum|settings": { run: storeSettings, since: 8, allocates: "request", event: "none" },
+  "kvorum|configure": { run: configure, since: 9, allocates: "request", event: "none" },
 };
 
 /**
@@ -30,5 +37,30 @@ function storeSettings({ args, state, out }: Execution): void {
   for (let i = 4; i < args.count; i += 2) values.set(args.text(i), args.text(i + 1));
   state.settings.set(values, Number(args.text(3)), onlyIfNewer);
   if (values.has(requirepassRow) || values.has(configuredPasswordRow)) state.users.recordWrite();
+  out.ok();
+}
+
+/**
+ * KVORUM CONFIGURE member-id databases renames: stores the startup settings of a member that decide the results of
+ * log entries. Once stored, the number of databases only grows, and it always includes those that are in use.
+ */
+function configure({ args, state, out }: Execution): void {
+  const wanted = Number(args.integer(3) ?? 0);
+  const isTooLong = args.lengthOf(2) > argumentBytesMax || args.lengthOf(4) > limits.configBytesMax;
+  if (wanted < 1 || wanted > limits.databasesMax || isTooLong) {
+    out.error(syntaxError);
+    return;
+  }
+  const { settings, keyspaces, etcdDatabase } = state;
+  const highestUsed = Math.max(
+    etcdDatabase,
+    keyspaces.findLastIndex(({ records }) => records > 0),
+  );
+  const databases = Math.max(wanted, settings.storedDatabases ?? highestUsed + 1);
+  const rows = new Map([
+    [databasesRow, String(databases)],
+    [renamesRowPrefix + args.text(2), args.text(4)],
+  ]);
+  settings.set(rows, 0, false);
   out.ok();
 }

@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { stepsPerChange, stepsPerElement, stepsPerFlush } from "../../costs.ts";
 import { refusesMemory } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -147,8 +146,7 @@ function swapdb(x: Execution): void {
   if (first === undefined) return;
   const second = readIndex(x, 2, "second");
   if (second === undefined) return;
-  const { keyspaces } = x.state;
-  if (keyspaces[first] === undefined || keyspaces[second] === undefined) {
+  if (Math.min(first, second) < 0 || Math.max(first, second) >= x.state.settings.databases) {
     x.out.error(databaseOutOfRange);
     return;
   }
@@ -180,7 +178,7 @@ function dbsize(x: Execution): void {
 function flushall(x: Execution): void {
   if (!hasFlushMode(x)) return;
   x.work += stepsPerFlush;
-  for (let db = 0; db < limits.databases; db++) if (!x.state.isReservedForEtcd(db)) clear(x, db);
+  for (let db = 0; db < x.state.keyspaces.length; db++) if (!x.state.isReservedForEtcd(db)) clear(x, db);
   if (!x.changed) x.state.changes.onEmptyFlush?.();
   x.out.ok();
 }

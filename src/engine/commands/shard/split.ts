@@ -131,7 +131,7 @@ function fork({ state }: Execution, ticket: number): boolean {
   for (const waiter of waiters.all()) dismiss(state, waiter);
   for (const { id } of longArguments.all()) longArguments.discard(id);
   discardHistory(state);
-  for (let db = 1; db < limits.databases; db++) {
+  for (let db = 1; db < databases.keyspaces.length; db++) {
     if (history.isKept(db)) history.stop(db);
     databases.clear(db);
   }

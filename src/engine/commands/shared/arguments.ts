@@ -30,7 +30,7 @@ export function readDatabase(x: Execution, index: number): Keyspace | undefined 
   if (number === undefined) return undefined;
   if (number < -(2 ** 31) || number >= 2 ** 31)
     return reject(x, "ERR value is out of range, value must between -2147483648 and 2147483647");
-  const keyspace = x.state.keyspaces[Number(number)];
+  const keyspace = number < x.state.settings.databases ? x.state.keyspaces[Number(number)] : undefined;
   if (keyspace === undefined) x.out.error(databaseOutOfRange);
   return keyspace;
 }

@@ -10,6 +10,7 @@ import {
   isEtcdKey,
   keyLength,
   keyStart,
+  modifiedOf,
   recordLength,
 } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
@@ -194,7 +195,7 @@ export class Eviction {
       const visit = (handle: number, hash: number): void => {
         const isEvictable = candidates !== undefined || allows(handle);
         excess[db]! += isEvictable ? -protectedPerEvictable : 1;
-        const id = handle * limits.databases + db;
+        const id = handle * rules.length + db;
         if (!isEvictable || seen.has(id)) return;
         seen.add(id);
         found.push({ keyspace, handle, coldness: this.#coldness(policy, keyspace, handle, hash) });
@@ -227,6 +228,7 @@ export class Eviction {
 
   #coldness({ by }: EvictionPolicy, keyspace: Keyspace, handle: number, hash: number): number {
     if (by === "random") return this.#random(2 ** 31);
+    if (by === "lrm") return -modifiedOf(keyspace.arena, handle);
     if (by === "ttl") return -clusterTimeOf(deadlineOf(keyspace.arena, handle), this.#state.wallAheadMs);
     return this.accesses.coldness(keyspace, hash, this.#state.now);
   }

@@ -1,6 +1,6 @@
 /** A value of `maxmemory-policy`. */
 export type PolicyName =
-  | `${"volatile" | "allkeys"}-${"lru" | "lfu" | "random"}`
+  | `${"volatile" | "allkeys"}-${"lru" | "lrm" | "lfu" | "random"}`
   | "volatile-ttl"
   | "noeviction";
 
@@ -9,8 +9,8 @@ export interface EvictionPolicy {
   readonly name: PolicyName;
   /** Whether only keys with a TTL are evicted. */
   readonly isVolatile: boolean;
-  /** Which keys are evicted first: least recently used, least frequently used, random, or next to expire. */
-  readonly by: "lru" | "lfu" | "random" | "ttl";
+  /** Which keys are evicted first: least recently used or modified, least frequently used, random, or next to expire. */
+  readonly by: "lru" | "lrm" | "lfu" | "random" | "ttl";
 }
 
 /** All policies except `noeviction`, which rejects writes instead. */
@@ -19,9 +19,11 @@ const policies: readonly EvictionPolicy[] = [
   { name: "volatile-lfu", isVolatile: true, by: "lfu" },
   { name: "volatile-random", isVolatile: true, by: "random" },
   { name: "volatile-ttl", isVolatile: true, by: "ttl" },
+  { name: "volatile-lrm", isVolatile: true, by: "lrm" },
   { name: "allkeys-lru", isVolatile: false, by: "lru" },
   { name: "allkeys-lfu", isVolatile: false, by: "lfu" },
   { name: "allkeys-random", isVolatile: false, by: "random" },
+  { name: "allkeys-lrm", isVolatile: false, by: "lrm" },
 ];
 
 export const noEviction = "noeviction";

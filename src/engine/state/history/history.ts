@@ -31,8 +31,6 @@ interface Parts {
  * frees compacted changes at its own pace, so no result may depend on them.
  */
 export class History {
-  /** A bit set of the databases that have a history. It is checked before each change of a key. */
-  kept = 0;
   /** Called when a key changes in a database that has a history. */
   wake: () => void = () => {};
   /** Called whenever the histories have grown by `growthBytes`. */
@@ -40,16 +38,18 @@ export class History {
 
   readonly #parts: Parts;
   readonly #context: ApplyContext;
+  /** 1 for each database that has a history. It is checked before each change of a key. */
+  readonly #kept = new Uint8Array(limits.databasesMax);
   /** The recorded changes by database. Each element is created when it is first needed. */
-  readonly #databases: (DatabaseHistory | undefined)[] = Array.from({ length: limits.databases });
+  readonly #databases: (DatabaseHistory | undefined)[] = new Array(limits.databasesMax);
   /** The elements of `#databases` that exist. */
   readonly #used: DatabaseHistory[] = [];
   /** The oldest readable revision of each database; 0 if it has no history. */
-  readonly #oldest: number[] = Array.from({ length: limits.databases }, () => 0);
+  readonly #oldest: number[] = new Array(limits.databasesMax).fill(0);
   /** The first revision whose changes are stored, by database. */
-  readonly #firstKnown: number[] = Array.from({ length: limits.databases }, () => 0);
-  /** A bit set of the databases that may still have compacted changes, for `removeCompacted`. */
-  #hasCompacted = 0;
+  readonly #firstKnown: number[] = new Array(limits.databasesMax).fill(0);
+  /** The databases that may still have compacted changes, for `removeCompacted`. */
+  readonly #compacted = new Set<number>();
   /**
    * The number of new changes that `maintain` has not yet accounted for. Each makes it free two more
    * compacted ones.
@@ -101,7 +101,7 @@ export class History {
   }
 
   isKept(db: number): boolean {
-    return ((this.kept >>> db) & 1) !== 0;
+    return this.#kept[db] === 1;
   }
 
   /** The oldest revision at which a database can be read; 0 if it has no history. */
@@ -152,8 +152,8 @@ export class History {
   #setStart(db: number, oldest: number, firstKnown: number): void {
     this.#oldest[db] = oldest;
     this.#firstKnown[db] = firstKnown;
-    this.kept |= 1 << db;
-    this.#hasCompacted |= 1 << db;
+    this.#kept[db] = 1;
+    this.#compacted.add(db);
   }
 
   /**
@@ -161,10 +161,10 @@ export class History {
    * tables, after a snapshot was loaded or a transaction undone.
    */
   reload(): void {
-    this.kept = 0;
+    this.#kept.fill(0);
     this.#oldest.fill(0);
     this.#firstKnown.fill(0);
-    this.#hasCompacted = allDatabases;
+    for (const db of this.#databases.keys()) if (this.#databases[db]) this.#compacted.add(db);
     const rows = new Rows(this.#parts.tables);
     for (rows.seek(tables.kept, rowKey.clear()); rows.isAt(tables.kept); rows.next()) {
       const db = rows.readKey(found).bytes[found.from]!;
@@ -300,18 +300,17 @@ export class History {
    */
   maintain(): boolean {
     const backlog = Math.min(this.#backlog, backlogPerStep);
-    this.#backlog = this.#hasCompacted === 0 ? 0 : this.#backlog - backlog;
+    this.#backlog = this.#compacted.size === 0 ? 0 : this.#backlog - backlog;
     this.removeCompacted(freedPerStep + 2 * backlog);
-    return this.#hasCompacted !== 0;
+    return this.#compacted.size > 0;
   }
 
   /** Frees compacted changes, including up to `limit` removals per database. Other changes cost far less. */
   removeCompacted(limit: number): void {
-    if (this.#context.isUndoable) return;
-    for (let db = 0; this.#hasCompacted >>> db !== 0; db++) {
-      if (((this.#hasCompacted >>> db) & 1) === 0) continue;
+    if (this.#context.isUndoable || this.#compacted.size === 0) return;
+    for (const db of this.#compacted) {
       const first = this.isKept(db) ? this.#firstKnown[db]! : Number.POSITIVE_INFINITY;
-      if (this.#databases[db]?.dropBefore(first, limit) !== false) this.#hasCompacted &= ~(1 << db);
+      if (this.#databases[db]?.dropBefore(first, limit) !== false) this.#compacted.delete(db);
     }
   }
 
@@ -361,7 +360,6 @@ const backlogPerStep = 2_000;
 const smallValueBytesMax = 1_024;
 /** The growth in bytes after which the size limit is checked again. */
 const growthBytes = 65_536;
-const allDatabases: number = (1 << limits.databases) - 1;
 const rowKey: RowKey = new RowKey();
 const rowValue: RowKey = new RowKey();
 const found: Span = new Span();

@@ -151,7 +151,7 @@ test("ETCD STOPHISTORY frees the history until it is started again", () => {
   client.run("SET", "a", "3");
   assert.equal(engine.history.residentBytes, 0);
   assert.match(client.run("RANGE", "PREFIX", "a", "AT", engine.revision - 1), /^-COMPACTED/);
-  assert.equal(loadedCopy(engine).history.kept, 0);
+  assert.equal(loadedCopy(engine).history.isKept(0), false);
   client.run("ETCD", "KEEP", "");
   client.run("SET", "a", "4");
   assert.deepEqual(changesOf(engine), [`${engine.revision} a 3>4`]);

@@ -43,7 +43,7 @@ export class RecentWaiters {
   /** The last entry of each waiter, in the order of their IDs. */
   readonly #byId = new Map<number, Entry>();
   /** The awaited keys of each database, by name. */
-  readonly #keys = Array.from({ length: limits.databases }, () => new Map<string, KeyQueues>());
+  readonly #keys: (Map<string, KeyQueues> | undefined)[] = [];
   /** The waiters with a timeout, ordered by deadline and then by ID. */
   readonly #byDeadline: Waiter[] = [];
   /** The waiters that have a session. */
@@ -113,10 +113,11 @@ export class RecentWaiters {
   /** Finds or creates the queue for the key at argument index `key`. */
   #queueFor({ db, kind, args }: Waiter, key: number): Queue {
     const name = args.text(key);
-    let owner = this.#keys[db]!.get(name);
+    let owner = this.#keys[db]?.get(name);
     if (owner === undefined) {
       owner = { db, name, key: args.copyOf(key), queues: [] };
-      this.#keys[db]!.set(name, owner);
+      this.#keys[db] ??= new Map();
+      this.#keys[db].set(name, owner);
     }
     const group = kind === groupReaders ? args.text(groupAt) : "";
     const { queues } = owner;
@@ -158,18 +159,18 @@ export class RecentWaiters {
 
   /** Returns the key with this latin1 name if any waiter waits for it. */
   findKey(db: number, name: string): AwaitedKey | undefined {
-    return this.#keys[db]!.get(name);
+    return this.#keys[db]?.get(name);
   }
 
   /** The awaited keys of a database, as latin1 strings. */
   keysIn(db: number): string[] {
-    return [...this.#keys[db]!.keys()];
+    return [...(this.#keys[db]?.keys() ?? [])];
   }
 
   /** The consumer groups that have blocked readers on this key, as latin1 strings in ascending order. */
   groupsOf({ db, name }: AwaitedKey): string[] {
     const groups: string[] = [];
-    const owner = this.#keys[db]!.get(name);
+    const owner = this.#keys[db]?.get(name);
     if (owner !== undefined)
       for (const { kind, group } of owner.queues) if (kind === groupReaders) groups.push(group);
     return groups;
@@ -177,7 +178,7 @@ export class RecentWaiters {
 
   /** See `Waiters.next`. */
   next({ db, name }: AwaitedKey, kind: number, after: number, group: string): QueuedWaiter | undefined {
-    const owner = this.#keys[db]!.get(name);
+    const owner = this.#keys[db]?.get(name);
     return owner && findQueue(owner.queues, kind, group)?.entries.find(({ waiter }) => waiter.id > after);
   }
 

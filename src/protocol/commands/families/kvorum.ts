@@ -186,6 +186,17 @@ export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster",
           "Runs a user's script, which may grant no lease; internal, sent by members for their clients",
       },
       {
+        name: "configure",
+        isInternal: true,
+        arity: 5,
+        flags: ["write", ...flags],
+        reaches: "nothing",
+        summary:
+          "Stores the databases and renamed commands of a member; internal, sent by members at startup",
+        complexity: "O(N) where N is the number of databases and renamed commands",
+        syntax: "member-id databases renames",
+      },
+      {
         name: "settings",
         isInternal: true,
         arity: -6,

@@ -25,8 +25,8 @@ function echo({ out }: ClientContext, args: Arguments): void {
   out.bulk(args.bytes, args.start[1]!, args.end[1]!);
 }
 
-function select({ out, state }: ClientContext, args: Arguments): void {
-  const database = databaseAt(args, 1);
+function select({ out, state, server }: ClientContext, args: Arguments): void {
+  const database = databaseAt(args, 1, server.engineSettings.databases);
   if (typeof database === "string") {
     out.error(database);
     return;

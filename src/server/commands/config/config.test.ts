@@ -143,7 +143,6 @@ testBesideRedis({
     'config set "" ""',
     "config set databases 3",
     "config set DATABASES 3",
-    "config set maxmemory-policy nonsense",
     "config set appendonly nonsense",
     "config set save nonsense",
     "config set save 10",

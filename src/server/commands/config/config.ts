@@ -22,7 +22,7 @@ export const configHandlers: Readonly<Record<string, LocalHandler>> = {
   "config|get": get,
   "config|set": set,
   "config|resetstat": resetStat,
-  "config|rewrite": ({ out }) => out.error("ERR The server is running without a config file"),
+  "config|rewrite": rewrite,
 };
 
 /** CONFIG GET parameter-or-pattern …, ignoring case. */
@@ -140,6 +140,14 @@ function parseChanges(args: Arguments, server: ServerContext): SettingChanges | 
   const tls = named.find(({ name }) => name.startsWith("tls-"));
   const reason = tls && tlsRejectionOf(changes, server);
   return reason === undefined ? changes : setFailure(tls!.name, reason);
+}
+
+function rewrite({ out, server }: ClientContext): void {
+  out.error(
+    server.settings.initial.hasConfigFile
+      ? "ERR Rewriting config file: kvorum never changes it. Edit the file to keep a value after a restart"
+      : "ERR The server is running without a config file",
+  );
 }
 
 function resetStat({ out, server }: ClientContext): void {

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { isLoopback } from "../../../base/address.ts";
 import { bindAddressesOf } from "../../../settings/bind-addresses.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
@@ -45,6 +46,9 @@ const liveValues: { readonly [Key in keyof SettingValues]?: (server: ServerConte
     isClusterEnabled: (server) => redisTopologyOf(server)?.isCluster === true,
     appendonly: ({ replica }) => (replica.persistence === undefined ? "no" : "yes"),
     fsync: ({ replica, settings: current }) => replica.persistence?.fsync ?? current.fsync,
+    dir: ({ replica, settings: { data, id } }) =>
+      resolve(replica.persistence ? data || `kvorum-data/${id}` : "."),
+    databases: ({ engineSettings }) => engineSettings.databases,
     etcdDatabase: ({ replica }) => replica.store.etcdDatabase,
     scriptMsMax: ({ replica }) => replica.store.scripting.limitMs,
   };
@@ -56,7 +60,12 @@ const liveValues: { readonly [Key in keyof SettingValues]?: (server: ServerConte
  */
 export function readParameter({ setting }: Parameter, server: ServerContext): string | undefined {
   const { key, scope } = setting;
-  if (scope === "start" && settings.includes(setting) && server.settings.initial[key] === undefined)
+  if (
+    scope === "start" &&
+    settings.includes(setting) &&
+    !liveValues[key] &&
+    server.settings.initial[key] === undefined
+  )
     return undefined;
   return String(formatValue(setting, liveValues[key]?.(server) ?? server.settings[key], "config"));
 }

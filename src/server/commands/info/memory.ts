@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 
 /** MEMORY, except for MEMORY USAGE, which concerns a key and is implemented by the engine. */
@@ -31,7 +30,7 @@ function memoryMetricsOf(server: ServerContext): MemoryMetrics {
   const { replica, stats, parts, clientMemory, settings } = server;
   const used = server.usedBytes();
   let keys = 0;
-  for (let db = 0; db < limits.databases; db++) keys += replica.store.keyspace(db).keys;
+  for (let db = 0; db < replica.store.settings.databases; db++) keys += replica.store.keyspace(db).keys;
   return {
     used,
     keys,

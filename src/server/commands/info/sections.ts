@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { version } from "../../../base/version.ts";
 import { redisVersionAt } from "../../../engine/version.ts";
 import { commands } from "../../../protocol/commands/table.ts";
@@ -53,6 +52,7 @@ function serverFields(server: ServerContext): Field[] {
     ["run_id", parts.runId],
     ["node_id", parts.nodeId],
     ["tcp_port", port],
+    ["databases", server.engineSettings.databases],
     ["etcd_database", server.replica.store.etcdDatabase],
     ["server_time_usec", clock.wallMs() * 1000],
     ["uptime_in_seconds", upSeconds],
@@ -312,7 +312,7 @@ function errorFields({ stats }: ServerContext): Field[] {
 
 function keyspaceFields({ replica }: ServerContext): Field[] {
   const found: Field[] = [];
-  for (let db = 0; db < limits.databases; db++) {
+  for (let db = 0; db < replica.store.settings.databases; db++) {
     const { keys, expires, expiringHashes } = ownKeyspace(replica, db);
     // `subexpiry` is omitted when it is 0, because parsers written for Redis 7.2 do not know it.
     const more = expiringHashes === 0 ? "" : `,subexpiry=${expiringHashes}`;

@@ -1,0 +1,131 @@
+import { limits } from "../../base/limits.ts";
+import { databaseOutOfRange } from "../../engine/commands/shared/errors.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { Logger } from "../../platform/logger.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { findCommand } from "../../protocol/commands/table.ts";
+import { ReplyError } from "../../protocol/reply.ts";
+import { call } from "../../replica/caller.ts";
+import type { Replica } from "../../replica/contract.ts";
+import type { Settings } from "../../settings/settings.ts";
+import { databaseAt } from "../commands/parsing.ts";
+import type { ClientState } from "../connection/client-state.ts";
+import type { Waiter } from "../pause.ts";
+
+interface Parts {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly nodeId: string;
+}
+
+/**
+ * Stores this member's `databases` and `rename-command` in the log, because they decide the results of log entries.
+ * Commands that depend on them wait until they are stored.
+ */
+export class EngineSettings {
+  readonly #parts: Parts;
+  readonly #databases: number;
+  readonly #renames: string;
+  readonly #held = new Set<Waiter>();
+  /** The members whose settings are being written. */
+  readonly #inFlight = new Set<string>();
+  /** The error of a failed write, while the waiting commands are being released to receive it; otherwise "". */
+  #error = "";
+  /** The engine version that has rejected the write, during a rolling upgrade. */
+  #rejectedVersion: number | undefined;
+
+  constructor(parts: Parts, { databases, etcdDatabase, renamedCommands }: Settings) {
+    this.#parts = parts;
+    this.#databases = Math.max(databases, etcdDatabase + 1);
+    this.#renames = renamedCommands;
+  }
+
+  /**
+   * The number of databases that SELECT accepts. It includes those that are not stored yet, because some client
+   * libraries continue in database 0 if SELECT fails.
+   */
+  get databases(): number {
+    return Math.max(this.#databases, this.#parts.replica.store.settings.storedDatabases ?? 0);
+  }
+
+  /** Whether `decide` admits every command in this database. */
+  isSettled(db: number): boolean {
+    return db < this.#parts.replica.store.settings.databases && !this.#isPending;
+  }
+
+  /** Returns "" to admit a command, an error to refuse it, or undefined if it has to wait for `waiter.drain`. */
+  decide(waiter: Waiter, state: ClientState, command: Command, args: Arguments): string | undefined {
+    const selected =
+      state.transaction && command.insideMulti === "select" && databaseAt(args, 1, this.databases);
+    const db = typeof selected === "number" ? selected : state.db;
+    if (this.isSettled(db)) return "";
+    if (state.transaction === undefined && (command.group === "connection" || command.fullName === "info"))
+      return "";
+    const { replica, nodeId } = this.#parts;
+    if (db < replica.store.settings.databases && !readsSettings(command, args)) return "";
+    if (db >= this.databases) return databaseOutOfRange;
+    if (!this.#isPending)
+      return `ERR database ${db} needs a newer release on all members: finish the upgrade`;
+    if (this.#error !== "") return this.#error;
+    this.#held.add(waiter);
+    void this.#write(nodeId, this.#renames);
+    return undefined;
+  }
+
+  /** Writes this member's settings unless they are stored. The leader also clears those of members that have left. */
+  tick(): void {
+    const { replica, nodeId } = this.#parts;
+    const isMember = (id: string): boolean =>
+      replica.status?.configuration.members.some((member) => member.id === id) ?? id === nodeId;
+    if (this.#isPending && isMember(nodeId)) void this.#write(nodeId, this.#renames);
+    if (!replica.leads) return;
+    for (const id of replica.store.settings.memberRenames.keys()) if (!isMember(id)) void this.#write(id, "");
+  }
+
+  get #isPending(): boolean {
+    const { store } = this.#parts.replica;
+    const { storedDatabases, memberRenames } = store.settings;
+    const hasDatabases =
+      storedDatabases === undefined
+        ? this.#databases === limits.databases
+        : storedDatabases >= this.#databases;
+    const hasRenames = (memberRenames.get(this.#parts.nodeId) ?? "") === this.#renames;
+    return !(hasDatabases && hasRenames) && store.version !== this.#rejectedVersion;
+  }
+
+  async #write(id: string, renames: string): Promise<void> {
+    const { replica, clock, logger, nodeId } = this.#parts;
+    if (this.#inFlight.has(id)) return;
+    this.#inFlight.add(id);
+    const reply = await call(replica, ["KVORUM", "CONFIGURE", id, this.#databases, renames]);
+    const error = reply instanceof ReplyError ? reply.message : "";
+    if (error.includes("needs a newer release")) {
+      this.#rejectedVersion = replica.store.version;
+      logger.error(
+        "until all members are upgraded, there are 16 databases, and scripts ignore rename-command",
+      );
+    }
+    clock.nextTurn(() => {
+      this.#inFlight.delete(id);
+      if (id === nodeId) this.#release(error);
+    });
+  }
+
+  #release(error: string): void {
+    const held = [...this.#held];
+    this.#held.clear();
+    this.#error =
+      error && `CLUSTERDOWN this member has not stored its configuration yet, try again: ${error}`;
+    for (const waiter of held) waiter.drain();
+    this.#error = "";
+  }
+}
+
+/** Whether a command can name another database, or call commands by name. */
+function readsSettings(command: Command, args: Arguments): boolean {
+  const { wrappedCommandAt: at } = command;
+  const { script, fullName } = (at && findCommand(args, at)) || command;
+  return script !== undefined || ["move", "copy", "swapdb"].includes(fullName);
+}

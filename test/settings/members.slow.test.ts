@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
+import { runKvorum } from "../support/command-line.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
+
+const ids = ["n1", "n2", "n3"];
+
+test("members with different databases and renames compute the same results", async () => {
+  await using cluster = new Cluster(ids);
+  cluster.start("n1", "--cluster", cluster.list, "--databases", "200", "--rename-command", "DEL", "");
+  for (const id of ["n2", "n3"]) cluster.start(id);
+  const script = "redis.call('select', 199) redis.call('set', 'a', type(redis.pcall('del', 'b')))";
+  const assertResult = async (expected: string): Promise<void> => {
+    assert.equal(await cluster.call("n1", "EVAL", script, "0"), null);
+    for (const id of ids) {
+      await cluster.call(id, "DBSIZE");
+      await using client = await cluster.client(id);
+      assert.deepEqual([await client.call("SELECT", 199), await client.call("GET", "a")], ["OK", expected]);
+    }
+  };
+  await assertResult("table");
+  assert.match(
+    String(await cluster.call("n1", "SESSION", "ID", "1", "1", "1", "DEL", "a")),
+    /unknown command 'DEL'/,
+  );
+  await using text = await cluster.client("n1");
+  text.send("DELETE a\n");
+  assert.match(await text.line(), /^ERROR unknown command|^NOT_LEADER/);
+
+  assert.equal(await cluster.call("n1", "SAVE"), "OK");
+  await cluster.kill("n1");
+  cluster.start("n1");
+  await cluster.call("n1", "DBSIZE");
+  await assertResult("number");
+});
+
+test("keys in high databases are imported and exported", redis, async (t) => {
+  using folder = new TemporaryFolder();
+  await using source = await startRedis("--databases", "64");
+  await using client = await RawClient.connect(source.port);
+  for (const db of [0, 16, 63]) {
+    await client.call("SELECT", db);
+    await client.call("SET", "a", db);
+  }
+  const digest = await client.call("INFO", "keyspace");
+  const [small, large] = [await SpawnedNode.start(), await SpawnedNode.start("--databases", "64")];
+  t.after(() => Promise.all([small.kill(), large.kill()]));
+  const url = ({ port }: { port: number }): string => `redis://127.0.0.1:${port}`;
+  const succeed = async (...words: string[]): Promise<void> => {
+    const { code, stderr } = await runKvorum(words);
+    assert.equal(code, 0, stderr);
+  };
+  const file = join(folder.path, "dump.rdb");
+  await succeed("import", url(source), "-c", url(large));
+  await succeed("export", file, "-c", url(large));
+  for (const from of [url(source), file])
+    assert.match((await runKvorum(["import", from, "-c", url(small)])).stderr, /--databases 64 or more/);
+  await client.call("FLUSHALL");
+  await succeed("import", url(large), "-c", url(source));
+  await succeed("import", file, "--verify", "-c", url(source));
+  assert.equal(await client.call("INFO", "keyspace"), digest);
+});
