@@ -16,9 +16,12 @@ const isBun = process.versions.bun !== undefined;
 /** Sinon, which Jest and Vitest use, adds `clock` to its fakes. Those of node:test cannot be promisified. */
 const hasRealTimers = [setTimeout, setImmediate].every((set) => promisify.custom in set && !("clock" in set));
 
-/** Returns the Unix time in whole ms. A new context has a `Date` that nobody has replaced. */
+/**
+ * Returns the Unix time in whole ms. A new context has a `Date` that nobody has replaced. The call must be made
+ * in that context too, because Bun's optimizing compiler uses the fake time of the caller's context.
+ */
 export const realWallMs: () => number =
-  !isBun && String(Date.now) === "function now() { [native code] }" ? Date.now : runInNewContext("Date.now");
+  !isBun && String(Date.now) === "function now() { [native code] }" ? Date.now : runInNewContext("((now) => () => now())(Date.now)");
 
 /** Returns monotonic time in fractional ms, like `performance.now()`. */
 export const realRunningMs: () => number = isBun
