@@ -102,6 +102,8 @@ export const stepsPerBuiltByte = 2;
 export const stepsPerScore = 200;
 /** Steps to test whether one member of a geospatial index is within an area. */
 export const stepsPerGeoMember = 300;
+/** Additional steps of that test for each edge of a polygon. */
+export const stepsPerPolygonEdge = 5;
 /** Steps to format a distance, a geohash or a pair of coordinates as text. */
 export const stepsPerGeoNumber = 2_000;
 

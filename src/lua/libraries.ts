@@ -10,6 +10,7 @@ import { msgpackLibrary } from "./library/msgpack.ts";
 import { stringLibrary } from "./library/string.ts";
 import { structLibrary } from "./library/struct.ts";
 import { tableLibrary } from "./library/table.ts";
+import type { Rules } from "./rules.ts";
 import { unknownGlobal } from "./run/access.ts";
 import { stringMeta, strings } from "./run/strings.ts";
 import { Table } from "./table.ts";
@@ -27,18 +28,23 @@ const libraries: Readonly<Record<string, Table>> = {
   coroutine: library(coroutineLibrary),
   bit: library(bitLibrary),
   struct: library(structLibrary),
-  cjson: library(jsonLibrary),
-  cmsgpack: library(msgpackLibrary),
 };
 
 /**
  * Creates the global table for scripts: the Lua standard library, the libraries that Redis adds, and the
  * entries of `more`.
  */
-export function makeGlobals(more: Readonly<Record<string, Value>>): Table {
+export function makeGlobals(rules: Rules, more: Readonly<Record<string, Value>>): Table {
   const globals = makeOnlyGlobals(baseLibrary);
   const both: Globals = [globals, globals];
-  fill(globals, { ...libraries, ...loadFunctions(both), ...more, _G: globals });
+  fill(globals, {
+    ...libraries,
+    cjson: library(jsonLibrary(rules)),
+    cmsgpack: library(msgpackLibrary),
+    ...loadFunctions(both),
+    ...more,
+    _G: globals,
+  });
   return globals;
 }
 

@@ -25,6 +25,10 @@ export interface Rules {
   readonly hashesAllBytes: boolean;
   /** Whether comparing and searching strings is charged for the bytes read, instead of for the worst case. */
   readonly chargesBytesRead: boolean;
+  /** Whether scripts have Valkey's `server` global, and the array metatable of cjson in Redis 8. */
+  readonly hasExtendedApi: boolean;
+  /** Whether numbers in command arguments, and the errors of the `redis` table, have the text of Redis 8. */
+  readonly hasRedis8Texts: boolean;
   /** Maximum total size of the active call frames, in machine words. */
   readonly depthWords: number;
   /**
@@ -54,6 +58,8 @@ export const currentRules: Rules = {
   hasCalibratedCosts: true,
   hashesAllBytes: true,
   chargesBytesRead: true,
+  hasExtendedApi: true,
+  hasRedis8Texts: true,
   depthWords: limits.scriptFrameWordsMax,
   tailDepth: limits.scriptFrameWordsMax - 100_000,
   stackWords: limits.scriptStackWordsMax,
@@ -63,7 +69,13 @@ export const currentRules: Rules = {
 };
 
 /** The rules for replaying log entries of release 0.2.0. */
-export const sampledHashRules: Rules = { ...currentRules, hashesAllBytes: false, chargesBytesRead: false };
+export const sampledHashRules: Rules = {
+  ...currentRules,
+  hashesAllBytes: false,
+  chargesBytesRead: false,
+  hasExtendedApi: false,
+  hasRedis8Texts: false,
+};
 
 /**
  * Limits for replaying log entries of release 0.1.0, which limited only steps, call depth and string length. The other
@@ -80,6 +92,8 @@ export const legacyRules: Rules = {
   hasCalibratedCosts: false,
   hashesAllBytes: false,
   chargesBytesRead: false,
+  hasExtendedApi: false,
+  hasRedis8Texts: false,
   depthWords: 60_000,
   tailDepth: 20_000,
   stackWords: 100_000,

@@ -2,7 +2,7 @@ import { noteAllocation } from "../base/memory/allocations.ts";
 import type { Change, Changes, Miss } from "../engine/state/changes.ts";
 import { expandEventClasses } from "../settings/event-classes.ts";
 import type { ShardFeeds, Subscriber } from "./contract.ts";
-import { classOf } from "./notification-classes.ts";
+import { classOf, storedTypeByEvent } from "./notification-classes.ts";
 
 export interface KeyspaceNotificationsParts {
   readonly events: Changes;
@@ -133,8 +133,17 @@ export class KeyspaceNotifications {
         !wasAnnouncedAsNew(event)
       )
         this.#notify(revision, creation.db, creation.key, "new");
+      // Redis reports an overwrite before the event of SET or a STORE command, but after that of a copy.
+      this.#notifyOverwrite(change, key, storedTypeByEvent.get(event));
       this.#notify(revision, db, key, event);
+      this.#notifyOverwrite(change, key, change.copiedType);
     }
+  }
+
+  #notifyOverwrite({ revision, db, oldType }: Change, key: Buffer, newType: string | undefined): void {
+    if (oldType === undefined || newType === undefined) return;
+    this.#notify(revision, db, key, "overwritten");
+    if (newType !== oldType) this.#notify(revision, db, key, "type_changed");
   }
 
   #missed({ db, key, isShared }: Miss): void {

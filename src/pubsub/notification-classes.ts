@@ -23,6 +23,8 @@ const otherEvents: readonly (readonly [name: string, letter: string])[] = [
   ["expired", "x"],
   ["hexpired", "h"],
   ["new", "n"],
+  ["overwritten", "o"],
+  ["type_changed", "c"],
   ["keymiss", "m"],
 ];
 
@@ -37,3 +39,10 @@ const letterByEvent: ReadonlyMap<string, string | undefined> = new Map([
 export function classOf(event: string): string | undefined {
   return letterByEvent.get(event);
 }
+
+/** The events of commands that replace a whole value, such as SET and SUNIONSTORE, with the type that each stores. */
+export const storedTypeByEvent: ReadonlyMap<string, string> = new Map(
+  commandEvents
+    .filter(([, name]) => name === "set" || (name.endsWith("store") && name !== "restore"))
+    .map(([type, name]) => [name, type]),
+);

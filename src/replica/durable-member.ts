@@ -192,6 +192,14 @@ export class DurableMember implements Persistence, FailureHandler {
     return this.#supervisor?.snapshotter.lastSaveOk ?? true;
   }
 
+  get saves(): Persistence["saves"] {
+    return this.#supervisor?.snapshotter.saves;
+  }
+
+  async abortSave(reason: string): Promise<void> {
+    await this.#supervisor?.snapshotter.abort(reason);
+  }
+
   get isSaving(): boolean {
     return this.#supervisor?.snapshotter.isSaving ?? false;
   }

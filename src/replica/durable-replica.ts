@@ -33,6 +33,7 @@ export class DurableReplica implements Replica {
   member: Member | undefined = undefined;
   waiting: WaitingCommands = {
     has: () => false,
+    argumentsOf: () => undefined,
     unblock: (_origin, _isError, ended) => ended(false),
     leave() {},
     dismiss() {},

@@ -154,6 +154,8 @@ export class EngineStore implements Store {
       scripts: scripts.count,
       functions: functions.functionCount,
       libraries: functions.libraries.size,
+      scriptBytes: scripts.bytes,
+      libraryBytes: functions.bytes + functions.metadataBytes,
       limitMs: scriptTime.limitMs,
     };
   }

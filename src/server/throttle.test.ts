@@ -10,7 +10,7 @@ test("no trial run touches a state that is being loaded", () => {
   let trials = 0;
   let unavailability: Unavailability | undefined = loading;
   const store = {
-    scripting: { scripts: 0, functions: 0, libraries: 0, limitMs: 5_000 },
+    scripting: { scripts: 0, functions: 0, libraries: 0, scriptBytes: 0, libraryBytes: 0, limitMs: 5_000 },
     finishesWithin: () => ++trials > 0,
   };
   const throttle = new Throttle(new TurnClock(), () => ({ store, unavailability }));

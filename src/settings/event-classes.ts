@@ -6,7 +6,7 @@ import { Invalid, type SettingType } from "./definition.ts";
  * The flag d is for modules, which kvorum does not support.
  */
 const allClasses = "g$lshzxetd";
-const otherClasses = "nKEm";
+const otherClasses = "nocKEm";
 
 /** The type of `notify-keyspace-events`: a string of Redis' letters for event classes. */
 export const eventClasses: SettingType<string> = {
@@ -16,7 +16,7 @@ export const eventClasses: SettingType<string> = {
   parse(text, syntax) {
     const letters = [...new Set(text)];
     if (!letters.every((letter) => `A${allClasses}${otherClasses}`.includes(letter)))
-      return new Invalid("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+      return new Invalid("Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.");
     return syntax === "start" ? text : letters.join("");
   },
   format(value, syntax) {
@@ -24,7 +24,7 @@ export const eventClasses: SettingType<string> = {
     const classes = expandEventClasses(value);
     const enabled = (letters: string): string =>
       [...letters].filter((letter) => classes.has(letter)).join("");
-    // As in Redis, n is omitted from the output when A is present.
+    // As in Redis, n, o and c are omitted from the output when A is present.
     return enabled(allClasses) === allClasses ? `A${enabled("KEm")}` : enabled(allClasses + otherClasses);
   },
 };

@@ -53,7 +53,7 @@ describe("redis-cli", redisCli, () => {
   });
 
   test("an error is printed, and sets the exit code with -e", async () => {
-    assert.equal(await say("NO_SUCH"), "ERR unknown command 'NO_SUCH', with args beginning with: \n\n");
+    assert.equal(await say("NO_SUCH"), "ERR unknown command 'NO_SUCH'\n\n");
     const { code, stderr } = await start("-e", "INCR", "text").ended;
     assert.deepEqual([code, stderr], [1, "ERR value is not an integer or out of range\n"]);
   });
@@ -68,7 +68,7 @@ describe("redis-cli", redisCli, () => {
     const out = await cli(["--no-raw"], lines);
     const expected =
       "OK\n(integer) 2\nOK\nQUEUED\nQUEUED\n1) (integer) 3\n2) OK\n(nil)\n" +
-      "(error) ERR unknown command 'NO_SUCH', with args beginning with: \n\"done\"\n";
+      "(error) ERR unknown command 'NO_SUCH'\n\"done\"\n";
     assert.equal(out.replace(/\n+/g, "\n"), expected);
   });
 

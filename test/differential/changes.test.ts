@@ -4,7 +4,7 @@ import type { Change } from "../../src/engine/state/changes.ts";
 import { Chance } from "../support/chance.ts";
 import { EngineClient, type Word } from "../support/engine/harness.ts";
 import { writeOfKeys } from "../support/engine/random-writes.ts";
-import { redis, startRedis } from "../support/redis-server.ts";
+import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
 /** As Redis publishes them: "database event key". */
@@ -116,8 +116,8 @@ function sortedSetWrites(chance: Chance): Word[][] {
   ];
 }
 
-test("changes have the names and the order of Redis' keyspace notifications", redis, async () => {
-  await using theirs = await startRedis("--notify-keyspace-events", "EA");
+test("changes have the names and the order of Redis' keyspace notifications", redis8, async () => {
+  await using theirs = await startRedis8("--notify-keyspace-events", "EA");
   using writer = await RawClient.connect(theirs.port);
   using listener = await RawClient.connect(theirs.port);
   await listener.call("psubscribe", "__keyevent@*", "end");

@@ -1,32 +1,23 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
-import { requireRight } from "../support/programs.ts";
-import { redis, startRedisFrom } from "../support/redis-server.ts";
+import { redis8 } from "../support/redis-server.ts";
 import { step } from "./conversation.ts";
 import { differencesElsewhere, knownDifferences } from "./differences.ts";
 import { masks, omissions } from "./exceptions.ts";
 import { lastWordOf } from "./known.ts";
 import { type OpenPair, openPair } from "./pair.ts";
-import { System } from "./system.ts";
+import type { System } from "./system.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const document = readFileSync(join(root, "docs/reference/compatibility.md"), "utf8");
 const limitsPage = readFileSync(join(root, "docs/reference/limits.md"), "utf8");
 const readme = readFileSync(join(root, "test/differential/README.md"), "utf8");
-const sameAsRedis8 = rowsOf(section("Changes since Redis 7.0"));
 const unsupported = namesIn(section("Unsupported commands"));
 
-const program8 = process.env.KVORUM_TESTS_REDIS_8 ?? "";
-const redis8 = requireRight(
-  existsSync(program8),
-  "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
-  "the same cases are compared with Redis 7.0",
-);
-
-describe("the intentional differences exist", redis, () => {
+describe("the intentional differences exist", redis8, () => {
   let pair: OpenPair;
   before(async () => {
     pair = await openPair();
@@ -41,25 +32,8 @@ describe("the intentional differences exist", redis, () => {
   }
 
   test("the document lists the unsupported Redis commands", async () => {
-    const names = await commandsOf(pair.reference);
-    assert.deepEqual(
-      unsupported.filter((name) => names.includes(name)),
-      names.filter(isMissing),
-    );
+    assert.deepEqual(unsupported, (await commandsOf(pair.reference)).filter(isMissing));
   });
-});
-
-test("Redis 8.8 differs or matches as the document says", redis8, async (t) => {
-  await using server = await startRedisFrom(program8, "--enable-debug-command", "yes");
-  const reference = new System("reference", [{ host: "127.0.0.1", port: server.port }]);
-  t.after(() => reference.close());
-  assert.deepEqual(unsupported, (await commandsOf(reference)).filter(isMissing));
-  for (const { title, conversation, redis, kvorum } of knownDifferences)
-    assert.equal(
-      await lastWordOf(reference, conversation),
-      sameAsRedis8.includes(title) ? kvorum : redis,
-      title,
-    );
 });
 
 for (const { title, file, test: name } of differencesElsewhere) {
@@ -72,7 +46,7 @@ for (const { title, file, test: name } of differencesElsewhere) {
 test("the document has a row for each difference, and no other", () => {
   const titles = [...knownDifferences, ...differencesElsewhere].map(({ title }) => title);
   const rows = [...rowsOf(section("Redis commands", limitsPage)), ...rowsOf(section("Differences"))];
-  assert.deepEqual([...rows, ...sameAsRedis8].sort(), titles.sort());
+  assert.deepEqual(rows.sort(), titles.sort());
 });
 
 test("the document lists every exception that the random conversations ignore", () => {

@@ -3,7 +3,7 @@ import { type Conversation, pipeline, type Step, step } from "./conversation.ts"
 import { readScript } from "./script.ts";
 
 /**
- * An intentional difference between kvorum and Redis 7.0. Each has a row in compatibility.md or limits.md in
+ * An intentional difference between kvorum and Redis 8.8. Each has a row in compatibility.md or limits.md in
  * docs/reference.
  */
 export interface KnownDifference {
@@ -29,12 +29,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: `-TOO_LARGE an argument may have ${limits.valueBytesMax} bytes, this one has ${limits.valueBytesMax + 1}`,
   },
   {
-    title: "A value that grows over 64 MiB",
-    conversation: says(step("SETRANGE", "a", limits.valueBytesMax, "x")),
-    redis: `:${limits.valueBytesMax + 1}`,
-    kvorum: "-ERR string exceeds maximum allowed size (proto-max-bulk-len)",
-  },
-  {
     title: "A transaction that takes longer than `busy-reply-threshold`",
     conversation: says(
       step("CONFIG", "SET", "busy-reply-threshold", 20),
@@ -54,12 +48,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     conversation: says(step("KEYS", "x".repeat(limits.keyPatternBytesMax + 1))),
     redis: "*0",
     kvorum: `-TOO_LARGE a pattern may have ${limits.keyPatternBytesMax} bytes`,
-  },
-  {
-    title: "`LPOS` with the RANK −2^63",
-    conversation: says(step("RPUSH", "l", "a"), step("LPOS", "l", "a", "RANK", "-9223372036854775808")),
-    redis: ":0",
-    kvorum: "-ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
   },
   {
     title: `A command about the connection or the server with more than ${count(limits.serverCommandArgumentsMax)} arguments or 72 MiB`,
@@ -87,21 +75,15 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     title: "An expiry time after 2^53 − 1 ms",
-    conversation: readScript(`SET a 1 | PEXPIREAT a ${limits.deadlineMsMax + 1}`),
-    redis: ":1",
-    kvorum: "-ERR invalid expire time in 'pexpireat' command",
+    conversation: readScript(`SET a 1 | PEXPIREAT a ${limits.deadlineMsMax + 1} | PEXPIRETIME a`),
+    redis: `:${limits.deadlineMsMax + 1}`,
+    kvorum: `:${limits.deadlineMsMax}`,
   },
   {
     title: "A bulk string that does not end in CRLF",
     conversation: readScript('raw "*2\\r\\n$3\\r\\nGET\\r\\n$1\\r\\naXY"'),
     redis: "$-1",
     kvorum: "-ERR Protocol error: expected CRLF after bulk",
-  },
-  {
-    title: "`SET key value IFEQ old`",
-    conversation: readScript("SET a 1 | SET a 2 IFEQ 1"),
-    redis: "-ERR syntax error",
-    kvorum: "+OK",
   },
   {
     title: "`SET key value IFREV revision`",
@@ -116,40 +98,10 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "*2",
   },
   {
-    title: "`DELEX`",
-    conversation: readScript("SET a 1 | DELEX a IFEQ 1"),
-    redis: "-ERR unknown command 'DELEX', with args beginning with: 'a' 'IFEQ' '1' ",
-    kvorum: ":1",
-  },
-  {
     title: "`DELIFEQ`",
     conversation: readScript("SET a 1 | DELIFEQ a 2"),
     redis: "-ERR unknown command 'DELIFEQ', with args beginning with: 'a' '2' ",
     kvorum: ":0",
-  },
-  {
-    title: "`DIGEST`, `MSETEX`, `SET` with `IFNE`, `IFDEQ` or `IFDNE`",
-    conversation: readScript("SET a 1 | SET a 2 IFDEQ 65cd25028f98f158"),
-    redis: "-ERR syntax error",
-    kvorum: "+OK",
-  },
-  {
-    title: "`BITOP` with `DIFF`, `DIFF1`, `ANDOR` or `ONE`",
-    conversation: readScript("SET a 1 | BITOP ONE b a"),
-    redis: "-ERR syntax error",
-    kvorum: ":1",
-  },
-  {
-    title: "`XREADGROUP` with `CLAIM`, `XNACK`",
-    conversation: readScript("XADD s 1 f v | XGROUP CREATE s g 0 | XREADGROUP GROUP g c CLAIM 0 STREAMS s >"),
-    redis: "-ERR syntax error",
-    kvorum: "*1",
-  },
-  {
-    title: "`INCREX`, `AGGREGATE COUNT` of `ZUNION` and `ZINTER`",
-    conversation: readScript("ZADD z 5 m | ZUNION 1 z AGGREGATE COUNT"),
-    redis: "-ERR syntax error",
-    kvorum: "*1",
   },
   {
     title: "`RESTORE` of payloads from Redis up to 8.8 and Valkey up to 9.1",
@@ -164,30 +116,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "+QUEUED",
   },
   {
-    title: "`ZRANK`, `ZREVRANK` with `WITHSCORE`",
-    conversation: readScript("ZADD z 1 m | ZRANK z m WITHSCORE"),
-    redis: "-ERR wrong number of arguments for 'zrank' command",
-    kvorum: "*2",
-  },
-  {
-    title: "Hash field TTLs (`HEXPIRE`, `HSETEX` and related commands), `HSCAN` with `NOVALUES`",
-    conversation: readScript("HSET h a 1 | HSCAN h 0 NOVALUES"),
-    redis: "-ERR syntax error",
-    kvorum: "*2",
-  },
-  {
-    title: "`CLIENT SETINFO`, `CLIENT NO-TOUCH`",
-    conversation: readScript("CLIENT NO-TOUCH ON | CLIENT SETINFO LIB-NAME x"),
-    redis: "-ERR unknown subcommand 'SETINFO'. Try CLIENT HELP.",
-    kvorum: "+OK",
-  },
-  {
-    title: "`WAITAOF`",
-    conversation: readScript("WAITAOF 0 0 0"),
-    redis: "-ERR unknown command 'WAITAOF', with args beginning with: '0' '0' '0' ",
-    kvorum: "*2",
-  },
-  {
     title: "A watched key that is created and deleted before `EXEC`",
     conversation: readScript("WATCH a | @1 SET a 1 ; DEL a | MULTI ; PING ; EXEC"),
     redis: "*-1",
@@ -198,12 +126,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     conversation: readScript("SET a 1 | WATCH a | @1 SWAPDB 0 1 ; SWAPDB 0 1 | MULTI ; PING ; EXEC"),
     redis: "*-1",
     kvorum: "*1",
-  },
-  {
-    title: "`SET` with an expiry time in the past",
-    conversation: readScript("SET a 1 EXAT 1 ; MEMORY USAGE a"),
-    redis: ":48",
-    kvorum: "$-1",
   },
   {
     title: "`OBJECT ENCODING` of an integer result of `INCRBYFLOAT`",
@@ -511,11 +433,6 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     title: "`PUBLISH` and `PUBSUB` on a member of a cluster",
     file: "test/pubsub/cluster.slow.test.ts",
     test: "messages reach the subscribers of all members, also after the leader is killed",
-  },
-  {
-    title: "A message to the client that publishes it",
-    file: "test/pubsub/pubsub.test.ts",
-    test: "a message to the client itself follows the reply, also that of a transaction",
   },
   {
     title: "`DEBUG SLEEP`",

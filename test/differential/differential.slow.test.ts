@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
-import { redis, startRedis } from "../support/redis-server.ts";
+import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { testSize } from "../support/test-size.ts";
 import { type OpenPair, openPair } from "./pair.ts";
@@ -17,7 +17,7 @@ const durableSeeds = testSize(8, 25);
 const clusterSeeds = testSize(6, 20);
 const ids = ["n1", "n2", "n3"];
 
-describe("kvorum and Redis reply with the same bytes", redis, () => {
+describe("kvorum and Redis reply with the same bytes", redis8, () => {
   let pair: OpenPair;
   before(async () => {
     pair = await openPair();
@@ -33,7 +33,7 @@ describe("kvorum and Redis reply with the same bytes", redis, () => {
   });
 });
 
-describe("so does a node that syncs every write before it replies", redis, () => {
+describe("so does a node that syncs every write before it replies", redis8, () => {
   const folder = new TemporaryFolder();
   let pair: OpenPair;
   before(async () => {
@@ -47,7 +47,7 @@ describe("so does a node that syncs every write before it replies", redis, () =>
   test("in random conversations that are always the same", () => runSeeds(pair, 1001, durableSeeds));
 });
 
-describe("so does a cluster, whose members serve every client", redis, () => {
+describe("so does a cluster, whose members serve every client", redis8, () => {
   let cluster: Cluster;
   let leader: string;
   before(async () => {
@@ -68,8 +68,8 @@ describe("so does a cluster, whose members serve every client", redis, () => {
   });
 });
 
-test("a difference between two servers is detected and shrunk to one command", redis, async () => {
-  await using few = await startRedis("--enable-debug-command", "yes", "--databases", "3");
+test("a difference between two servers is detected and shrunk to one command", redis8, async () => {
+  await using few = await startRedis8("--enable-debug-command", "yes", "--databases", "3");
   await using pair = await openPair({ subject: [{ host: "127.0.0.1", port: few.port }] });
   let seed = 1;
   let failure = await runSeed(pair, seed);

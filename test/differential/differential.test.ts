@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { redis } from "../support/redis-server.ts";
+import { redis8 } from "../support/redis-server.ts";
 import { compare } from "./compare.ts";
 import { generate } from "./generator.ts";
 import { corruptedSketches } from "./hyperloglog-commands.ts";
@@ -10,7 +10,7 @@ import { runSeeds } from "./run.ts";
 import { readScript } from "./script.ts";
 import { showConversation, showDifference } from "./show.ts";
 
-describe("kvorum and Redis reply with the same bytes", redis, () => {
+describe("kvorum and Redis reply with the same bytes", redis8, () => {
   let pair: OpenPair;
   before(async () => {
     pair = await openPair();

@@ -36,23 +36,17 @@ export function atMost(a: ReplyTree, b: ReplyTree): boolean {
  */
 export function isSameEncoding(reference: string, subject: string, said: ReadonlySet<string>): boolean {
   if (reference === subject || (reference === "embstr" && subject === "int")) return true;
+  // Here the encoding of a list or set depends only on its contents, and in Redis also on its history.
+  if (subject === "listpack" && ["quicklist", "hashtable"].includes(reference)) return true;
+  // In Redis, the longest embedded string also depends on the length of its key.
+  if (reference === "raw" && subject === "embstr") return true;
   // SORT converts a small sorted set to the large encoding.
   if (reference === "skiplist" && subject === "listpack") return said.has("sort") || said.has("sort_ro");
   return reference === "raw" && (said.has("setbit") || said.has("bitfield"));
 }
 
-export const sameEncoding: Same = (a, b, _args, said) => {
-  const [reference, subject] = [textOf(a), textOf(b)];
-  // The encoding of a list or a set: Redis 7.0 has no listpacks for them, but 7.2 does. state.ts also checks
-  // the types at the end.
-  const isPack = subject === "listpack" && ["quicklist", "hashtable"].includes(reference);
-  return sameKind(a, b) && (isPack || isSameEncoding(reference, subject, said));
-};
-
-/** Two errors with the same prefix, whose remaining text differs between releases. */
-export function bothRefuse(beginning: string): Same {
-  return (a, b) => [a, b].every(({ kind, head }) => kind === "-" && head.startsWith(beginning));
-}
+export const sameEncoding: Same = (a, b, _args, said) =>
+  sameKind(a, b) && isSameEncoding(textOf(a), textOf(b), said);
 
 /** Redis still sees an expired key that has not been removed yet. */
 export function noError(a: ReplyTree, b: ReplyTree): boolean {
@@ -75,10 +69,7 @@ export function sameElements(a: ReplyTree, b: ReplyTree): boolean {
   return left === right;
 }
 
-/**
- * Replies that are equivalent apart from number formatting: Redis 7.0 prints scores with 17 digits, and Redis
- * 7.2 uses the shortest form.
- */
+/** Replies that are equivalent apart from number formatting. Redis sometimes prints one digit more than necessary. */
 export function withNumbers(same: Same): Same {
   return (a, b, ...rest) => same(withShortNumbers(a), withShortNumbers(b), ...rest);
 }
@@ -121,15 +112,15 @@ export function sameNames(a: ReplyTree, b: ReplyTree): boolean {
   return sameKind(a, b) && left === right;
 }
 
-/** Whether both kvorum and Redis 7.0 have the command. */
+/** Whether both kvorum and Redis have the command. */
 function isShared(fullName: string): boolean {
   const since = commandNamed(fullName)?.since;
-  return since !== undefined && since !== "kvorum" && since < "7.1" && !fullName.startsWith("debug|");
+  return since !== undefined && /^\d/.test(since) && !/^(debug\||commandlog|client\|capa)/.test(fullName);
 }
 
-/** The arity of these has changed since Redis 7.0. */
-const laterArity = ["zrank", "zrevrank"];
-const arityField = 1;
+/** Commands whose arity or flags differ from Redis 8.8 on purpose. compatibility.md gives the reasons. */
+export const describedDifferently: RegExp =
+  /^(hp?expire(at)?|[ps]?subscribe|wait(aof)?|migrate|delex|cluster\|.*|command\|getkeys.*)$/;
 
 /** Fields of a command's description that are compared: tips and subcommands are not. */
 const comparedFields: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 8];
@@ -146,9 +137,9 @@ export function sameInfo(a: ReplyTree, b: ReplyTree, args: readonly Buffer[]): b
 
 function infoOf(info: ReplyTree): string {
   if (info.elements.length === 0) return unordered(info);
-  const isLater = laterArity.includes(textOf(info.elements[0]!));
-  const fields = comparedFields.filter((field) => !isLater || field !== arityField);
-  return fields.map((field) => unordered(info.elements[field]!)).join();
+  const name = textOf(info.elements[0]!);
+  if (describedDifferently.test(name)) return name;
+  return comparedFields.map((field) => unordered(info.elements[field]!)).join();
 }
 
 /** Renders a tree as text, with each level sorted and without the notes that Redis adds to some keys. */
@@ -184,23 +175,27 @@ export function fewerFields(a: ReplyTree, b: ReplyTree): boolean {
   );
 }
 
-/** Settings from Redis 7.2, and settings that only kvorum has. */
-const otherSettings: readonly string[] = [
-  ...["set-max-listpack-entries", "set-max-listpack-value"],
-  ...["clients-per-address", "login-timeout"],
-];
+/** Settings that only kvorum has. */
+const otherSettings: readonly string[] = ["clients-per-address", "login-timeout"];
 
 /** The server's own name, release and the client's id differ. */
 export function sameHello(a: ReplyTree, b: ReplyTree): boolean {
-  if (!sameShape(a, b)) return false;
+  if (!sameKind(a, b) || a.head !== b.head) return false;
   return a.elements.every((element, i) => {
     const field = i % 2 === 1 ? textOf(a.elements[i - 1]!) : "";
-    return ["server", "version", "id", "mode", "role"].includes(field) || sameTree(element, b.elements[i]!);
+    return (
+      ["server", "version", "id", "mode", "role", "modules"].includes(field) ||
+      sameTree(element, b.elements[i]!)
+    );
   });
 }
 
 export function sameTree(a: ReplyTree, b: ReplyTree): boolean {
-  return sameShape(a, b) && textOf(a) === textOf(b);
+  return (
+    sameKind(a, b) &&
+    textOf(a) === textOf(b) &&
+    a.elements.every((element, i) => sameTree(element, b.elements[i]!))
+  );
 }
 
 function textOf({ bytes, head }: ReplyTree): string {

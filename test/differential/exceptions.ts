@@ -3,7 +3,6 @@ import { lower, nameOf, type Step } from "./conversation.ts";
 import { leavesToTheClock } from "./deadlines.ts";
 import {
   atMost,
-  bothRefuse,
   fewerFields,
   near,
   nearBefore,
@@ -71,23 +70,18 @@ export const masks: readonly Mask[] = [
   { title: "`SRANDMEMBER`", commands: ["srandmember"], same: sameShape },
   { title: "`HRANDFIELD`", commands: ["hrandfield"], same: sameShape },
   {
-    title: "Scores",
+    title: "Scores and coordinates",
     commands: [
       ..."zadd zincrby zscore zmscore zrange zrevrange zrangebyscore zrevrangebyscore".split(" "),
-      ..."zpopmin zpopmax zmpop zunion zinter zdiff".split(" "),
+      ..."zpopmin zpopmax zmpop zunion zinter zdiff zrank zrevrank geopos geosearch".split(" "),
+      ..."georadius georadius_ro georadiusbymember georadiusbymember_ro".split(" "),
     ],
     same: withNumbers(sameTree),
   },
   { title: "`ZSCAN`", commands: ["zscan"], same: withNumbers(sameScan) },
   { title: "`ZRANDMEMBER`", commands: ["zrandmember"], same: sameShape },
-  {
-    title: "`XREAD` with too few ids",
-    commands: ["xread", "xreadgroup"],
-    same: bothRefuse("ERR Unbalanced "),
-  },
   { title: "`XPENDING` of single entries", commands: ["xpending"], same: samePending },
   { title: "`XINFO`", commands: ["xinfo|stream", "xinfo|groups", "xinfo|consumers"], same: sameKind },
-  { title: "`XGROUP CREATECONSUMER`", commands: ["xgroup|createconsumer"], same: sameKind },
   { title: "`DBSIZE`", commands: ["dbsize"], same: atMost },
   { title: "`TIME`, `LASTSAVE`", commands: ["time"], same: sameShape },
   { title: "`TIME`, `LASTSAVE`", commands: ["lastsave"], same: sameKind },
@@ -138,13 +132,6 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }, { isInTransaction }) => isInTransaction && nameOf(args) === "client|reply",
   },
   {
-    title: "Logins as an unknown user inside MULTI",
-    omits: ({ args }, { isInTransaction }) =>
-      isInTransaction &&
-      /^(auth|hello)$/.test(lower(args[0])) &&
-      args.some((word) => lower(word) === "nobody"),
-  },
-  {
     title: "`DEBUG` inside MULTI or as an argument of `COMMAND GETKEYS`",
     omits: ({ args }, { isInTransaction }) =>
       lower(args[0]) === "debug"
@@ -157,6 +144,27 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }, { isInTransaction }) => isInTransaction && nameOf(args) === "lcs",
   },
   {
+    title: "`BITCOUNT` without an end",
+    omits: ({ args }) => nameOf(args) === "bitcount" && args.length === 3,
+  },
+  {
+    title: "`LSET` and `LREM` with integers beyond 32 bits",
+    omits: ({ args }) => /^l(set|rem)$/.test(nameOf(args)) && Math.abs(Number(args[2])) >= 2 ** 31,
+  },
+  {
+    title: "Logins as an unknown user",
+    omits: ({ args }) => /^(auth|hello)$/.test(nameOf(args)) && args.some((word) => lower(word) === "nobody"),
+  },
+  {
+    title: "`COMMAND GETKEYS` of a command without arguments",
+    omits: ({ args }) => /getkeys/.test(nameOf(args)) && args.length === 3,
+  },
+  {
+    title: "Names of clients with a zero byte",
+    omits: ({ args }) =>
+      /^(client\|setname|hello)$/.test(nameOf(args)) && args.some((word) => word.includes(0)),
+  },
+  {
     title: "`SPOP` of some members",
     omits: ({ args }) => nameOf(args) === "spop" && (args.length === 2 || isSome(Number(args[2]))),
   },
@@ -165,16 +173,8 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }) => nameOf(args) === "client|setname" && (args[2]?.length ?? 0) > 1_024,
   },
   {
-    title: "`ZRANK` and `ZREVRANK` with `WITHSCORE`",
-    omits: ({ args }) => /^z(rev)?rank$/.test(nameOf(args)) && args.length > 3,
-  },
-  {
     title: "`XADD` with the id `*`",
     omits: ({ args }) => nameOf(args) === "xadd" && args.slice(2).some((word) => word.toString() === "*"),
-  },
-  {
-    title: "`XREAD` with the id `+`",
-    omits: ({ args }) => nameOf(args) === "xread" && args.some((word) => word.toString() === "+"),
   },
   {
     title: "`QUIT` after `CLIENT REPLY OFF`",

@@ -1,21 +1,12 @@
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { keySpecsOf } from "../../src/protocol/commands/keys.ts";
 import { parseSyntax, type SyntaxArgument } from "../../src/protocol/commands/syntax.ts";
 import { arityFits, commands } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { requireRight } from "../support/programs.ts";
-import { redis, startRedisFrom } from "../support/redis-server.ts";
+import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-
-const program8 = process.env.KVORUM_TESTS_REDIS_8 ?? "";
-const redis8 = requireRight(
-  existsSync(program8),
-  "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
-  "the comparison with Redis 7.0 covers most commands",
-);
 
 /** Stands for a key in a generated command, until each key gets a name of its own. */
 const anyKey = "\0";
@@ -115,8 +106,8 @@ async function verdicts(port: number, lines: readonly string[][]): Promise<(stri
 }
 
 /** `otherFlags` matches the commands of which only the permissions are compared. */
-async function differences(program: string, otherFlags: RegExp): Promise<string[]> {
-  await using reference = await startRedisFrom(program);
+async function differences(otherFlags: RegExp): Promise<string[]> {
+  await using reference = await startRedis8();
   await using server = await LiveServer.start();
   // Redis finds no key in PFMERGE without a source, and so allows it to everyone.
   const lines = [...samples(), ...handWritten].filter(
@@ -135,18 +126,13 @@ async function differences(program: string, otherFlags: RegExp): Promise<string[
   });
 }
 
-test("key permissions match Redis 7.0 for every command and option", redis, async () => {
-  // Redis 7.0 does not have these options.
-  assert.deepEqual(await differences(redis.path, /IF(?:D?EQ|D?NE|REV)/), []);
-});
-
 test("key permissions match Redis 8.8 for every command and option", redis8, async () => {
-  // IFREV is kvorum's own option. SINTERSTORE has the flags of Redis 7.0, which need the same permissions.
-  assert.deepEqual(await differences(program8, /IFREV|^sinterstore/), []);
+  // IFREV is kvorum's own option.
+  assert.deepEqual(await differences(/IFREV/), []);
 });
 
-test("key permissions in transactions and scripts match Redis", redis, async () => {
-  await using reference = await startRedisFrom(redis.path);
+test("key permissions in transactions and scripts match Redis", redis8, async () => {
+  await using reference = await startRedis8();
   await using server = await LiveServer.start();
   const lines = [
     "set k 1",

@@ -1,18 +1,9 @@
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { Redis } from "ioredis";
-import { requireRight } from "../support/programs.ts";
-import { type RedisServer, startRedisFrom } from "../support/redis-server.ts";
+import { type RedisServer, redis8, startRedis8 } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
-
-const program = process.env.KVORUM_TESTS_REDIS_8 ?? "";
-const redis8 = requireRight(
-  existsSync(program),
-  "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
-  "src/engine has tests of large commands",
-);
 
 /** The number of keys, and of elements per collection. Set KVORUM_TESTS_ELEMENTS to try more. */
 const count = Number(process.env.KVORUM_TESTS_ELEMENTS ?? 105_000);
@@ -84,7 +75,7 @@ describe(`commands on ${count} elements have the replies of Redis 8`, redis8, ()
   let theirs: Redis;
   let ours: Redis;
   before(async () => {
-    [reference, subject] = await Promise.all([startRedisFrom(program), LiveServer.start()]);
+    [reference, subject] = await Promise.all([startRedis8(), LiveServer.start()]);
     [theirs, ours] = [new Redis(reference.port), new Redis(subject.port)];
     await Promise.all([fill(theirs), fill(ours)]);
   });

@@ -1,4 +1,4 @@
-import { startRedis } from "../support/redis-server.ts";
+import { startRedis8 } from "../support/redis-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import type { Pair } from "./compare.ts";
 import type { Address } from "./link.ts";
@@ -19,7 +19,8 @@ export interface OpenPair extends Pair, AsyncDisposable {
 
 /** A real Redis and a kvorum node. Dispose of the pair to stop what was started for it. */
 export async function openPair(sides: Sides = {}): Promise<OpenPair> {
-  const redis = sides.reference === undefined ? await startRedis("--enable-debug-command", "yes") : undefined;
+  const redis =
+    sides.reference === undefined ? await startRedis8("--enable-debug-command", "yes") : undefined;
   const node = sides.subject === undefined ? await SpawnedNode.startForLong(sides.data) : undefined;
   const reference = new System("reference", sides.reference ?? [loopback(redis!.port)]);
   const subject = new System("subject", sides.subject ?? [loopback(node!.port)]);

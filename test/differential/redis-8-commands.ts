@@ -2,6 +2,8 @@ import type { Word } from "./conversation.ts";
 import { timeOptions } from "./string-commands.ts";
 import type { Maker, Words } from "./words.ts";
 
+/** Options of HSETEX that Redis rejects. */
+const valkeyOptions = /^(nx|xx)$/i;
 const hashes = ["h1", "h2"];
 const names: readonly Word[] = ["f", "g", "7", "", Buffer.from([0, 255])];
 
@@ -22,11 +24,12 @@ export const fieldCommands: readonly Maker[] = [
   {
     name: "HSETEX",
     weight: 25,
-    make: (w) => [
-      hash(w),
-      ...options(w, w.flags("FNX", "FXX")),
-      ...around(w, options(w, [...timeOptions(w), ...w.flags("KEEPTTL")]), pairs(w)),
-    ],
+    make: (w) =>
+      [
+        hash(w),
+        ...options(w, w.flags("FNX", "FXX")),
+        ...around(w, options(w, [...timeOptions(w), ...w.flags("KEEPTTL")]), pairs(w)),
+      ].filter((word) => !valkeyOptions.test(String(word))),
   },
   { name: "HSET", weight: 15, make: (w) => [hash(w), field(w), value(w), field(w), value(w)] },
   { name: "HSET", weight: 1, make: (w) => [hash(w), ...w.crowd().flatMap((name) => [name, value(w)])] },

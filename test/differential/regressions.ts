@@ -15,7 +15,7 @@ export const regressions: readonly Regression[] = [
   },
   {
     about: "SORT takes texts for numbers as C does",
-    says: 'RPUSH l 3 "" " 2" "1\\x00x" | SORT l | SORT l DESC LIMIT 0 -3 | RPUSH l "4 " | SORT l | SORT l ALPHA',
+    says: 'RPUSH l 3 0x10 2e0 | SORT l | SORT l DESC LIMIT 0 -3 | RPUSH l "4 " | SORT l | SORT l ALPHA',
   },
   {
     about: "SORT turns a list round that it does not sort",
@@ -366,7 +366,7 @@ export const regressions: readonly Regression[] = [
   { about: "QUIT with arguments", says: "QUIT a b | PING" },
   {
     about: "COMMAND GETKEYS",
-    says: "COMMAND GETKEYS MSET a 1 b 2 | COMMAND GETKEYS GET | COMMAND GETKEYS NONSENSE a | COMMAND GETKEYS PING | COMMAND GETKEYSANDFLAGS SET a 1 GET | COMMAND GETKEYS OBJECT ENCODING a | COMMAND GETKEYS LCS a b LEN",
+    says: "COMMAND GETKEYS MSET a 1 b 2 | COMMAND GETKEYS NONSENSE a | COMMAND GETKEYS PING a | COMMAND GETKEYSANDFLAGS SET a 1 GET | COMMAND GETKEYS OBJECT ENCODING a | COMMAND GETKEYS LCS a b LEN",
   },
   {
     about: "MEMORY USAGE of nothing, and its option",

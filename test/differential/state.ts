@@ -94,15 +94,9 @@ function roughNumber(text: string): string {
 function keyState(type: string, [value, encoding, deadline]: readonly ReplyTree[]): KeyState {
   return {
     value: contentOf(value!, type),
-    encoding: olderEncoding(type, encoding!.bytes?.toString("latin1") ?? "null"),
+    encoding: encoding!.bytes?.toString("latin1") ?? "null",
     deadlineMs: Number(deadline!.head),
   };
-}
-
-/** Redis 7.0 has no listpacks for lists and sets, but 7.2 does. */
-function olderEncoding(type: string, encoding: string): string {
-  if (encoding !== "listpack") return encoding;
-  return type === "list" ? "quicklist" : type === "set" ? "hashtable" : encoding;
 }
 
 /** The first key in which two states differ. */

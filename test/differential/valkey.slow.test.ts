@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
+import { Chance } from "../support/chance.ts";
 import { requireRight } from "../support/programs.ts";
 import { startRedisFrom } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
@@ -16,6 +17,42 @@ const valkey = requireRight(
 
 testBesideRedis(
   {
+    "HSETEX with NX and XX": ["nx", "xx", "nx nx", "nx xx", "xx fnx", "fxx nx", "ex 60 xx"].flatMap(
+      (options) => [
+        ...["del h", `hsetex h ${options} fields 1 a 1`, "hgetall h"],
+        ...["hset h a 2", `hsetex h ${options} fields 1 a 3`, "hgetall h"],
+      ],
+    ),
+    "ZSCAN with NOSCORES": [
+      "zadd z 1 a 2 noscores",
+      "zscan z 0 noscores",
+      "zscan z 0 match noscores",
+      "zscan z 0 noscores match a",
+    ],
+    "the server global and SCRIPT SHOW": [
+      `eval "return {server.call('ping'), server == redis}" 0`,
+      `function load replace "#!lua name=l\nserver.register_function('f', function() return server.sha1hex('') end)"`,
+      ...[
+        "fcall f 0",
+        'script load "return 1"',
+        "script show e0e1f9fabfc9d4800c877a703b823ac0578ff8db",
+        "script show x",
+      ],
+    ],
+    "GEOSEARCH with BYPOLYGON": [
+      ...Array.from({ length: 200 }, (_, seed) => polygonSearches(new Chance(seed))).flat(),
+      ...["x 0 0 1 1", "2 0 0 1 1", "4 0 0 1 1 1 0", "3 0 0 1 1 1 90", "3 0 0 1 1 1 0 fromlonlat 0 0"].map(
+        (rest) => `geosearch g bypolygon ${rest}`,
+      ),
+    ],
+    "BITCOUNT without an end": [
+      "set b text",
+      "bitcount b 1",
+      "bitcount b -1",
+      "bitcount b 9",
+      "bitcount b x",
+    ],
+    "BGSAVE CANCEL without a snapshot": ["bgsave cancel", "bgsave cancel schedule"],
     "COMMANDLOG and CLIENT CAPA": [
       ...["commandlog", "commandlog get 1", "commandlog get -2 x", "commandlog get 1 x", "commandlog len x"],
       ...["commandlog reset x", "client capa", "client capa redirect unknown"],
@@ -34,6 +71,22 @@ testBesideRedis(
   },
   { path, ...valkey },
 );
+
+/** Searches random places with a random polygon, which may be concave or cross itself. */
+function polygonSearches(chance: Chance): string[] {
+  const degrees = chance.pick([0.01, 1, 40]);
+  const corner = [chance.below(320) - 180, chance.below(130) - 85];
+  const point = (): string => corner.map((start) => start + (degrees * chance.below(1e6)) / 1e6).join(" ");
+  const vertices = Array.from({ length: 3 + chance.below(8) }, point);
+  const polygon = `bypolygon ${vertices.length} ${vertices.join(" ")}`;
+  return [
+    "del g",
+    `geoadd g ${Array.from({ length: 30 }, (_, i) => `${point()} m${i}`).join(" ")}`,
+    `geosearch g ${polygon} asc withdist`,
+    `geosearchstore stored g ${polygon} desc count 3`,
+    "zrange stored 0 -1",
+  ];
+}
 
 test("CLIENT INFO shows the capabilities that a client has declared", valkey, async () => {
   await using theirs = await startRedisFrom(path);

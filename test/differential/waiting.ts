@@ -40,7 +40,7 @@ class Side {
 
   /**
    * Runs a step, and returns all resulting replies and the clients that are then blocked. A blocked client
-   * sends nothing.
+   * sends nothing. The errors for a deleted stream have changed since Redis 7.0, and are not distinguished.
    */
   async take(step: Step): Promise<string> {
     let answer = "";
@@ -65,7 +65,7 @@ class Side {
         return `${i}: ${JSON.stringify(replies)}${isWaiting ? " waits" : ""}`;
       })
       .join("\n");
-    return answer + shown;
+    return answer + shown.replace(/"-(UNBLOCKED the stream|NOGROUP|WRONGTYPE)[^"]*"/g, "<unusable key>");
   }
 
   #isWaiting(client: number): boolean {

@@ -118,7 +118,7 @@ test("with a password, the dashboard sees nothing before login, and then what th
   assert.equal((await served.ask("/api/overview"))[0], 401);
   assert.deepEqual(await served.call(get, basic("default:secret")), [null]);
   await served.call([["ACL", "SETUSER", "reader", "on", ">word", "+get", "~own:*"]], basic("default:secret"));
-  const denied = "NOPERM this user has no permissions to access one of the keys used as arguments";
+  const denied = "NOPERM No permissions to access a key";
   const replies = await served.call(
     [
       ["GET", "own:key"],

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient, show } from "../support/engine/harness.ts";
-import { redis, startRedis } from "../support/redis-server.ts";
+import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import {
   type Conversation,
@@ -13,7 +13,7 @@ import {
   writeCases,
 } from "./cases.ts";
 
-/** Set this after adding cases, to record the replies of the installed Redis in them. */
+/** Set this after adding cases, to record the replies of Redis 8.8 in them. */
 const writesCases = process.env.KVORUM_WRITE_SCRIPT_CASES === "1";
 
 /** Describes a wrong reply in two lines. Returns nothing if the reply is as expected. */
@@ -42,8 +42,8 @@ for (const file of conversationFiles) {
   }
 }
 
-test("the expected replies are those of a real Redis", redis, async () => {
-  await using server = await startRedis();
+test("the expected replies are those of a real Redis", redis8, async () => {
+  await using server = await startRedis8();
   using client = await RawClient.connectForBytes(server.port);
   const different: string[] = [];
   for (const file of caseFiles) {

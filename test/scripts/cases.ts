@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 const folder = join(import.meta.dirname, "../../../test/scripts");
 
-/** A script with the reply of a real Redis 7.0, as `show` in harness.ts writes it. */
+/** A script with the reply of a real Redis 8.8, as `show` in harness.ts writes it. */
 export interface ScriptCase {
   readonly script: string;
   readonly keys?: readonly string[];
@@ -14,7 +14,7 @@ export interface ScriptCase {
   readonly why?: string;
 }
 
-/** A sequence of commands, with the replies of a real Redis 7.0. */
+/** A sequence of commands, with the replies of a real Redis 8.8. */
 export interface Conversation {
   readonly title: string;
   readonly commands: readonly (readonly string[])[];

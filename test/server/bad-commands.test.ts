@@ -38,7 +38,7 @@ function refused(name: string, cases: readonly (readonly [words: readonly string
 }
 
 const unknown = (name: string, args: string): string =>
-  `-ERR unknown command '${name}', with args beginning with: ${args}`;
+  `-ERR unknown command '${name}'${args && `, with args beginning with: ${args}`}`;
 
 refused("an unknown command is answered in Redis' words", [
   [["FROBNICATE"], unknown("FROBNICATE", "")],

@@ -12,7 +12,7 @@ const mixed: readonly (readonly [words: readonly string[], reply: string])[] = [
   [["GET", "a"], "$1\r\n1\r\n"],
   [["PING"], "+PONG\r\n"],
   [["INCR", "a"], ":2\r\n"],
-  [["NO_SUCH"], "-ERR unknown command 'NO_SUCH', with args beginning with: \r\n"],
+  [["NO_SUCH"], "-ERR unknown command 'NO_SUCH'\r\n"],
   [["ECHO", "hello"], "$5\r\nhello\r\n"],
   [["GET"], "-ERR wrong number of arguments for 'get' command\r\n"],
   [["APPEND", "a", "x"], ":2\r\n"],

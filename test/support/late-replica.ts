@@ -63,6 +63,7 @@ export class LateReplica implements Replica {
     const { waiting } = this.#inner;
     return {
       has: (origin) => waiting.has(this.#laneOf(origin)),
+      argumentsOf: (origin) => waiting.argumentsOf(this.#laneOf(origin)),
       unblock: (origin, isError, ended) => waiting.unblock(this.#laneOf(origin), isError, ended),
       leave: (origin) => waiting.leave(this.#laneOf(origin)),
       dismiss: (origin, error) => waiting.dismiss(this.#laneOf(origin), error),

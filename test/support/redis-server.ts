@@ -1,13 +1,24 @@
 import type { ChildProcess } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import net from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ManagedProcess } from "./managed-process.ts";
-import { requireProgram } from "./programs.ts";
+import { type Program, requireProgram, requireRight } from "./programs.ts";
 
 /** Options for the tests that start a real Redis. */
 export const redis: { readonly path: string; readonly skip: string | false } = requireProgram("redis-server");
+
+const redis8Path = process.env.KVORUM_TESTS_REDIS_8 ?? "";
+/** Options for the tests that compare with Redis 8.8. Debian has no such package, so it may be missing. */
+export const redis8: Program = {
+  path: redis8Path,
+  ...requireRight(
+    existsSync(redis8Path),
+    "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
+    "the commands also have unit tests",
+  ),
+};
 
 export interface RedisServer extends AsyncDisposable {
   readonly port: number;
@@ -17,6 +28,11 @@ export interface RedisServer extends AsyncDisposable {
 /** Starts a Redis without persistence on a free port. Dispose of it to stop it. */
 export function startRedis(...options: readonly string[]): Promise<RedisServer> {
   return startRedisFrom(redis.path, ...options);
+}
+
+/** Like `startRedis`, with Redis 8.8. */
+export function startRedis8(...options: readonly string[]): Promise<RedisServer> {
+  return startRedisFrom(redis8.path, ...options);
 }
 
 /** Like `startRedis`, with the given executable, such as another Redis release. */

@@ -39,6 +39,8 @@ const volatile: readonly (readonly [RegExp, string])[] = [
   // The name and version of the server, and its modules, in the reply to HELLO.
   [/(server\r\n)\$\d+\r\n\w+\r\n\$7\r\nversion\r\n\$\d+\r\n[\d.]+/g, "$1<name, version>"],
   [/(modules\r\n)\*1\r\n.*?args\r\n/gs, "$1"],
+  // Redis 7.0 adds this to the error for an unknown command without arguments.
+  [/, with args beginning with: (?=\r)/g, ""],
   [/127\.0\.0\.1:\d+/g, "<address>"],
   [/\$\d+\r\n<address>/g, "<address>"],
   [/(\*6\r\n):\d+\r\n:\d+\r\n:\d+\r\n/g, "$1<id, seconds, micros>"],

@@ -116,6 +116,16 @@ export function asin(sine: number): number {
   return sine > 0.998 ? angle : refineArcSine(sine, angle);
 }
 
+/** The angle of the vector (x, y), from −π to π. */
+export function atan2(y: number, x: number): number {
+  const length = Math.sqrt(x * x + y * y);
+  if (length === 0) return 0;
+  // The arc sine is more accurate for the smaller coordinate.
+  const acute = Math.abs(y) <= Math.abs(x) ? asin(Math.abs(y) / length) : halfPi - asin(Math.abs(x) / length);
+  const size = x < 0 ? Math.PI - acute : acute;
+  return y < 0 ? -size : size;
+}
+
 /** Refines an estimate `angle` of asin(`sine`) with one Newton step plus its second-order term. */
 function refineArcSine(sine: number, angle: number): number {
   const missing = sine - sineOf(angle, 0) - rest;

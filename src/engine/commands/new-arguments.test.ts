@@ -52,6 +52,55 @@ test("values that look like new options need no new engine version", () => {
     "SET ifne ifne IFEQ ifne",
     "XREADGROUP GROUP claim claim STREAMS claim >",
     "BITOP OR one diff",
+    "HSETEX nx FIELDS 1 nx xx",
+    "ZSCAN z 0 MATCH noscores",
+    "GEOSEARCH bypolygon FROMMEMBER bypolygon BYRADIUS 1 m",
   ];
   for (const line of lines) assert.ok(neededBy(line.split(" ")) < introducedIn.redis8Arguments, line);
+});
+
+/** Returns the replies to a command under the engine version of release 0.2.0, and now. */
+function repliesTo(line: string): string[] {
+  const old = new EngineClient();
+  old.engine.raiseVersion(introducedIn.redis8Arguments);
+  return [old, newestClient()].map((client) => {
+    client.run("GEOADD", "z", 1, 1, "m");
+    return client.run(...line.split(" "));
+  });
+}
+
+test("options of Valkey need engine version 9", () => {
+  const polygon = "BYPOLYGON 3 0 0 0 5 5 0";
+  for (const line of [
+    "HSETEX h FIELDS 1 a 1 NX",
+    "ZSCAN z 0 COUNT 1 NOSCORES",
+    `GEOSEARCH z ${polygon}`,
+    `GEOSEARCHSTORE d z ${polygon}`,
+  ]) {
+    assert.deepEqual(
+      repliesTo(line).map((reply) => reply.startsWith("-")),
+      [true, false],
+      line,
+    );
+    assert.equal(neededBy(line.split(" ")), introducedIn.valkey9Arguments, line);
+  }
+});
+
+test("old log entries keep the replies that have changed since", () => {
+  for (const [line, old] of [
+    ["PEXPIRE z 9007199254740991", /invalid expire time/],
+    ["GEOPOS z m", /0\.99999994039535522/],
+    ["EVAL return(redis.call('echo',0.1)) 0", /0\.10000000000000001/],
+    ["BITCOUNT missing a", /^0$/],
+    ["ZSCAN z -1", /"m"/],
+    ["XREAD STREAMS a b 0", /an ID or/],
+    ["EVAL return(server.LOG_DEBUG) 0", /nonexistent global/],
+    ["EVAL return(type(cjson.decode_array_with_array_mt)) 0", /nil/],
+    ["EVAL return(cjson.encode(setmetatable({},{__is_cjson_array=1}))) 0", /\{\}/],
+  ] as const)
+    assert.deepEqual(
+      repliesTo(line).map((reply) => old.test(reply)),
+      [true, false],
+      line,
+    );
 });

@@ -9,17 +9,19 @@ import { isStateless } from "../../lua/syntax/stateless.ts";
 import type { LuaFunction, Values } from "../../lua/value.ts";
 import type { Functions, Library } from "../state/scripts/functions.ts";
 import { chargedBytesOf, newProgramCache } from "./programs.ts";
-import { byRedisVersion, functionApi, loadApi } from "./redis-library.ts";
+import { apiGlobals, byRules, functionApi, loadApi } from "./redis-library.ts";
 import { type RegisteredFunction, registeredBy, registerFunction } from "./register.ts";
 
 /**
  * The two sets of Lua globals of a library. The first applies while it loads, when it can only register
  * functions. The second applies while a function runs, and matches that of scripts except for KEYS and ARGV.
  */
-const globalsFor = byRedisVersion(
-  (version): Globals => [
-    makeOnlyGlobals({ redis: makeOnlyGlobals({ ...loadApi(version), register_function: registerFunction }) }),
-    makeGlobals({ redis: library(functionApi(version)) }),
+const globalsFor = byRules(
+  (rules): Globals => [
+    makeOnlyGlobals(
+      apiGlobals(rules, makeOnlyGlobals({ ...loadApi(rules), register_function: registerFunction })),
+    ),
+    makeGlobals(rules, apiGlobals(rules, library(functionApi(rules)))),
   ],
 );
 const source = "@user_function";

@@ -8,7 +8,7 @@ import { Table } from "../../lua/table.ts";
 import type { LuaFunction } from "../../lua/value.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { flagsOf, noFlags, type ScriptFlags } from "../state/scripts/flags.ts";
-import { byRedisVersion, scriptApi, sha1Of } from "./redis-library.ts";
+import { apiGlobals, byRules, scriptApi, sha1Of } from "./redis-library.ts";
 import { TextCache } from "./text-cache.ts";
 
 /** A script that is ready to run. */
@@ -99,8 +99,12 @@ export class Programs {
   }
 }
 
-const scriptGlobals = byRedisVersion((version): Globals => {
-  const globals = makeGlobals({ KEYS: new Table(), ARGV: new Table(), redis: library(scriptApi(version)) });
+const scriptGlobals = byRules((rules): Globals => {
+  const globals = makeGlobals(rules, {
+    KEYS: new Table(),
+    ARGV: new Table(),
+    ...apiGlobals(rules, library(scriptApi(rules))),
+  });
   return [globals, globals];
 });
 

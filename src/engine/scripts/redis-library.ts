@@ -1,10 +1,10 @@
 import { Sha1, sha1Bytes } from "../../base/hash/sha1.ts";
 import { limits } from "../../base/limits.ts";
-import { allocateString, spend } from "../../lua/budget.ts";
+import { allocateString, budget, spend } from "../../lua/budget.ts";
 import { fail, LuaError } from "../../lua/error.ts";
 import { none } from "../../lua/kinds.ts";
 import { textAt } from "../../lua/library/arguments.ts";
-import type { Rules } from "../../lua/rules.ts";
+import { currentRules, legacyRules, type Rules, sampledHashRules } from "../../lua/rules.ts";
 import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
@@ -31,6 +31,12 @@ function call(...args: Value[]): Value {
   return reply;
 }
 
+/** Raises an error of the `redis` table. Like that of a command, it has an error code. */
+function failApi(message: string, legacyMessage: string = message): never {
+  if (budget.rules.hasRedis8Texts) throw new LuaError(errorOf(`ERR ${message}`), 0);
+  fail(legacyMessage, 0);
+}
+
 function reply(name: "ok" | "err"): LuaFunction {
   return (...args) => {
     const [text] = args;
@@ -53,10 +59,10 @@ const lineBytesMax = 1_024;
 const tooManyLines = `the rest is left out: one run may log ${limits.scriptLogLinesMax} lines`;
 
 function log(...args: Value[]): Value[] {
-  if (args.length < 2) fail("redis.log() requires two arguments or more.", 0);
+  if (args.length < 2) failApi("redis.log() requires two arguments or more.");
   const [level] = args;
-  if (typeof level !== "number") fail("First argument must be a number (log level).", 0);
-  if (level < 0 || level > 3) fail("Invalid debug level.", 0);
+  if (typeof level !== "number") failApi("First argument must be a number (log level).");
+  if (level < 0 || level > 3) failApi("Invalid log level.", "Invalid debug level.");
   const words = args.slice(1).filter((word) => typeof word === "string" || typeof word === "number");
   spend(stepsPerLogLine + words.reduce((sum: number, word) => sum + 50 + String(word).length, 0));
   const { state } = client;
@@ -82,7 +88,7 @@ function checkCommand(...args: Value[]): boolean {
 }
 
 function sha1hex(...args: Value[]): string {
-  if (args.length !== 1) fail("wrong number of arguments", 0);
+  if (args.length !== 1) failApi("wrong number of arguments");
   const text = textAt(args, 0, "sha1hex");
   spend(2_000 + 10 * text.length);
   allocateString(2 * sha1Bytes);
@@ -90,17 +96,18 @@ function sha1hex(...args: Value[]): string {
 }
 
 function setProtocol(...args: Value[]): Value[] {
-  if (args.length !== 1) fail("redis.setresp() requires one argument.", 0);
-  if (args[0] !== 2 && args[0] !== 3) fail("RESP version must be 2 or 3.", 0);
+  if (args.length !== 1) failApi("redis.setresp() requires one argument.");
+  if (args[0] !== 2 && args[0] !== 3) failApi("RESP version must be 2 or 3.");
   client.out.protocol = args[0];
   return none;
 }
 
 function setReplication(...args: Value[]): Value[] {
-  if (args.length !== 1) fail("redis.set_repl() requires two arguments.", 0);
+  if (args.length !== 1)
+    failApi("redis.set_repl() requires one argument.", "redis.set_repl() requires two arguments.");
   const [flags] = args;
   if (typeof flags !== "number" || flags < 0 || flags > 3)
-    fail("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.", 0);
+    failApi("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
   // All members execute the script itself, so the flags have no effect.
   return none;
 }
@@ -110,22 +117,27 @@ const logLevels = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 
 /** Members of the Lua `redis` table. */
 type Api = Readonly<Record<string, Value>>;
 
-/**
- * Calls `make` twice with the REDIS_VERSION fields of the Lua `redis` table: for the Lua rules of release
- * 0.1.0, and for the current ones. Returns a function that selects the result for the given rules.
- */
-export function byRedisVersion<T>(make: (version: Api) => T): (rules: Rules) => T {
-  const makeFor = (version: string): T =>
-    make({
-      REDIS_VERSION: version,
-      REDIS_VERSION_NUM: version.split(".").reduce((number, part) => number * 256 + Number(part), 0),
-    });
-  const [legacy, current] = [makeFor(legacyRedisVersion), makeFor(redisVersion)];
-  return ({ reportsRedis8 }) => (reportsRedis8 ? current : legacy);
+/** Calls `make` with the Lua rules of each release. Returns a function that selects the result for given rules. */
+export function byRules<T>(make: (rules: Rules) => T): (rules: Rules) => T {
+  const results = new Map([legacyRules, sampledHashRules, currentRules].map((rules) => [rules, make(rules)]));
+  return (rules) => results.get(rules)!;
+}
+
+/** Returns the global variables that refer to the Lua `redis` table. */
+export function apiGlobals({ hasExtendedApi }: Rules, redis: Table): Readonly<Record<string, Table>> {
+  return hasExtendedApi ? { redis, server: redis } : { redis };
+}
+
+function versionApi({ reportsRedis8 }: Rules): Api {
+  const version = reportsRedis8 ? redisVersion : legacyRedisVersion;
+  return {
+    REDIS_VERSION: version,
+    REDIS_VERSION_NUM: version.split(".").reduce((number, part) => number * 256 + Number(part), 0),
+  };
 }
 
 /** Members of the Lua `redis` table that both library functions and scripts can use. */
-export const functionApi = (version: Api): Api => ({
+export const functionApi = (rules: Rules): Api => ({
   call,
   pcall: (...args) => client.call(args),
   log,
@@ -141,12 +153,12 @@ export const functionApi = (version: Api): Api => ({
   REPL_ALL: 3,
   ...logLevels,
   acl_check_cmd: checkCommand,
-  ...version,
+  ...versionApi(rules),
 });
 
 /** Members of the Lua `redis` table for scripts: `functionApi` and a few more. */
-export const scriptApi = (version: Api): Api => ({
-  ...functionApi(version),
+export const scriptApi = (rules: Rules): Api => ({
+  ...functionApi(rules),
   replicate_commands: () => true,
   // No debugger is attached.
   breakpoint: () => false,
@@ -154,4 +166,4 @@ export const scriptApi = (version: Api): Api => ({
 });
 
 /** Members of the Lua `redis` table that are available while a function library loads. */
-export const loadApi = (version: Api): Api => ({ log, ...logLevels, ...version });
+export const loadApi = (rules: Rules): Api => ({ log, ...logLevels, ...versionApi(rules) });

@@ -26,7 +26,7 @@ import { addsData } from "../executor/write-memory.ts";
 import { overMaxmemory } from "../state/scripts/growth-limit.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
-import { denialOf, type User } from "../state/users/user.ts";
+import { denialMessage, denialOf, type User } from "../state/users/user.ts";
 import { bytesAdded, bytesOfTargets } from "./added-bytes.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
@@ -142,6 +142,8 @@ export class ScriptClient {
     if (refusal !== "") return refusal;
     const command = this.#find();
     if (command === undefined) return "ERR Invalid command passed to redis.acl_check_cmd()";
+    if (this.state.rules.redis8Replies && !arityFits(command, this.args.count))
+      return "ERR Wrong number of args for redis.acl_check_cmd()";
     return (
       this.user === undefined || denialOf(this.user, command, this.args, this.state.version) === undefined
     );
@@ -261,7 +263,8 @@ export class ScriptClient {
       const { reason, at } = denial;
       const object = at === 0 ? command.fullName : args.text(at);
       state.users.onDenied({ reason, object, user: this.user!.name, out: this.callerOut });
-      return denied[reason];
+      if (!state.rules.redis8Replies) return legacyDenials[reason];
+      return `ERR ACL failure in script: ${denialMessage(denial, this.user!.name, command)}`;
     }
     // A read-only script runs on only one member, so it may not publish. Redis forbids that too.
     if ((command.isWrite || command.publishes !== undefined) && !this.mayWrite)
@@ -334,8 +337,8 @@ const legacyArities: ReadonlyMap<string, Pick<Command, "arity">> = new Map([
   ["kvorum|join", { arity: -5 }],
 ]);
 
-/** Redis' error messages for a denied command. */
-const denied: Readonly<Record<Denial["reason"], string>> = {
+/** The errors of Redis 7.0 for a denied command. */
+const legacyDenials: Readonly<Record<Denial["reason"], string>> = {
   command: "ERR The user executing the script can't run this command or subcommand",
   key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
   channel: "ERR The user executing the script can't publish to the channel mentioned in the command",

@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart } from "../storage/memory/record.ts";
+import { kindNames, typeOf } from "../storage/trees/head.ts";
 import { ScriptMessages } from "./scripts/script-messages.ts";
 
 /** A change of a key or of a whole database, as a listener receives it. */
@@ -19,6 +20,10 @@ export interface Change {
   readonly event: string;
   /** Whether the key was absent before the change. */
   readonly isNew: boolean;
+  /** The type of the previous value, as TYPE names it, if an existing key was written. */
+  readonly oldType?: string | undefined;
+  /** The type of the value that RENAME, COPY or RESTORE has stored. Other events imply their type. */
+  readonly copiedType?: string;
   /** The revision of the write or transaction. All its changes have the same one. */
   readonly revision: number;
 }
@@ -30,7 +35,7 @@ export interface Change {
 export type ChangeListener = (changes: readonly Change[], by: ReplyWriter | undefined) => void;
 
 /** A change whose revision is assigned when it is delivered. A transaction may have millions, so they are not copied. */
-type PendingChange = Omit<Change, "revision"> & { revision: number };
+type PendingChange = { -readonly [Field in keyof Change]: Change[Field] };
 
 /** A keyspace miss: a read of a key that does not exist. */
 export interface Miss {
@@ -97,7 +102,14 @@ export class Changes {
 
   /** Reports that a key was created, or that its value or deadline changes. */
   set(keyspace: Keyspace, handle: number, isNew: boolean): void {
-    this.#pending.push(changeOf(keyspace, handle, this.#names.set, isNew));
+    const oldType = isNew ? undefined : typeName(keyspace, handle);
+    this.#pending.push(changeOf(keyspace, handle, this.#names.set, isNew, oldType));
+  }
+
+  /** Reports that the key that was set last now holds a copied value, which may have any type. */
+  copied(keyspace: Keyspace, handle: number): void {
+    const last = this.#pending.at(-1);
+    if (last !== undefined) last.copiedType = typeName(keyspace, handle);
   }
 
   /**
@@ -154,10 +166,20 @@ export const expiry = "expired";
 /** The default event for a removed key. RENAME and MOVE use their own events. */
 export const defaultRemovalEvent = "del";
 
-function changeOf(keyspace: Keyspace, handle: number, event: string, isNew: boolean): PendingChange {
+function changeOf(
+  keyspace: Keyspace,
+  handle: number,
+  event: string,
+  isNew: boolean,
+  oldType?: string,
+): PendingChange {
   const { arena, db } = keyspace;
   const start = keyStart(arena, handle);
   // Copy the key, since its slot may hold another record by the time listeners run.
   const key = Buffer.from(bytesOf(arena, handle).subarray(start, start + keyLength(arena, handle)));
-  return { db, key, event, isNew, revision: 0 };
+  return { db, key, event, isNew, oldType, revision: 0 };
+}
+
+function typeName({ arena }: Keyspace, handle: number): string {
+  return kindNames[typeOf(arena, handle)]!;
 }

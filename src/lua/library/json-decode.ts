@@ -3,8 +3,11 @@ import { allocate, spend } from "../budget.ts";
 import { fail } from "../error.ts";
 import { Table } from "../table.ts";
 import type { Userdata, Value } from "../value.ts";
-import type { JsonSettings } from "./json-settings.ts";
+import { arrayMark, type JsonSettings } from "./json-settings.ts";
 import { JsonTokens } from "./json-tokens.ts";
+
+const arrayMetatable: Table = Table.of({ [arrayMark]: true });
+arrayMetatable.isReadonly = true;
 
 /** A JSON array or object that is being parsed. */
 interface Container {
@@ -21,10 +24,16 @@ export class JsonReader {
   readonly #text: string;
   readonly #tokens: JsonTokens;
   readonly #depthMax: number;
+  readonly #marksArrays: boolean;
   readonly #open: Container[] = [];
 
-  constructor(text: string, { decodeMaxDepth, decodeInvalidNumbers }: JsonSettings, nothing: Userdata) {
+  constructor(
+    text: string,
+    { decodeMaxDepth, decodeInvalidNumbers, marksArrays }: JsonSettings,
+    nothing: Userdata,
+  ) {
     this.#text = text;
+    this.#marksArrays = marksArrays;
     this.#tokens = new JsonTokens(text, decodeInvalidNumbers, nothing);
     this.#depthMax = Math.min(decodeMaxDepth, limits.scriptJsonDepthMax);
   }
@@ -108,7 +117,10 @@ export class JsonReader {
 
   #close(): Table {
     const { entries } = this.#open.pop()!;
-    return entries instanceof Table ? entries : new Table(entries);
+    if (entries instanceof Table) return entries;
+    const array = new Table(entries);
+    if (this.#marksArrays) array.meta = arrayMetatable;
+    return array;
   }
 
   /** Reads the next token. Returns true for a comma and false for the closing token `end`. */

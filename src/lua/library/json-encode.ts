@@ -1,12 +1,12 @@
 import { limits } from "../../base/limits.ts";
-import { spend, spendBytes, spendExtra } from "../budget.ts";
+import { budget, spend, spendBytes, spendExtra } from "../budget.ts";
 import { fail } from "../error.ts";
 import { typeOf } from "../kinds.ts";
 import { formatGeneral, textOfNumber } from "../numbers/format.ts";
 import { StringBuilder } from "../string-builder.ts";
 import { Table } from "../table.ts";
 import { Userdata, type Value } from "../value.ts";
-import type { JsonSettings } from "./json-settings.ts";
+import { arrayMark, type JsonSettings } from "./json-settings.ts";
 
 const named: ReadonlyMap<string, string> = new Map([
   ['"', '\\"'],
@@ -79,7 +79,13 @@ export class JsonWriter {
     const depth = this.#open.length;
     if (depth >= Math.min(this.#settings.encodeMaxDepth, limits.scriptJsonDepthMax))
       fail(`Cannot serialise, excessive nesting (${depth + 1})`);
-    const size = this.#arraySize(table);
+    const mark = budget.rules.hasExtendedApi ? table.meta?.get(arrayMark) : undefined;
+    const isMarked = mark !== undefined && mark !== false;
+    const size = isMarked ? table.length : this.#arraySize(table);
+    if (isMarked && size === 0) {
+      this.#text.add("[]");
+      return;
+    }
     this.#text.add(size > 0 ? "[" : "{");
     this.#open.push({ table, size, count: 0, slot: 0 });
   }

@@ -1,4 +1,5 @@
 import { badArgument } from "../error.ts";
+import type { Rules } from "../rules.ts";
 import type { LuaFunction, Value } from "../value.ts";
 import { integerAt, shownOption } from "./arguments.ts";
 
@@ -8,6 +9,8 @@ export class JsonSettings {
   decodeMaxDepth = 1000;
   encodeInvalidNumbers: "off" | "on" | "null" = "off";
   decodeInvalidNumbers = true;
+  /** Whether decoded arrays get a metatable that marks them, so that an empty one is encoded as `[]` again. */
+  marksArrays = false;
   encodeNumberPrecision = 14;
   encodeKeepBuffer = true;
   /** Whether to encode excessively sparse arrays as objects instead of raising an error. */
@@ -20,12 +23,18 @@ export class JsonSettings {
   sparseSafe = 10;
 }
 
+/** The metatable field that marks a table as a JSON array. */
+export const arrayMark = "__is_cjson_array";
+
 const wholeMax = 2_147_483_647;
 
 /**
  * Creates cjson's configuration functions. Each returns its setting, after updating it if a value is passed.
  */
-export function settingFunctions(settings: () => JsonSettings): Readonly<Record<string, LuaFunction>> {
+export function settingFunctions(
+  settings: () => JsonSettings,
+  { hasExtendedApi }: Rules,
+): Readonly<Record<string, LuaFunction>> {
   const whole = (
     args: readonly Value[],
     index: number,
@@ -91,5 +100,12 @@ export function settingFunctions(settings: () => JsonSettings): Readonly<Record<
       now.sparseSafe = whole(args, 2, name, now.sparseSafe, 0);
       return [now.sparseConvert, now.sparseRatio, now.sparseSafe];
     },
+    ...(hasExtendedApi && {
+      decode_array_with_array_mt: (...args: Value[]) => {
+        limited(args, 1, "decode_array_with_array_mt");
+        settings().marksArrays = flag(args, "decode_array_with_array_mt", settings().marksArrays);
+        return settings().marksArrays;
+      },
+    }),
   };
 }

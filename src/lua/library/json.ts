@@ -1,5 +1,6 @@
 import { allocateForever, spend } from "../budget.ts";
 import { badArgument } from "../error.ts";
+import type { Rules } from "../rules.ts";
 import { Table } from "../table.ts";
 import { Userdata, type Value } from "../value.ts";
 import { textAt } from "./arguments.ts";
@@ -23,7 +24,10 @@ export function forgetJsonSettings(): void {
 }
 
 /** Creates the cjson functions. Those that may change a setting call `settings` with `true`. */
-function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Record<string, Value>> {
+function functions(
+  rules: Rules,
+  settings: (mayChange: boolean) => JsonSettings,
+): Readonly<Record<string, Value>> {
   const onlyOne = (args: readonly Value[], name: string) => {
     if (args.length !== 1) badArgument(1, name, "expected 1 argument");
   };
@@ -36,12 +40,12 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
       onlyOne(args, "decode");
       return new JsonReader(textAt(args, 0, "decode"), settings(false), jsonNull).read();
     },
-    ...settingFunctions(() => settings(true)),
+    ...settingFunctions(() => settings(true), rules),
     new: () => {
       spend(3_000);
       allocateForever(2_000);
       const own = new JsonSettings();
-      return Table.of(functions(() => own));
+      return Table.of(functions(rules, () => own));
     },
     null: jsonNull,
     _NAME: "cjson",
@@ -49,7 +53,9 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
   };
 }
 
-export const jsonLibrary: Readonly<Record<string, Value>> = functions((mayChange) => {
-  if (mayChange) changed ??= new JsonSettings();
-  return changed ?? defaultSettings;
-});
+export function jsonLibrary(rules: Rules): Readonly<Record<string, Value>> {
+  return functions(rules, (mayChange) => {
+    if (mayChange) changed ??= new JsonSettings();
+    return changed ?? defaultSettings;
+  });
+}

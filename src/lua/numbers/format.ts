@@ -1,4 +1,5 @@
-import { allocateString, budget, checkSteps } from "../budget.ts";
+import { formatDouble } from "../../base/math/double.ts";
+import { allocateString, budget, checkSteps, spend } from "../budget.ts";
 
 /** Formats a number as Lua does, like `%.14g` in C. */
 export function textOfNumber(value: number): string {
@@ -21,8 +22,13 @@ function digitsOf(text: string): number {
   return text.replace(/^[-0.]+|\./g, "").length;
 }
 
-/** Formats a number for use as a command argument, as Redis does: like `%.17g` in C. */
+/** Formats a number for use as a command argument, as Redis does. Redis 7.0 used `%.17g`. */
 export function exactTextOfNumber(value: number): string {
+  if (budget.rules.hasRedis8Texts) {
+    if (Number.isSafeInteger(value)) return String(value);
+    spend(500);
+    return formatDouble(value);
+  }
   return Number.isSafeInteger(value) && !Object.is(value, -0) ? String(value) : formatGeneral(value, 17);
 }
 

@@ -1,7 +1,7 @@
 /** The commands and subcommands of Redis 6 to 8 and of Valkey that kvorum does not have. */
 const absentCommands: ReadonlySet<string> = new Set([
-  ...words(`asking bgrewriteaof failover stralgo
-    sentinel host: post clusterscan trimslots sflush xcfgset xidmprecord hotkeys client|import-source script|show
+  ...words(`asking failover stralgo
+    sentinel host: post clusterscan trimslots sflush xcfgset xidmprecord hotkeys client|import-source
     arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop
     arring arscan arseek arset vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr
     vsim`),

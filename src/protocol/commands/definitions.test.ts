@@ -57,7 +57,7 @@ test("the keys of a command are found from its definition", () => {
   assert.deepEqual(keysOf("expire k 1"), ["1 RW update"]);
   assert.deepEqual(keysOf("memory usage k"), ["2 RO"]);
   assert.deepEqual(keysOf("ping k"), []);
-  assert.deepEqual(keysOf("sinterstore k l m"), ["1 RW update", "2 RO access", "3 RO access"]);
+  assert.deepEqual(keysOf("sinterstore k l m"), ["1 OW update", "2 RO access", "3 RO access"]);
   assert.deepEqual(keysOf("lmpop 2 k l left"), ["2 RW access delete", "3 RW access delete"]);
   assert.deepEqual(keysOf("georadius k 1 1 1 km asc storedist l"), ["1 RO access", "8 OW update"]);
   for (const wrong of ["0", "-1", "4", "x", "9223372036854775807"])

@@ -10,7 +10,7 @@ import type { Wal } from "../../log/wal/wal.ts";
 import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { ReplayCost } from "../apply/replay-cost.ts";
-import type { HeldSnapshot } from "../contract.ts";
+import type { HeldSnapshot, SaveStats } from "../contract.ts";
 import type { Member } from "../member.ts";
 import type { LogHistory } from "./log-history.ts";
 import type { SnapshotPacer } from "./pacer.ts";
@@ -48,6 +48,7 @@ export interface SnapshotterParts {
 export class Snapshotter {
   isSaving = false;
   lastSaveOk = true;
+  readonly saves: SaveStats = { count: 0, startedMs: 0, lastDurationMs: undefined };
   /** When the last snapshot failed, in monotonic ms. */
   failedMs: number = Number.NEGATIVE_INFINITY;
   #isLowOnSpace = false;
@@ -112,7 +113,9 @@ export class Snapshotter {
   }
 
   async #save(): Promise<void> {
-    const { logger } = this.#parts;
+    const { clock, logger } = this.#parts;
+    this.saves.count++;
+    this.saves.startedMs = clock.monotonicMs();
     const wasLowOnSpace = this.isShort;
     try {
       await this.#writeUsingReserve();
@@ -125,11 +128,12 @@ export class Snapshotter {
       }
       this.lastSaveOk = false;
       // No backoff if the disk became full meanwhile, because the next attempt can borrow space from the log.
-      if (this.isShort === wasLowOnSpace) this.failedMs = this.#parts.clock.monotonicMs();
+      if (this.isShort === wasLowOnSpace) this.failedMs = clock.monotonicMs();
       logger.error(`the snapshot failed: ${error instanceof Error ? error.message : String(error)}`);
       throw error;
     } finally {
       this.isSaving = false;
+      this.saves.lastDurationMs = clock.monotonicMs() - this.saves.startedMs;
       this.#parts.pacer.snapshot = "none";
       this.#isUnthrottled = false;
     }

@@ -237,6 +237,10 @@ export class WaitingClients implements Callers, WaitingCommands {
     return this.#ids.has(origin);
   }
 
+  argumentsOf(origin: Origin): Arguments | undefined {
+    return this.#parts.engine.waiters.find(this.#ids.get(origin) ?? noWaiter)?.args;
+  }
+
   unblock(origin: Origin, isError: boolean, ended: (outcome: boolean | string) => void): void {
     const end = (then: (isEnded: boolean) => void): void => {
       const id = this.#ids.get(origin) ?? noWaiter;

@@ -1,6 +1,5 @@
 import { oneShardSuffix, runsScript } from "../../engine/scripts/route.ts";
-import type { Denial } from "../../engine/state/users/permissions.ts";
-import { denialOf, noUser, type User, userOf } from "../../engine/state/users/user.ts";
+import { denialMessage, denialOf, noUser, type User, userOf } from "../../engine/state/users/user.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import { rulesAt } from "../../engine/version.ts";
@@ -14,7 +13,7 @@ import type { ConfiguredUser } from "../../settings/acl-file.ts";
 import { describeClient } from "../commands/client/list.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
-import { AccessLog, type DeniedEntry } from "./access-log.ts";
+import { AccessLog, type DeniedRequest } from "./access-log.ts";
 import { ConfiguredUsers } from "./configured-users.ts";
 import { EarlyClients } from "./early-clients.ts";
 import { type Caller, Logins } from "./logins.ts";
@@ -166,13 +165,9 @@ export class AccessControl {
    * its object.
    */
   async checkLogin(port: "etcd" | "http", stream: Stream, name: string, password: Buffer): Promise<boolean> {
-    const { clock, settings } = this.#server;
     if (await this.logins.check(stream, name, password)) return true;
     const client = `addr=${stream.remoteAddress} laddr=${stream.localAddress}`;
-    this.log.add(
-      { reason: "auth", context: "toplevel", object: port, user: name, atMs: clock.monotonicMs(), client },
-      settings.acllogMaxLen,
-    );
+    this.#recordDenial({ reason: "auth", context: "toplevel", object: port, user: name, client });
     return false;
   }
 
@@ -249,8 +244,9 @@ export class AccessControl {
     if (denial === undefined)
       return this.#unstored && !user!.isAll && runsScript(command) ? usersNotStored : "";
     const object = denial.at === 0 ? command.fullName : args.text(denial.at);
+    client.state.lastCommand = command.fullName;
     this.logDenial(client, denial.reason, object, client.state.user);
-    return errorOf(denial, command);
+    return `NOPERM ${denialMessage(denial, client.state.user, command)}`;
   }
 
   /**
@@ -330,13 +326,18 @@ export class AccessControl {
   /** Adds a denial to ACL LOG. */
   logDenial(
     client: ClientContext,
-    reason: DeniedEntry["reason"],
+    reason: DeniedRequest["reason"],
     object: string,
     user: string,
-    context: DeniedEntry["context"] = client.state.transaction === undefined ? "toplevel" : "multi",
+    context: DeniedRequest["context"] = client.state.transaction === undefined ? "toplevel" : "multi",
   ): void {
-    const entry = { reason, context, object, user, atMs: this.#server.clock.monotonicMs() } as const;
-    this.log.add({ ...entry, client: describeClient(client).trimEnd() }, this.#server.settings.acllogMaxLen);
+    this.#recordDenial({ reason, context, object, user, client: describeClient(client).trimEnd() });
+  }
+
+  #recordDenial(denial: Omit<DeniedRequest, "atMs" | "wallMs">): void {
+    const { clock, settings, stats } = this.#server;
+    stats.denials[denial.reason]++;
+    this.log.add({ ...denial, atMs: clock.monotonicMs(), wallMs: clock.wallMs() }, settings.acllogMaxLen);
   }
 
   /**
@@ -356,8 +357,18 @@ export class AccessControl {
       else if (user === undefined || !mayKeepSubscriptions(user, client)) client.kill();
       else if (this.#server.mustAuthenticate(client.state) && receivesPushes(client)) client.kill();
       else if (this.#restricted.has(user.name) && watchesKeys(client)) client.kill();
+      else if (this.#restricted.has(user.name)) this.#checkBlockedCommand(client);
     }
     this.#restricted.clear();
+  }
+
+  /** Ends a blocked command with NOPERM if the client may no longer execute it. */
+  #checkBlockedCommand(client: ClientContext): void {
+    const { waiting } = this.#server.replica;
+    const { origin } = client.request;
+    const args = waiting.argumentsOf(origin);
+    const refusal = args === undefined ? "" : this.refusalOf(client, findCommand(args)!, args);
+    if (refusal !== "") waiting.dismiss(origin, refusal);
   }
 }
 
@@ -376,11 +387,6 @@ function receivesPushes(client: ClientContext): boolean {
 
 function watchesKeys({ state, late }: ClientContext): boolean {
   return (state.keyWatches?.size ?? 0) > 0 || (late.isBlocked && state.lastCommand === "changes");
-}
-
-function errorOf({ reason }: Denial, { fullName }: Command): string {
-  if (reason === "command") return `NOPERM this user has no permissions to run the '${fullName}' command`;
-  return `NOPERM this user has no permissions to access one of the ${reason}s used as arguments`;
 }
 
 function mayKeepSubscriptions(

@@ -1,18 +1,26 @@
 import { limits } from "../../base/limits.ts";
 import type { Denial } from "../../engine/state/users/permissions.ts";
 
-/** An entry of ACL LOG. Strings are latin1. */
-export interface DeniedEntry {
+/** An entry of ACL LOG. */
+interface DeniedEntry extends DeniedRequest {
+  readonly id: number;
+  /** The Unix time of the first denial in ms. */
+  readonly createdWallMs: number;
   /** Number of identical denials merged into this entry. */
   count: number;
+}
+
+/** A denied command or login. Strings are latin1. */
+export interface DeniedRequest {
   readonly reason: Denial["reason"] | "auth";
   /** The context in which the command ran. */
   readonly context: "toplevel" | "multi" | "lua";
   /** The command, key or channel that was denied. */
   readonly object: string;
   readonly user: string;
-  /** The monotonic time of the last denial in ms. `client` is that client's CLIENT LIST line. */
+  /** The monotonic and Unix time of the last denial in ms. `client` is that client's CLIENT LIST line. */
   atMs: number;
+  wallMs: number;
   client: string;
 }
 
@@ -20,19 +28,22 @@ export interface DeniedEntry {
 export class AccessLog {
   /** The entries, newest first. */
   #entries: DeniedEntry[] = [];
+  #nextId = 0;
 
   get entries(): readonly DeniedEntry[] {
     return this.#entries;
   }
 
-  add(denied: Omit<DeniedEntry, "count">, entriesMax: number): void {
+  add(denied: DeniedRequest, entriesMax: number): void {
     const entry = { ...denied, object: shortened(denied.object), user: shortened(denied.user) };
     const same = this.#entries.slice(0, comparedEntries).find((other) => isSame(other, entry));
-    if (same === undefined) this.#entries.unshift({ ...entry, count: 1 });
+    if (same === undefined)
+      this.#entries.unshift({ ...entry, count: 1, id: this.#nextId++, createdWallMs: entry.wallMs });
     else {
       this.#entries = [same, ...this.#entries.filter((other) => other !== same)];
       same.count++;
       same.atMs = entry.atMs;
+      same.wallMs = entry.wallMs;
       same.client = entry.client;
     }
     this.#entries.length = Math.min(this.#entries.length, entriesMax);
@@ -43,7 +54,7 @@ export class AccessLog {
   }
 }
 
-function isSame(a: Omit<DeniedEntry, "count">, b: Omit<DeniedEntry, "count">): boolean {
+function isSame(a: DeniedRequest, b: DeniedRequest): boolean {
   const isNear = b.atMs - a.atMs <= 60_000;
   return (
     isNear && a.reason === b.reason && a.context === b.context && a.object === b.object && a.user === b.user

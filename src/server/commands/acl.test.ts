@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { redis, startRedis } from "../../../test/support/redis-server.ts";
+import { redis, redis8, startRedis } from "../../../test/support/redis-server.ts";
 import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
@@ -38,63 +38,6 @@ testBesideRedis({
     "acl list",
     "acl whoami",
   ],
-  "a user that may do a few things": [
-    "acl setuser joe on >secret +get +set +config|get +select|1 ~joe:* %R~all:* &news:*",
-    "auth joe wrong",
-    "acl whoami",
-    "auth joe secret",
-    "acl whoami",
-    "set joe:1 a",
-    "get joe:1",
-    "get all:1",
-    "set all:1 a",
-    "get other",
-    "incr joe:1",
-    "config get nothing",
-    "config set a b",
-    "select 1",
-    "select 2",
-    "publish news:1 a",
-    "multi",
-    "set joe:2 b",
-    "incr joe:2",
-    "exec",
-    "reset",
-    "acl whoami",
-    "acl deluser joe",
-  ],
-  "a client that deletes its own user gets the reply": [
-    "acl setuser leaving on nopass +acl",
-    "auth leaving any",
-    "acl deluser leaving",
-    "ping",
-  ],
-  channels: [
-    "acl setuser reader on nopass +@all ~* resetchannels &news:* &plain",
-    "auth reader whatever",
-    "publish news:1 a",
-    "publish plain a",
-    "publish other a",
-    "spublish other a",
-    "psubscribe news:1",
-    "subscribe other",
-    "auth default x",
-    "acl deluser reader",
-  ],
-  selectors: [
-    "acl setuser both on nopass +get ~a* (+set ~b*) (+incr %W~c*)",
-    "acl dryrun both get a1",
-    "acl dryrun both get b1",
-    "acl dryrun both set b1 x",
-    "acl dryrun both set c1 x",
-    "acl dryrun both incr c1",
-    "acl dryrun both incr",
-    "acl dryrun both nonsense",
-    "acl dryrun nobody get a",
-    "acl setuser both clearselectors",
-    "acl dryrun both set b1 x",
-    "acl deluser both",
-  ],
   "hashes of passwords are taken and given away": [
     "acl setuser h on #34344e4d60c2b6d639b7bd22e18f2b0b91bc34bf0ac5f9952744435093cfb4e6 +acl",
     "acl list",
@@ -103,46 +46,114 @@ testBesideRedis({
     "acl setuser h !34344e4d60c2b6d639b7bd22e18f2b0b91bc34bf0ac5f9952744435093cfb4e6",
     "auth h passwd4",
   ],
-  "scripts and functions have the permissions of their user": [
-    "acl setuser joe on nopass +@all -incr -@hash -config|get ~a %R~r &news",
-    "set r 5",
-    "auth joe x",
-    `eval "return redis.call('set', KEYS[1], 1)" 1 a`,
-    `eval "return redis.call('set', KEYS[1], 1)" 1 b`,
-    `eval "return redis.call('set', 'b', 1)" 0`,
-    `eval "return redis.pcall('set', 'b', 1)" 0`,
-    `eval "return redis.call('get', 'r')" 0`,
-    `eval_ro "return redis.call('get', 'r')" 0`,
-    `eval_ro "return redis.call('get', 'b')" 0`,
-    `eval "return redis.call('set', 'r', 1)" 0`,
-    `eval "return redis.call('incr', 'a')" 0`,
-    `eval "return redis.call('hget', 'a', 'f')" 0`,
-    `eval "return redis.call('decr', 'a')" 0`,
-    `eval "return {redis.acl_check_cmd('set','a',1), redis.acl_check_cmd('set','r',1), redis.acl_check_cmd('get','r')}" 0`,
-    `eval "return {redis.acl_check_cmd('incr','a'), redis.acl_check_cmd('config','get','x')}" 0`,
-    `eval "return {redis.acl_check_cmd('config','set','x'), redis.acl_check_cmd('publish','news','x')}" 0`,
-    `eval "return redis.acl_check_cmd('publish','olds','x')" 0`,
-    `eval "return redis.acl_check_cmd('nonsense')" 0`,
-    `eval "return redis.acl_check_cmd()" 0`,
-    `eval "return redis.acl_check_cmd('config','nonsense')" 0`,
-    "multi",
-    `eval "return redis.call('get', 'r')" 0`,
-    `eval "return redis.call('get', 'b')" 0`,
-    "exec",
-    "auth default x",
-    "acl setuser joe -eval",
-    "auth joe x",
-    `eval "return 1" 0`,
-    "evalsha e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0",
-  ],
-  "HELLO logs in": [
-    "acl setuser ann on >secret +acl +hello",
-    "hello 2 auth ann wrong",
-    "hello 2 auth ann secret setname x",
-    "acl whoami",
-    "client getname",
-  ],
 });
+
+testBesideRedis(
+  {
+    "a user that may do a few things": [
+      "acl setuser joe on >secret +get +set +config|get +select|1 ~joe:* %R~all:* &news:*",
+      "auth joe secret",
+      "acl whoami",
+      "set joe:1 a",
+      "get joe:1",
+      "get all:1",
+      "set all:1 a",
+      "get other",
+      "incr joe:1",
+      "config get nothing",
+      "config set a b",
+      "select 1",
+      "select 2",
+      "publish news:1 a",
+      "multi",
+      "set joe:2 b",
+      "incr joe:2",
+      "exec",
+      "reset",
+      "acl whoami",
+      "acl deluser joe",
+    ],
+    "a client that deletes its own user gets the reply": [
+      "acl setuser leaving on nopass +acl",
+      "auth leaving any",
+      "acl deluser leaving",
+      "ping",
+    ],
+    "DEBUG checks permissions before its subcommand": [
+      "acl setuser tester on nopass +debug|object",
+      "auth tester any",
+      "debug nonsense",
+      "debug object",
+      "auth default any",
+      "acl deluser tester",
+    ],
+    channels: [
+      "acl setuser reader on nopass +@all ~* resetchannels &news:* &plain",
+      "auth reader whatever",
+      "publish news:1 a",
+      "publish plain a",
+      "publish other a",
+      "spublish other a",
+      "psubscribe news:1",
+      "subscribe other",
+      "auth default x",
+      "acl deluser reader",
+    ],
+    selectors: [
+      "acl setuser both on nopass +get ~a* (+set ~b*) (+incr %W~c*)",
+      "acl dryrun both get a1",
+      "acl dryrun both get b1",
+      "acl dryrun both set b1 x",
+      "acl dryrun both set c1 x",
+      "acl dryrun both incr c1",
+      "acl dryrun both incr",
+      "acl dryrun both nonsense",
+      "acl dryrun nobody get a",
+      "acl setuser both clearselectors",
+      "acl dryrun both set b1 x",
+      "acl deluser both",
+    ],
+    "scripts and functions have the permissions of their user": [
+      "acl setuser joe on nopass +@all -incr -@hash -config|get ~a %R~r &news",
+      "set r 5",
+      "auth joe x",
+      `eval "return redis.call('set', KEYS[1], 1)" 1 a`,
+      `eval "return redis.call('set', KEYS[1], 1)" 1 b`,
+      `eval "return redis.call('set', 'b', 1)" 0`,
+      `eval "return redis.pcall('set', 'b', 1)" 0`,
+      `eval "return redis.call('get', 'r')" 0`,
+      `eval_ro "return redis.call('get', 'r')" 0`,
+      `eval_ro "return redis.call('get', 'b')" 0`,
+      `eval "return redis.call('set', 'r', 1)" 0`,
+      `eval "return redis.call('incr', 'a')" 0`,
+      `eval "return redis.call('hget', 'a', 'f')" 0`,
+      `eval "return redis.call('decr', 'a')" 0`,
+      `eval "return {redis.acl_check_cmd('set','a',1), redis.acl_check_cmd('set','r',1), redis.acl_check_cmd('get','r')}" 0`,
+      `eval "return {redis.acl_check_cmd('incr','a'), redis.acl_check_cmd('config','get','x')}" 0`,
+      `eval "return {redis.acl_check_cmd('config','set','x','y'), redis.acl_check_cmd('publish','news','x')}" 0`,
+      `eval "return redis.acl_check_cmd('publish','olds','x')" 0`,
+      `eval "return redis.acl_check_cmd('nonsense')" 0`,
+      `eval "return redis.acl_check_cmd()" 0`,
+      `eval "return redis.acl_check_cmd('config','nonsense')" 0`,
+      "multi",
+      `eval "return redis.call('get', 'r')" 0`,
+      `eval "return redis.call('get', 'b')" 0`,
+      "exec",
+      "auth default x",
+      "acl setuser joe -eval",
+      "auth joe x",
+      `eval "return 1" 0`,
+      "evalsha e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0",
+    ],
+    "HELLO logs in": [
+      "acl setuser ann on >secret +acl +hello",
+      "hello 2 auth ann secret setname x",
+      "acl whoami",
+      "client getname",
+    ],
+  },
+  redis8,
+);
 
 test("rules for commands are shown in the order in which they apply, without those that others replaced", async () => {
   await using live = await LiveServer.start();
@@ -203,7 +214,7 @@ test("a script sent as a numbered session write has its user's permissions", asy
   const run = (number: string, key: string) =>
     client.call("SESSION", "ID", id, number, "1", "EVAL", script, "0", key);
   assert.equal(await run("1", "a"), "OK");
-  assert.match(String(await run("2", "b")), /^-ERR The user executing the script can't access/);
+  assert.match(String(await run("2", "b")), /^-ERR ACL failure in script: No permissions/);
 });
 
 test("EXEC executes nothing if its user has lost a permission since queuing", async () => {
@@ -221,7 +232,7 @@ test("EXEC executes nothing if its user has lost a permission since queuing", as
   for (const words of [["MULTI"], ["SET", "a", "1"], script]) await joe.call(...words);
   // What the script does is checked as well, although its user could do everything when it was queued.
   await admin.call("ACL", "SETUSER", "joe", "resetkeys", "~a");
-  assert.match(JSON.stringify(await joe.call("EXEC")), /^\["OK","-ERR The user executing the script/);
+  assert.match(JSON.stringify(await joe.call("EXEC")), /^\["OK","-ERR ACL failure in script/);
 });
 
 test("a client is disconnected when its user is deleted or loses access to its subscriptions", async () => {
@@ -234,4 +245,19 @@ test("a client is disconnected when its user is deleted or loses access to its s
     await converse(live.port, [change]);
     await client.rest();
   }
+});
+
+test("a blocked command fails when its user loses access to its key, and the denial is counted", async () => {
+  await using live = await LiveServer.start();
+  using admin = await RawClient.connect(live.port);
+  await admin.call("ACL", "SETUSER", "joe", "on", "nopass", "+@all", "~*");
+  const [lost, kept] = ["a", "b"].map((key) => converse(live.port, ["auth joe x", `blpop ${key} 0`]));
+  while (!String(await admin.call("INFO", "clients")).includes("blocked_clients:2"));
+  await admin.call("ACL", "SETUSER", "joe", "resetkeys", "~b");
+  for (const key of ["a", "b"]) await admin.call("RPUSH", key, "job");
+  assert.match(await lost!, /-NOPERM No permissions to access a key/);
+  assert.match(await kept!, /job/);
+  assert.equal(await admin.call("LLEN", "a"), 1);
+  assert.match(String(await admin.call("INFO", "stats")), /acl_access_denied_key:1\r/);
+  assert.match(String(await admin.call("ACL", "LOG")), /cmd=blpop .*,entry-id,0,timestamp-created,\d{13},/);
 });

@@ -253,9 +253,11 @@ function dryRun({ out, server }: ClientContext, args: Arguments): void {
   const denial = denialOf(user, command, tried);
   if (denial === undefined) out.ok();
   else if (denial.reason === "command")
-    out.bulkText(`This user has no permissions to run the '${command.fullName}' command`);
+    out.bulkText(`User ${user.name} has no permissions to run the '${command.fullName}' command`);
   else
-    out.bulkText(`This user has no permissions to access the '${tried.quoted(denial.at)}' ${denial.reason}`);
+    out.bulkText(
+      `User ${user.name} has no permissions to access the '${tried.quoted(denial.at)}' ${denial.reason}`,
+    );
 }
 
 /** ACL GENPASS [bits] */
@@ -292,7 +294,7 @@ function log({ out, server }: ClientContext, args: Arguments): void {
   const entries = access.log.entries.slice(0, Math.max(0, Number(count)));
   out.array(entries.length);
   for (const entry of entries) {
-    out.map(7);
+    out.map(10);
     out.bulkText("count");
     out.integer(entry.count);
     for (const text of ["reason", entry.reason, "context", entry.context, "object", entry.object])
@@ -303,5 +305,11 @@ function log({ out, server }: ClientContext, args: Arguments): void {
     out.double(((clock.monotonicMs() - entry.atMs) / 1000).toFixed(3));
     out.bulkText("client-info");
     out.bulkText(entry.client);
+    out.bulkText("entry-id");
+    out.integer(entry.id);
+    out.bulkText("timestamp-created");
+    out.integer(entry.createdWallMs);
+    out.bulkText("timestamp-last-updated");
+    out.integer(entry.wallMs);
   }
 }

@@ -24,14 +24,6 @@ testBesideRedis({
     "del k",
   ],
   "DEBUG SLEEP inside a transaction": ["multi", "debug sleep 0.001", "ping", "exec"],
-  "DEBUG checks permissions before its subcommand": [
-    "acl setuser tester on nopass +debug|object",
-    "auth tester any",
-    "debug nonsense",
-    "debug object",
-    "auth default any",
-    "acl deluser tester",
-  ],
   "DEBUG ERROR and PAUSE-CRON": ["debug error LOADING", "debug pause-cron 0", "ping"],
   "DEBUG refuses": ["debug", "debug nonsense", "debug sleep", "debug sleep 0 1", "ping"],
   "DEBUG DIGEST is that of Redis": [

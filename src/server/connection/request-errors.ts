@@ -36,13 +36,14 @@ export function wrongArity(fullName: string): string {
   return `ERR wrong number of arguments for '${fullName}' command`;
 }
 
-/** The error of Redis 7 for an unknown command, with at most 128 bytes of the name and of the arguments. */
+/** The error of Redis for an unknown command, with at most 128 bytes of the name and of the arguments. */
 function unknownCommand(args: Arguments): string {
   let shown = "";
   for (let i = 1; i < args.count && shown.length < 128; i++) {
     shown += `'${args.quoted(i).slice(0, 128 - shown.length)}' `;
   }
-  return `ERR unknown command '${args.quoted(0).slice(0, 128)}', with args beginning with: ${shown}`;
+  const error = `ERR unknown command '${args.quoted(0).slice(0, 128)}'`;
+  return args.count === 1 ? error : `${error}, with args beginning with: ${shown}`;
 }
 
 export function unknownSubcommand(parent: Command, args: Arguments): string {

@@ -12,11 +12,17 @@ import { countInChunks, findInChunks, scanChunks } from "./chunk-scans.ts";
 
 /** BITCOUNT and BITPOS, which scan all bits of a value or a range of them. */
 export const bitRangeCommands: EngineCommands = {
-  bitcount: { run: bitcount, since: 4, allocates: "none", event: "none" },
+  bitcount: {
+    run: bitcount,
+    since: 4,
+    newArguments: { since: 9, areIn: (args) => args.count === 3 },
+    allocates: "none",
+    event: "none",
+  },
   bitpos: { run: bitpos, since: 4, allocates: "none", event: "none" },
 };
 
-/** BITCOUNT key [start end [BYTE | BIT]]. */
+/** BITCOUNT key [start [end [BYTE | BIT]]]. */
 function bitcount(x: Execution): void {
   const { count } = x.args;
   if (x.state.rules.redis8Replies && !checkBitcount(x)) return;
@@ -26,13 +32,13 @@ function bitcount(x: Execution): void {
     x.out.integer(0);
     return;
   }
-  if (count !== 2 && count !== 4 && count !== 5) {
+  if (count > 5 || (count === 3 && !x.state.rules.valkey9Arguments)) {
     x.out.error(syntaxError);
     return;
   }
   const start = count === 2 ? 0 : readInteger(x, 2);
   if (start === undefined) return;
-  const end = count === 2 ? -1 : readInteger(x, 3);
+  const end = count < 4 ? -1 : readInteger(x, 3);
   if (end === undefined) return;
   if (start < 0 && end < 0 && start > end) {
     x.out.integer(0);
@@ -92,7 +98,7 @@ function bitpos(x: Execution): void {
 /** Validates the range before the key is looked up, as Redis 8 does. Returns false after replying with an error. */
 function checkBitcount(x: Execution): boolean {
   const { count } = x.args;
-  if (count === 2) return true;
+  if (count <= 3) return count === 2 || readInteger(x, 2) !== undefined;
   if (count === 4 || count === 5)
     return readInteger(x, 2) !== undefined && readInteger(x, 3) !== undefined && readUnit(x, 4) !== 0;
   x.out.error(syntaxError);

@@ -16,14 +16,12 @@ import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isLarge, runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
-import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { isChunked, kindOf, kinds, mayHaveFieldTtls, stringLength } from "../../storage/trees/head.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
-import { hasPassed } from "../shared/ttl.ts";
+import { hasPassed, toDeadline } from "../shared/ttl.ts";
 import { removeRecord } from "../shared/values.ts";
-import { refuseTime } from "../string/options.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import {
   type Dumped,
@@ -156,7 +154,7 @@ function restore(x: Execution): void {
       const value = streamAt(x, 3);
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);
-      if (x.changed) recordAccess(x);
+      if (x.changed) recordRestore(x);
       x.out.ok();
       return;
     }
@@ -223,7 +221,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
   }
   // Nothing was stored if the key's TTL, or that of all fields of a hash, has already passed.
   if (!x.changed && old !== 0) removeRecord(x, old);
-  if (x.changed) recordAccess(x);
+  if (x.changed) recordRestore(x);
   x.out.ok();
 }
 
@@ -234,7 +232,7 @@ function* putInSlices(x: Execution, budget: Budget, deadline: number, given: typ
   const value = new GatheredValue(x);
   decodeDump(args.bytes, args.start[3]!, args.end[3]!, value, undefined, roundsIntegers(x));
   yield* value.store(budget, deadline);
-  recordAccess(x, given);
+  recordRestore(x, given);
   x.out.ok();
 }
 
@@ -289,20 +287,17 @@ function readDeadline(x: Execution): number | undefined {
   if (time === undefined) return undefined;
   if (time < 0) return reject(x, "ERR Invalid TTL value, must be >= 0");
   if (time === 0) return 0;
-  const endMs = Number(time) + (options.isAbsolute ? 0 : x.now);
-  if (endMs > limits.deadlineMsMax) {
-    refuseTime(x);
-    return undefined;
-  }
-  return options.isAbsolute ? absoluteDeadline(endMs, x.state.version) : endMs;
+  return toDeadline(x, time, 1, options.isAbsolute) || undefined;
 }
 
-/** Records IDLETIME or FREQ for the eviction policy. */
-function recordAccess(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
-  const { accesses } = x.state;
-  if (accesses.kind === undefined || (idleSeconds < 0 && frequency < 0)) return;
-  const handle = findKey(x, 1);
-  if (handle !== 0)
+/** Records the type of the new value for notifications, and IDLETIME or FREQ for the eviction policy. */
+function recordRestore(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
+  const { accesses, changes } = x.state;
+  const hasAccess = accesses.kind !== undefined && (idleSeconds >= 0 || frequency >= 0);
+  const handle = hasAccess || changes.isHeard ? findKey(x, 1) : 0;
+  if (handle === 0) return;
+  changes.copied(x.keyspace, handle);
+  if (hasAccess)
     accesses.brought(x.keyspace, x.keyspace.hashOf(handle), idleSeconds * 1_000, frequency, x.now);
 }
 

@@ -1,5 +1,6 @@
 import { asin, cos, sin } from "../../../base/math/trigonometry.ts";
 import {
+  type Bounds,
   type Cell,
   cellAt,
   edge,
@@ -7,11 +8,15 @@ import {
   latitudeMax,
   longitudeMax,
   type Point,
+  radians,
   stepsMax,
 } from "./geohash.ts";
+import { Polygon } from "./polygon.ts";
+
+export type Area = CircleOrBox | Polygon;
 
 /** A circle or a box around a point, with sizes in meters. */
-export interface Area {
+interface CircleOrBox {
   readonly center: Point;
   /** Radius of a circle, or undefined for a box. */
   readonly radius: number | undefined;
@@ -20,7 +25,6 @@ export interface Area {
 }
 
 const earthRadius = 6372797.560856;
-const radians: number = Math.PI / 180;
 
 /**
  * The great-circle distance between two points in meters (haversine formula). Stored values may depend on its
@@ -40,7 +44,9 @@ function distanceOfLatitudes(from: number, to: number): number {
 }
 
 /** The distance of a point from the center, or -1 if the point is outside the area. */
-export function distanceWithin({ center, radius, width, height }: Area, point: Point): number {
+export function distanceWithin(area: Area, point: Point): number {
+  if (area instanceof Polygon) return area.contains(point) ? distanceOf(area.center, point) : -1;
+  const { center, radius, width, height } = area;
   if (radius === undefined) {
     if (distanceOfLatitudes(point.latitude, center.latitude) > height / 2) return -1;
     const beside = { longitude: center.longitude, latitude: point.latitude };
@@ -61,15 +67,9 @@ export interface Scores {
  * its eight neighbours that the area overlaps. Unsorted results follow the order of these ranges.
  */
 export function scoresWithin(area: Area): Scores[] {
-  const bounds = boundsOf(area);
-  let steps = stepsFor(area);
-  let center = cellAt(area.center, steps);
-  // Near an edge of its cell, the area may extend beyond the neighbours. Larger cells are used then.
-  if (steps > 1 && !areNeighboursEnough(center, bounds)) {
-    steps--;
-    center = cellAt(area.center, steps);
-  }
-  const { west, south } = center;
+  const bounds = area instanceof Polygon ? area.bounds : boundsOf(area);
+  const center = area instanceof Polygon ? centerCellOfPolygon(area) : centerCellOf(area, bounds);
+  const { west, south, steps } = center;
   const isFine = steps >= 2;
   const extendsTo = {
     south: !isFine || edge(south, steps, latitudeMax) >= bounds.south,
@@ -86,6 +86,29 @@ export function scoresWithin(area: Area): Scores[] {
     if (found.length === 1 || scores.first !== found.at(-1)!.first) found.push(scores);
   }
   return found;
+}
+
+function centerCellOf({ center, radius, width, height }: CircleOrBox, bounds: Bounds): Cell {
+  const steps = stepsFor(
+    center,
+    radius ?? Math.sqrt((width / 2) * (width / 2) + (height / 2) * (height / 2)),
+  );
+  const cell = cellAt(center, steps);
+  // Near an edge of its cell, the area may extend beyond the neighbours. Larger cells are used then.
+  return steps > 1 && !areNeighboursEnough(cell, bounds) ? cellAt(center, steps - 1) : cell;
+}
+
+/** Returns a cell that, with its neighbours, covers a polygon. */
+function centerCellOfPolygon({ center, bounds }: Polygon): Cell {
+  // The center of a very wide polygon may be outside the geohash grid. Any of the four largest cells will do then.
+  if (Math.abs(center.latitude) >= latitudeMax || Math.abs(center.longitude) >= longitudeMax)
+    return { west: 0, south: 0, steps: 1 };
+  const toCorners = [bounds.west, bounds.east].flatMap((longitude) =>
+    [bounds.south, bounds.north].map((latitude) => distanceOf(center, { longitude, latitude })),
+  );
+  let cell = cellAt(center, stepsFor(center, Math.max(...toCorners)));
+  while (cell.steps > 1 && !areNeighboursEnough(cell, bounds)) cell = cellAt(center, cell.steps - 1);
+  return cell;
 }
 
 /** The eight neighbouring cells as [east, north] offsets, in the order in which Redis searches them. */
@@ -114,18 +137,11 @@ function neighbour({ west, south, steps }: Cell, east: number, north: number): C
   };
 }
 
-interface Bounds {
-  readonly west: number;
-  readonly south: number;
-  readonly east: number;
-  readonly north: number;
-}
-
 /**
  * Returns the bounding box of an area in degrees. Its width is taken at the edge nearer to a pole, which
  * spans more longitude.
  */
-function boundsOf({ center: { longitude, latitude }, radius, width, height }: Area): Bounds {
+function boundsOf({ center: { longitude, latitude }, radius, width, height }: CircleOrBox): Bounds {
   const byLatitude = (radius ?? height / 2) / earthRadius / radians;
   const widest = latitude < 0 ? latitude - byLatitude : latitude + byLatitude;
   const byLongitude = (radius ?? width / 2) / earthRadius / Math.cos(widest * radians) / radians;
@@ -139,12 +155,11 @@ function boundsOf({ center: { longitude, latitude }, radius, width, height }: Ar
 
 const mapWidthHalf = 20037726.37;
 
-/** Returns the geohash precision, in bits per coordinate, at which the area covers only a few cells. */
-function stepsFor({ center: { latitude }, radius, width, height }: Area): number {
-  let size = radius ?? Math.sqrt((width / 2) * (width / 2) + (height / 2) * (height / 2));
-  if (size === 0) return stepsMax;
+/** Returns the geohash precision, in bits per coordinate, at which a circle covers only a few cells. */
+function stepsFor({ latitude }: Point, radius: number): number {
+  if (radius === 0) return stepsMax;
   let steps = -1;
-  for (; size < mapWidthHalf; size *= 2) steps++;
+  for (let size = radius; size < mapWidthHalf; size *= 2) steps++;
   // Cells are narrow near the poles.
   if (Math.abs(latitude) > 66) steps--;
   if (Math.abs(latitude) > 80) steps--;

@@ -77,7 +77,7 @@ function geopos(x: Execution): void {
   countPoints(x, args.count - 2);
   out.array(args.count - 2);
   for (let i = 2; i < args.count; i++) {
-    if (zset.find(readArgument(x, i, member))) replyPoint(out, pointOf(zset.score));
+    if (zset.find(readArgument(x, i, member))) replyPoint(x, pointOf(zset.score));
     else out.nullArray();
   }
 }

@@ -10,6 +10,17 @@ export interface Point {
   readonly latitude: number;
 }
 
+/** A bounding box in degrees. */
+export interface Bounds {
+  readonly west: number;
+  readonly south: number;
+  readonly east: number;
+  readonly north: number;
+}
+
+/** Radians per degree. */
+export const radians: number = Math.PI / 180;
+
 /** The latitude limit of the Web Mercator projection, which cannot show the poles. */
 export const latitudeMax = 85.05112878;
 export const longitudeMax = 180;

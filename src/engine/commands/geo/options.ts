@@ -1,4 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { stepsPerGeoMember } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
@@ -7,6 +9,7 @@ import { syntaxError } from "../shared/errors.ts";
 import { readDouble } from "../sorted-set/sorted-sets.ts";
 import type { Area } from "./area.ts";
 import { type Point, pointOf } from "./geohash.ts";
+import { Polygon } from "./polygon.ts";
 import { readPoint, readUnit } from "./text.ts";
 
 /**
@@ -22,6 +25,8 @@ export class Search {
   radius: number | undefined;
   width = 0;
   height = 0;
+  /** BYPOLYGON, which replaces both the center and the shape. */
+  polygon: Polygon | undefined;
   /** The length of the requested unit in meters, such as 1000 for KM. */
   unit = 1;
   hasDistance = false;
@@ -55,6 +60,7 @@ export class Search {
   }
 
   get area(): Area {
+    if (this.polygon !== undefined) return this.polygon;
     const { center, radius, width, height, unit } = this;
     return {
       center: center!,
@@ -130,11 +136,21 @@ export class Search {
 
   #readOptionOfSearch(at: number): number {
     const { args, command } = this.#x;
-    const left = args.count - 1 - at;
     if (command.isWrite && args.is(at, "storedist")) {
       this.storesDistance = true;
       return at + 1;
     }
+    const mayBePolygon = this.#x.state.rules.valkey9Arguments && this.#from === "" && this.#by === "";
+    if (mayBePolygon && at + 2 < args.count && args.is(at, "bypolygon"))
+      return this.#readPolygon(at + 1) ? at + 2 + 2 * this.polygon!.vertices : 0;
+    if (this.polygon === undefined) return this.#readCenterOrShape(at);
+    this.#refuse(syntaxError);
+    return 0;
+  }
+
+  #readCenterOrShape(at: number): number {
+    const { args } = this.#x;
+    const left = args.count - 1 - at;
     if (left >= 1 && this.#from !== "place" && args.is(at, "frommember")) {
       this.#from = "member";
       return this.#zset.count === 0 || this.#readMember(at + 1) ? at + 2 : 0;
@@ -186,6 +202,24 @@ export class Search {
     return this.#readUnit(at + 2);
   }
 
+  #readPolygon(at: number): boolean {
+    const x = this.#x;
+    const count = x.args.integer(at);
+    if (typeof count !== "number") return this.#refuse("ERR invalid number of vertices");
+    if (count < 3 || at + 2 * count >= x.args.count)
+      return this.#refuse("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    x.extraWork += count * stepsPerGeoMember;
+    const [longitudes, latitudes] = [new Float64Array(count), new Float64Array(count)];
+    for (let i = 0; i < count; i++) {
+      const vertex = readPoint(x, at + 1 + 2 * i);
+      if (vertex === undefined) return false;
+      longitudes[i] = vertex.longitude;
+      latitudes[i] = vertex.latitude;
+    }
+    this.polygon = new Polygon(longitudes, latitudes);
+    return true;
+  }
+
   #readUnit(at: number): boolean {
     const unit = readUnit(this.#x, at);
     this.unit = unit ?? 1;
@@ -200,10 +234,11 @@ export class Search {
       const what = this.#isSearch ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";
       return this.#refuse(`ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`);
     }
-    if (this.#isSearch && this.#from === "") {
+    const needsShape = this.#isSearch && this.polygon === undefined;
+    if (needsShape && this.#from === "") {
       return this.#refuse(`ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`);
     }
-    if (this.#isSearch && this.#by === "") {
+    if (needsShape && this.#by === "") {
       return this.#refuse(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`);
     }
     if (this.isAny && this.count === Number.POSITIVE_INFINITY) {
@@ -218,6 +253,13 @@ export class Search {
     this.#x.out.error(error);
     return false;
   }
+}
+
+/** Whether the options of GEOSEARCH or GEOSEARCHSTORE, which start at `first`, include BYPOLYGON. */
+export function hasPolygon(args: Arguments, first: number): boolean {
+  for (let i = first; i < args.count; i += args.is(i, "frommember") ? 2 : 1)
+    if (args.is(i, "bypolygon")) return true;
+  return false;
 }
 
 const member = new Span();

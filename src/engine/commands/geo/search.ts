@@ -1,4 +1,10 @@
-import { stepsPerElement, stepsPerGeoMember, stepsPerGeoNumber, stepsPerGeoSearch } from "../../costs.ts";
+import {
+  stepsPerElement,
+  stepsPerGeoMember,
+  stepsPerGeoNumber,
+  stepsPerGeoSearch,
+  stepsPerPolygonEdge,
+} from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
@@ -16,17 +22,24 @@ import type { Part } from "../sorted-set/bounds.ts";
 import { orderedHalf, ScoredMembers } from "../sorted-set/scored-members.ts";
 import { type Area, distanceWithin, scoresWithin } from "./area.ts";
 import { pointOf } from "./geohash.ts";
-import { Search, type SearchForm } from "./options.ts";
+import { hasPolygon, Search, type SearchForm } from "./options.ts";
 import { replyDistance, replyPoint } from "./text.ts";
 
 const storesRadius = { since: 4, allocates: "result", event: ["zset", "georadiusstore"] } as const;
 
 /** Commands that find the members of a geospatial index within an area. */
 export const geoSearchCommands: EngineCommands = {
-  geosearch: { run: (x) => search(x, "search"), since: 4, allocates: "none", event: "none" },
+  geosearch: {
+    run: (x) => search(x, "search"),
+    since: 4,
+    newArguments: { since: 9, areIn: (args) => hasPolygon(args, 2) },
+    allocates: "none",
+    event: "none",
+  },
   geosearchstore: {
     run: (x) => search(x, "search"),
     since: 4,
+    newArguments: { since: 9, areIn: (args) => hasPolygon(args, 3) },
     allocates: "result",
     event: ["zset", "geosearchstore"],
   },
@@ -60,11 +73,13 @@ class SearchTask implements RetryJob {
   readonly handler: Handler;
   readonly firstKey: number;
   readonly endKey: number;
-  /** The number of members that have to be tested against the area. */
+  /** The number of members that have to be tested against the area. With a large polygon, each counts several times. */
   readonly lookups: number;
   readonly elements: number;
   isReading = true;
   readonly #request: Search;
+  /** The cost of testing one member against the area. */
+  readonly #stepsPerTest: number;
   readonly #zset = new SortedSet();
   readonly #parts: readonly Part[];
   readonly #found = new Matches();
@@ -74,9 +89,11 @@ class SearchTask implements RetryJob {
     this.firstKey = key;
     this.endKey = key + 1;
     this.#request = asked;
+    this.#stepsPerTest = stepsPerGeoMember + (asked.polygon?.vertices ?? 0) * stepsPerPolygonEdge;
     this.reopen(x);
     this.#parts = this.#zset.count === 0 ? [] : partsWithin(this.#zset, asked.area);
-    this.lookups = this.#parts.reduce((sum, { from, to }) => sum + to - from, 0);
+    const candidates = this.#parts.reduce((sum, { from, to }) => sum + to - from, 0);
+    this.lookups = candidates * Math.floor(this.#stepsPerTest / stepsPerGeoMember);
     const hasLargePart = this.#parts.some(({ from, to }) =>
       isLargeRange(this.#zset.elements, from, to - from),
     );
@@ -114,7 +131,7 @@ class SearchTask implements RetryJob {
         rank++;
         const distance = distanceWithin(area, pointOf(score));
         if (distance >= 0) found.addPlace(place, score, distance);
-        return found.count < wanted && !budget.spend(stepsPerGeoMember + (distance >= 0 ? place.length : 0));
+        return found.count < wanted && !budget.spend(this.#stepsPerTest + (distance >= 0 ? place.length : 0));
       };
       while (!this.#zset.forEach(rank, to, false, compare)) {
         if (found.count >= wanted) return;
@@ -157,7 +174,7 @@ class SearchTask implements RetryJob {
       replySpan(x, found.read(index, member));
       if (hasDistance) replyDistance(out, found.distances[index]! / unit);
       if (hasHash) out.integer(found.scores[index]!);
-      if (hasCoordinates) replyPoint(out, pointOf(found.scores[index]!));
+      if (hasCoordinates) replyPoint(x, pointOf(found.scores[index]!));
       return stepsPerElement + member.length + (parts - 1) * stepsPerGeoNumber;
     });
   }

@@ -1,3 +1,4 @@
+import { formatDouble } from "../../../base/math/double.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { reject } from "../shared/errors.ts";
@@ -53,13 +54,14 @@ export function replyDistance(out: ReplyWriter, distance: number): void {
   out.bulkText(`${digits.slice(0, -4)}.${digits.slice(-4)}`);
 }
 
-export function replyPoint(out: ReplyWriter, { longitude, latitude }: Point): void {
+export function replyPoint({ out, state }: Execution, { longitude, latitude }: Point): void {
+  const format = state.rules.redis8Replies ? formatDouble : degreesOf;
   out.array(2);
-  out.double(degreesOf(longitude));
-  out.double(degreesOf(latitude));
+  out.double(format(longitude));
+  out.double(format(latitude));
 }
 
-/** Formats degrees with up to 17 decimal places. */
+/** Formats degrees with up to 17 decimal places, as Redis 7 does. */
 function degreesOf(value: number): string {
   const text = value.toFixed(17).replace(/\.?0+$/, "");
   return text === "-0" ? "0" : text;

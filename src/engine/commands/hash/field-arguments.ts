@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { refuseTime } from "../string/options.ts";
+import { refuseTime } from "../shared/ttl.ts";
 
 /**
  * The format of a time argument: its unit in ms, and whether it is a Unix time (`isAbsolute`) or relative to

@@ -1,5 +1,7 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { conditionAt } from "../keys/expiry.ts";
+import { syntaxError } from "../shared/errors.ts";
 import { readFieldDeadline, unitAt } from "./field-arguments.ts";
 
 /**
@@ -14,6 +16,8 @@ export interface FieldOptions {
   condition: number;
   /** The condition of HSETEX: set the fields only if all of them exist (FXX) or none does (FNX). */
   existence: "fxx" | "fnx" | undefined;
+  /** The condition of HSETEX on the key: it must exist (XX) or not (NX). */
+  keyExistence: "xx" | "nx" | undefined;
   /** The expiry time given with EX, PX, EXAT or PXAT, or 0 for none. */
   deadline: number;
   /** Whether KEEPTTL or PERSIST was given instead of an expiry time. */
@@ -55,6 +59,11 @@ export const setSyntax: FieldSyntax = {
   wordsPerField: 2,
   wrongNumber: getSyntax.wrongNumber,
   readOption(x, index, found) {
+    const keyExistence = x.state.rules.valkey9Arguments ? keyExistenceAt(x.args, index) : undefined;
+    if (keyExistence !== undefined) {
+      found.keyExistence ??= keyExistence;
+      return found.keyExistence === keyExistence ? index + 1 : refuse(x, syntaxError);
+    }
     const existence = x.args.is(index, "fxx") ? "fxx" : x.args.is(index, "fnx") ? "fnx" : undefined;
     if (existence === undefined) return readDeadline(x, index, found, "keepttl");
     if (found.existence !== undefined)
@@ -64,6 +73,20 @@ export const setSyntax: FieldSyntax = {
   },
 };
 
+/** Whether HSETEX has the option NX or XX. */
+export function hasKeyCondition(args: Arguments): boolean {
+  for (let i = setSyntax.firstOption; i < args.count; i++) {
+    if (keyExistenceAt(args, i) !== undefined) return true;
+    if (args.is(i, "fields") && i + 1 < args.count)
+      i += 1 + 2 * Math.max(0, Number(args.integer(i + 1) ?? 0));
+  }
+  return false;
+}
+
+function keyExistenceAt(args: Arguments, index: number): FieldOptions["keyExistence"] {
+  return args.is(index, "xx") ? "xx" : args.is(index, "nx") ? "nx" : undefined;
+}
+
 /** Reads options and fields. Replies with an error and returns undefined on invalid input. */
 export function readFieldOptions(x: Execution, syntax: FieldSyntax): FieldOptions | undefined {
   const found: FieldOptions = {
@@ -71,6 +94,7 @@ export function readFieldOptions(x: Execution, syntax: FieldSyntax): FieldOption
     end: 0,
     condition: 0,
     existence: undefined,
+    keyExistence: undefined,
     deadline: 0,
     hasDeadlineWord: false,
   };

@@ -11,13 +11,25 @@ import { replySpan } from "../shared/reply.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { readFields } from "./field-arguments.ts";
 import { reportDeletion } from "./field-expiry.ts";
-import { type FieldOptions, getSyntax, readFieldOptions, setSyntax } from "./field-options.ts";
+import {
+  type FieldOptions,
+  getSyntax,
+  hasKeyCondition,
+  readFieldOptions,
+  setSyntax,
+} from "./field-options.ts";
 
 /** HGETDEL, HGETEX and HSETEX, which read or write hash fields and also delete them or change their TTLs. */
 export const fieldValueCommands: EngineCommands = {
   hgetdel: { run: hgetdel, since: 4, allocates: "elements", event: ["hash", "hdel"] },
   hgetex: { run: hgetex, since: 4, allocates: "elements", event: ["hash", "hexpire"] },
-  hsetex: { run: hsetex, since: 4, allocates: "elements", event: ["hash", "hset"] },
+  hsetex: {
+    run: hsetex,
+    since: 4,
+    newArguments: { since: 9, areIn: hasKeyCondition },
+    allocates: "elements",
+    event: ["hash", "hset"],
+  },
 };
 
 const hash = new Hash();
@@ -99,7 +111,8 @@ function hsetex(x: Execution): void {
   x.out.integer(allowed ? 1 : 0);
 }
 
-function isConditionMet(x: Execution, { existence, first, end }: FieldOptions): boolean {
+function isConditionMet(x: Execution, { existence, keyExistence, first, end }: FieldOptions): boolean {
+  if (keyExistence === (hash.count === 0 ? "xx" : "nx")) return false;
   if (existence === undefined) return true;
   for (let i = first; i < end; i += 2)
     if (hash.find(readArgument(x, i, field)) !== (existence === "fxx")) return false;

@@ -78,6 +78,7 @@ function copyValue(x: Execution, handle: number, target: Keyspace, key: number):
     deadlineOf(arena, handle),
   );
   setFlagsAndLength(target.arena, copy, flags, length);
+  x.state.changes.copied(target, copy);
   if (isCollection(target.arena, copy)) target.observer.ready(copy);
   return copy;
 }

@@ -1,13 +1,11 @@
-import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { absoluteDeadline, isLater, wallTimeOf } from "../../storage/keys/deadline.ts";
+import { isLater, wallTimeOf } from "../../storage/keys/deadline.ts";
 import { deadlineOf } from "../../storage/memory/record.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { findKey } from "../shared/lookup.ts";
 import { inspectKey } from "../shared/peek.ts";
-import { clearDeadline, setDeadline } from "../shared/ttl.ts";
-import { refuseTime } from "../string/options.ts";
+import { clearDeadline, refuseTime, setDeadline, toDeadline } from "../shared/ttl.ts";
 
 const reads = { since: 1, allocates: "none", event: "none" } as const;
 
@@ -33,7 +31,7 @@ function expire(x: Execution, unitMs: number, isAbsolute: boolean): void {
   const conditions = x.args.count === 3 ? 0 : parseConditions(x);
   if (conditions < 0) return;
   const deadline = readExpiryTime(x, unitMs, isAbsolute);
-  if (deadline === undefined) return;
+  if (deadline === 0) return;
   const handle = findKey(x, 1);
   const allowed = handle !== 0 && isAllowed(x, conditions, deadlineOf(x.keyspace.arena, handle), deadline);
   if (allowed) setDeadline(x, handle, deadline);
@@ -89,19 +87,12 @@ function refuse(x: Execution, text: string): number {
 
 /**
  * Parses the time argument of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT and returns the expiry time, which may
- * be in the past. Replies with an error and returns undefined on invalid input.
+ * be in the past. Replies with an error and returns 0 on invalid input.
  */
-function readExpiryTime(x: Execution, unitMs: number, isAbsolute: boolean): number | undefined {
+function readExpiryTime(x: Execution, unitMs: number, isAbsolute: boolean): number {
   const time = readInteger(x, 2);
-  if (time === undefined) return undefined;
-  const endMs = Number(time) * unitMs + (isAbsolute ? 0 : x.now);
-  if (endMs > limits.deadlineMsMax || (unitMs !== 1 && time < secondsMin)) {
-    refuseTime(x);
-    return undefined;
-  }
-  // A time at or before 0 becomes 1, which is also in the past, because 0 means no deadline.
-  const pastOrLaterMs = Math.max(1, endMs);
-  return isAbsolute ? absoluteDeadline(pastOrLaterMs, x.state.version) : pastOrLaterMs;
+  if (time === undefined) return 0;
+  return unitMs !== 1 && time < secondsMin ? refuseTime(x) : toDeadline(x, time, unitMs, isAbsolute);
 }
 
 /** The lowest number of seconds that Redis accepts: as milliseconds, it still fits into 64 bits. */

@@ -27,6 +27,7 @@ export const scriptCommands: EngineCommands = {
   "kvorum|scripttime": { run: setTime, since: 7, allocates: "request", event: "none" },
   "kvorum|scriptpages": { run: limitPages, since: 9, allocates: "none", event: "none" },
   "script|exists": { run: exists, since: 7, allocates: "none", event: "none" },
+  "script|show": { run: show, since: 9, allocates: "none", event: "none" },
   "script|flush": { run: flush, since: 7, allocates: "none", event: "none" },
 };
 
@@ -158,6 +159,18 @@ function exists(x: Execution): void {
   const { args, out, state } = x;
   out.array(args.count - 2);
   for (let i = 2; i < args.count; i++) out.integer(state.scripts.has(nameAt(args, i)) ? 1 : 0);
+}
+
+function show(x: Execution): void {
+  const { scripts } = x.state;
+  const name = nameAt(x.args, 2);
+  if (!scripts.has(name)) {
+    x.out.error("NOSCRIPT No matching script.");
+    return;
+  }
+  const text = scripts.textOf(name)!;
+  x.work += text.length;
+  x.out.bulkText(text);
 }
 
 function flush(x: Execution): void {

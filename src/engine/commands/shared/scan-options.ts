@@ -1,9 +1,10 @@
 import type { Glob } from "../../../base/glob.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { kindNames } from "../../storage/trees/head.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { readInteger } from "./arguments.ts";
-import { rejectSyntax } from "./errors.ts";
+import { reject, rejectSyntax } from "./errors.ts";
 
 /** The options of SCAN, HSCAN, SSCAN and ZSCAN. */
 export interface ScanOptions {
@@ -11,16 +12,19 @@ export interface ScanOptions {
   count: number;
   /** The value type selected by SCAN's TYPE option, or undefined for all types. */
   kind: number | undefined;
-  /** Whether HSCAN returns values too. */
+  /** Whether HSCAN returns values too, or ZSCAN scores. */
   hasValues: boolean;
 }
 
 /**
- * Parses a SCAN cursor like C's `strtoul`: a sign is allowed, and an empty argument is 0. Replies with an
- * error and returns undefined on invalid input.
+ * Parses a SCAN cursor like C's `strtoul`. Since Redis 7.2, it must not be empty or a negative integer. Replies
+ * with an error and returns undefined on invalid input.
  */
 export function readCursor(x: Execution, index: number): number | undefined {
-  const cursor = parseCursor(x.args.text(index));
+  const { args, state } = x;
+  const isRejected =
+    state.rules.redis8Replies && (args.lengthOf(index) === 0 || (args.integer(index) ?? 0) < 0);
+  const cursor = isRejected ? undefined : parseCursor(args.text(index));
   if (cursor === undefined) x.out.error("ERR invalid cursor");
   return cursor;
 }
@@ -38,13 +42,13 @@ function parseCursor(text: string): number | undefined {
 
 /**
  * Reads the options MATCH and COUNT, starting at argument `first`. `own` names the extra option that this
- * command accepts: TYPE for SCAN, NOVALUES for HSCAN. Replies with an error and returns undefined on invalid
- * input.
+ * command accepts: TYPE for SCAN, NOVALUES for HSCAN, NOSCORES for ZSCAN. Replies with an error and returns
+ * undefined on invalid input.
  */
 export function readScanOptions(
   x: Execution,
   first: number,
-  own: "type" | "novalues" | undefined,
+  own: "type" | "novalues" | "noscores" | undefined,
 ): ScanOptions | undefined {
   const { args } = x;
   const found: ScanOptions = { glob: undefined, count: 10, kind: undefined, hasValues: true };
@@ -60,11 +64,19 @@ export function readScanOptions(
       if (found.glob === undefined) return undefined;
     } else if (hasNext && own === "type" && args.is(i, "type")) {
       found.kind = kindNames.indexOf(args.text(++i).toLowerCase());
-    } else if (own === "novalues" && args.is(i, "novalues")) {
+    } else if ((own === "novalues" || own === "noscores") && args.is(i, own)) {
       found.hasValues = false;
+    } else if (x.state.rules.redis8Replies && args.is(i, "novalues")) {
+      return reject(x, "ERR NOVALUES option can only be used in HSCAN");
     } else return rejectSyntax(x);
   }
   return found;
+}
+
+/** Whether ZSCAN has the option NOSCORES. The options before it have one argument each. */
+export function hasNoScores(args: Arguments): boolean {
+  for (let i = 3; i < args.count; i += 2) if (args.is(i, "noscores")) return true;
+  return false;
 }
 
 /** The options for scanning a key that does not exist. As in Redis, the given options are then not checked. */

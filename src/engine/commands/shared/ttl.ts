@@ -1,7 +1,28 @@
+import { limits } from "../../../base/limits.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { clusterTimeOf } from "../../storage/keys/deadline.ts";
+import { absoluteDeadline, clusterTimeOf } from "../../storage/keys/deadline.ts";
 import { deadlineOf, valueLength } from "../../storage/memory/record.ts";
+
+/**
+ * Converts a time in units of `unitMs` to an expiry time. It is a Unix time if `isAbsolute` is true, and otherwise
+ * relative to now. Replies with an error and returns 0 if it is too large.
+ */
+export function toDeadline(x: Execution, time: number | bigint, unitMs: number, isAbsolute: boolean): number {
+  const startMs = isAbsolute ? 0 : x.now;
+  // A time at or before 0 becomes 1, which is also in the past, because 0 means no deadline.
+  const endMs = Math.max(1, Number(time) * unitMs + startMs);
+  if (endMs <= limits.deadlineMsMax) return isAbsolute ? absoluteDeadline(endMs, x.state.version) : endMs;
+  // Redis accepts any time that fits into 64 bits, and applications use such times to mean "never".
+  if (x.state.rules.clampedDeadlines && 2n ** 63n - BigInt(time) * BigInt(unitMs) > startMs)
+    return absoluteDeadline(limits.deadlineMsMax, x.state.version);
+  return refuseTime(x);
+}
+
+export function refuseTime(x: Execution): 0 {
+  x.out.error(`ERR invalid expire time in '${x.command.fullName}' command`);
+  return 0;
+}
 
 /** Whether the expiry time `deadline` has passed. It must not be 0, which means no TTL. */
 export function hasPassed(x: Execution, deadline: number): boolean {

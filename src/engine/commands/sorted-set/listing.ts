@@ -10,13 +10,19 @@ import { type Scanned, scanElements } from "../shared/element-scan.ts";
 import { openToRead } from "../shared/lookup.ts";
 import { drawBelow, drawDistinct, readDraws, refusesDraws } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
-import { emptyScanOptions, readCursor, readScanOptions } from "../shared/scan-options.ts";
+import { emptyScanOptions, hasNoScores, readCursor, readScanOptions } from "../shared/scan-options.ts";
 import { MemberReply } from "./member-reply.ts";
 
 /** ZRANDMEMBER and ZSCAN. */
 export const sortedSetListingCommands: EngineCommands = {
   zrandmember: { run: zrandmember, since: 4, allocates: "none", event: "none" },
-  zscan: { run: zscan, since: 4, allocates: "none", event: "none" },
+  zscan: {
+    run: zscan,
+    since: 4,
+    newArguments: { since: 9, areIn: hasNoScores },
+    allocates: "none",
+    event: "none",
+  },
 };
 
 const zset = new SortedSet();
@@ -70,12 +76,13 @@ function* replyRandomMembers(
   }
 }
 
-/** ZSCAN key cursor [MATCH pattern] [COUNT count]. */
+/** ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]. */
 function zscan(x: Execution): void {
   const cursor = readCursor(x, 2);
   if (cursor === undefined || !openToRead(x, zset)) return;
+  const own = x.state.rules.valkey9Arguments ? "noscores" : undefined;
   // Redis validates the options only if the key exists.
-  const options = zset.count === 0 ? emptyScanOptions : readScanOptions(x, 3, undefined);
+  const options = zset.count === 0 ? emptyScanOptions : readScanOptions(x, 3, own);
   if (options === undefined) return;
   const { elements } = zset;
   // Redis formats scores differently in the skiplist encoding, which stores them as doubles.
@@ -84,6 +91,7 @@ function zscan(x: Execution): void {
   scanElements(x, scanned, cursor, options, (out) => {
     scanned.pack.readKey(scanned.pack.at, member);
     out.bulk(member.bytes, member.from, member.to, member.view);
+    if (!options.hasValues) return 1;
     if (elements.isTree) zset.readScoreOfMember();
     else zset.readScore();
     out.bulkText(format(zset.score));

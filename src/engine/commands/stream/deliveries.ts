@@ -27,7 +27,7 @@ import { Stream } from "../../structures/streams/stream.ts";
 import { needsOffer, takesAtOnce, waitFor } from "../internal/waits.ts";
 import { isLimited, rejectGrowth } from "../limit-copies.ts";
 import { readArgument } from "../shared/arguments.ts";
-import { reject } from "../shared/errors.ts";
+import { reject, wrongType } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { readId, readIds } from "./arguments.ts";
@@ -228,6 +228,14 @@ function withGroupFirst({ args }: Execution, group: number): Arguments {
   return encodeArguments([argv[0]!, ...option, ...argv.slice(1)]);
 }
 
+function noSuchGroup(args: Arguments, key: number, name: number): string {
+  return `NOGROUP No such key '${args.quoted(key)}' or consumer group '${args.quoted(name)}' in XREADGROUP with GROUP option`;
+}
+
+/** The errors of Redis 7.0 for a blocked XREADGROUP. */
+const legacyStreamDeleted = "UNBLOCKED the stream key no longer exists";
+const legacyGroupDeleted = "NOGROUP the consumer group this client was blocked on no longer exists";
+
 /**
  * Serves a blocked XREADGROUP with the new or claimed entries of one stream or of all offered ones, or with an
  * error if the stream or the group no longer exists.
@@ -236,12 +244,12 @@ function serve(x: Execution, key: number, shares?: Shares): boolean {
   const options = readReadOptions(x)!;
   const { most, group: nameAt } = options;
   const { out } = x;
-  if (!stream.open(x, key) || !stream.exists) {
-    out.error("UNBLOCKED the stream key no longer exists");
-    return true;
-  }
-  if (!group.find(stream, readArgument(x, nameAt, groupName))) {
-    out.error("NOGROUP the consumer group this client was blocked on no longer exists");
+  const hasType = stream.open(x, key);
+  const exists = hasType && stream.exists;
+  if (!exists || !group.find(stream, readArgument(x, nameAt, groupName))) {
+    if (!x.state.rules.redis8Replies) out.error(exists ? legacyGroupDeleted : legacyStreamDeleted);
+    else if (hasType) out.error(noSuchGroup(x.args, key, nameAt));
+    else wrongType(x);
     return true;
   }
   const claimTime = nextClaim(x, options);
@@ -278,10 +286,7 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
   readArgument(x, options.group, groupName);
   for (let i = firstKey; i < firstKey + keys; i++) {
     if (!openToWrite(x, stream, i)) return undefined;
-    if (!group.find(stream, groupName)) {
-      const names = `'${args.quoted(i)}' or consumer group '${args.quoted(options.group)}'`;
-      return reject(x, `NOGROUP No such key ${names} in XREADGROUP with GROUP option`);
-    }
+    if (!group.find(stream, groupName)) return reject(x, noSuchGroup(args, i, options.group));
     if (args.is(i + keys, "$")) {
       out.error(
         "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by " +

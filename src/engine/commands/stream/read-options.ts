@@ -46,7 +46,7 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
       if (most === undefined) return undefined;
       options.most = Math.max(0, Number(most));
     } else if (left > 0 && args.is(i, "streams")) {
-      if (left % 2 === 1) return reject(x, unbalanced(x.command.name, isOfGroup ? ">" : "$"));
+      if (left % 2 === 1) return reject(x, unbalanced(x, isOfGroup));
       options.firstKey = i + 1;
       options.keys = left / 2;
     } else if (left > 1 && args.is(i, "group")) {
@@ -79,8 +79,10 @@ function readTimeout(x: Execution, index: number): number | undefined {
   return Number(blockMs);
 }
 
-function unbalanced(name: string, sign: string): string {
-  return `ERR Unbalanced '${name}' list of streams: for each stream key an ID or '${sign}' must be specified.`;
+function unbalanced({ command, state }: Execution, isOfGroup: boolean): string {
+  const ofRead = state.rules.redis8Replies ? "an ID, '+', or '$'" : "an ID or '$'";
+  const expected = isOfGroup ? "an ID or '>'" : ofRead;
+  return `ERR Unbalanced '${command.name}' list of streams: for each stream key ${expected} must be specified.`;
 }
 
 function onlyOfGroups(option: string): string {

@@ -1,9 +1,8 @@
-import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
+import { refuseTime, toDeadline } from "../shared/ttl.ts";
 import { readRevision } from "./compare.ts";
 
 export const NX = 1;
@@ -113,16 +112,7 @@ export function deadlineFromOptions(x: Execution): number {
 export function readDeadline(x: Execution, index: number, unitMs: number, isAbsolute: boolean): number {
   const time = readInteger(x, index);
   if (time === undefined) return 0;
-  if (typeof time === "number" && time > 0) {
-    const endMs = time * unitMs + (isAbsolute ? 0 : x.now);
-    if (endMs <= limits.deadlineMsMax) return isAbsolute ? absoluteDeadline(endMs, x.state.version) : endMs;
-  }
-  refuseTime(x);
-  return 0;
-}
-
-export function refuseTime(x: Execution): void {
-  x.out.error(`ERR invalid expire time in '${x.command.fullName}' command`);
+  return time > 0 ? toDeadline(x, time, unitMs, isAbsolute) : refuseTime(x);
 }
 
 /**

@@ -61,3 +61,9 @@ export function denialOf(
 const reasons: readonly Denial["reason"][] = ["command", "key", "channel"];
 /** The denial for a user that was deleted. */
 export const noUser: Denial = { reason: "command", at: 0 };
+
+/** Describes a denial in the words of Redis, without an error code. */
+export function denialMessage({ reason }: Denial, userName: string, { fullName }: Command): string {
+  if (reason === "command") return `User ${userName} has no permissions to run the '${fullName}' command`;
+  return `No permissions to access a ${reason}`;
+}

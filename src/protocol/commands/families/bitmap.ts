@@ -33,7 +33,7 @@ export const bitmapDefinitions: readonly CommandDefinition[] = family("bitmap", 
     since: "2.6.0",
     summary: "Counts the 1 bits in a value, or in a range of it",
     complexity: "O(N) where N is the length of the range",
-    syntax: "key [start end [BYTE | BIT]]",
+    syntax: "key [start [end [BYTE | BIT]]]",
   },
   {
     name: "bitpos",

@@ -60,11 +60,11 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "6.2.0",
-    summary: "Finds the members within a circle or a box",
+    summary: "Finds the members within a circle, a box or a polygon",
     complexity:
       "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
-      "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
+      "key <<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> | BYPOLYGON count longitude latitude longitude latitude longitude latitude [longitude latitude ...]> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
   },
   {
     name: "geosearchstore",
@@ -73,11 +73,11 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
     keys: [1, 2, 1],
     keyUse: ["OW update", "RO access"],
     since: "6.2.0",
-    summary: "Stores the members within a circle or a box as a new sorted set",
+    summary: "Stores the members within a circle, a box or a polygon as a new sorted set",
     complexity:
       "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
-      "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+      "destination source <<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> | BYPOLYGON count longitude latitude longitude latitude longitude latitude [longitude latitude ...]> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
   },
   {
     ...searchesAndStores,

@@ -268,7 +268,7 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     summary: "Sets fields and their time to live, optionally only if all of them exist or none does",
     complexity: "O(N) where N is the number of fields",
     syntax:
-      "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] <FIELDS numfields field value [field value ...]>",
+      "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] <FIELDS numfields field value [field value ...]>",
   },
   {
     name: "hgetdel",

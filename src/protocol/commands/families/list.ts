@@ -24,7 +24,7 @@ const pops = {
 /** The fields shared by BLPOP and BRPOP. */
 const blockingPops = {
   arity: -3,
-  flags: ["write", "noscript", "blocking"],
+  flags: ["write", "blocking"],
   keys: [1, -2, 1],
   keyUse: ["RW access delete"],
   complexity: "O(N) where N is the number of keys",
@@ -206,7 +206,7 @@ export const listDefinitions: readonly CommandDefinition[] = family("list", [
     ...moves,
     name: "blmove",
     arity: 6,
-    flags: ["write", "denyoom", "noscript", "blocking"],
+    flags: ["write", "denyoom", "blocking"],
     since: "6.2.0",
     summary:
       "Moves an element from one end of a list to an end of another list, blocking while the source is empty",
@@ -216,7 +216,7 @@ export const listDefinitions: readonly CommandDefinition[] = family("list", [
     ...moves,
     name: "brpoplpush",
     arity: 4,
-    flags: ["write", "denyoom", "noscript", "blocking"],
+    flags: ["write", "denyoom", "blocking"],
     since: "2.2.0",
     summary:
       "Moves the last element of a list to the front of another list, blocking while the source is empty",

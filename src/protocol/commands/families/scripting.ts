@@ -196,6 +196,18 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
         route: "read",
       },
       {
+        name: "show",
+        arity: 3,
+        flags: [noscript],
+        since: "Valkey 8.0.0",
+        reaches: "nothing",
+        sharding: { scope: "member" },
+        summary: "Returns the source of a cached script",
+        complexity: "O(N) where N is the length of the script",
+        syntax: "sha1",
+        route: "read",
+      },
+      {
         name: "flush",
         arity: -2,
         flags: [noscript],

@@ -126,7 +126,7 @@ export const setDefinitions: readonly CommandDefinition[] = family("set", [
   {
     ...combinesAndStores,
     name: "sinterstore",
-    keyUse: ["RW update", "RO access"],
+    keyUse: ["OW update", "RO access"],
     since: "1.0.0",
     summary: "Stores the intersection of sets as a new set",
     complexity: "O(N * M) where N is the size of the smallest set and M the number of sets",

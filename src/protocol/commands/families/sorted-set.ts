@@ -31,7 +31,7 @@ const pops = {
 /** The fields shared by BZPOPMIN and BZPOPMAX. */
 const blockingPops = {
   arity: -3,
-  flags: ["write", "noscript", "blocking", "fast"],
+  flags: ["write", "blocking", "fast"],
   keys: [1, -2, 1],
   keyUse: ["RW access delete"],
   complexity: "O(log N) where N is the number of members",
@@ -339,7 +339,7 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     since: "2.8.0",
     summary: "Lists the members of a sorted set incrementally with a cursor",
     complexity: "O(1) for each call, O(N) for all members",
-    syntax: "key cursor [MATCH pattern] [COUNT count]",
+    syntax: "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
   },
   {
     ...blockingPops,

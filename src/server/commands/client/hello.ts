@@ -112,7 +112,7 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
     }
     protocol = wanted;
   }
-  answer(client, applyOptions(client, args, 2, dialect), (problem) => {
+  answer(client, applyOptions(client, args, dialect), (problem) => {
     if (problem !== "") out.error(problem);
     else if (server.mustAuthenticate(state)) out.error(dialect.notAuthenticated);
     else {
@@ -125,37 +125,36 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
 }
 
 /**
- * Applies the HELLO options from argument `first` on. As in Redis they are applied in order, so those before
- * an invalid one take effect. Returns an error or "".
+ * Applies the options of HELLO, and returns an error or "". As in Redis, the last of a repeated option counts, and
+ * nothing changes after an error.
  */
 function applyOptions(
   client: ClientContext,
   args: Arguments,
-  first: number,
   dialect: LoginDialect,
 ): string | Promise<string> {
-  for (let i = first; i < args.count; i++) {
+  let userAt = 0;
+  let name: string | undefined;
+  for (let i = 2; i < args.count; i++) {
     const more = args.count - 1 - i;
     if (args.is(i, "auth") && more >= 2) {
-      const result = logIn(client, args.text(i + 1), args.copyOf(i + 2), dialect);
-      if (typeof result !== "string") {
-        const savedArgs = args.copy();
-        return result.then((problem) =>
-          problem === "" ? applyOptions(client, savedArgs, i + 3, dialect) : problem,
-        );
-      }
-      if (result !== "") return result;
+      userAt = i + 1;
       i += 2;
     } else if (args.is(i, "setname") && more >= 1) {
-      i++;
-      const problem = nameProblem(args, i, "Client names");
+      const problem = nameProblem(args, ++i, "Client names");
       if (problem !== "") return problem;
-      client.state.name = args.text(i);
+      name = args.text(i);
     } else {
       return `ERR Syntax error in HELLO option '${args.quoted(i).slice(0, 128)}'`;
     }
   }
-  return "";
+  const setName = (problem: string): string => {
+    const { server, state } = client;
+    if (problem === "" && name !== undefined && !server.mustAuthenticate(state)) state.name = name;
+    return problem;
+  };
+  const result = userAt === 0 ? "" : logIn(client, args.text(userAt), args.copyOf(userAt + 1), dialect);
+  return typeof result === "string" ? setName(result) : result.then(setName);
 }
 
 /** Returns the field `slots` if commands such as SCAN cover only this shard. Every user may read it with HELLO. */

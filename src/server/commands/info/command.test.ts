@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { after, before, describe, test } from "node:test";
-import { requireRight } from "../../../../test/support/programs.ts";
+import { describedDifferently } from "../../../../test/differential/equivalence.ts";
 import {
   type RedisServer,
   redis,
+  redis8,
   startRedis,
-  startRedisFrom,
+  startRedis8,
 } from "../../../../test/support/redis-server.ts";
 import { limits } from "../../../base/limits.ts";
 import { commandNamed, commands, topLevelCommands } from "../../../protocol/commands/table.ts";
@@ -113,6 +113,7 @@ const otherSyntax = [
   "hscan", // NOVALUES, as in Redis 7.4
   ...["migrate", "replicaof", "slaveof"], // timeout and port: the same
   ...["psync", "replconf"], // Redis 7.0 does not document their options
+  ...["zscan", "bgsave", "bitcount"], // options of Valkey
   "lolwut", // version: the same
   ...["xpending", "xclaim", "xautoclaim"], // start, end and min-idle-time: the same
   ...["zadd", "geoadd"], // CH and INCR have their own names
@@ -182,20 +183,6 @@ describe("compared with redis-server", redis, () => {
   );
 
   for (const protocol of [2, 3]) {
-    test(`COMMAND INFO agrees on every command in RESP${protocol}`, async () => {
-      const line = `command info ${shared.map((command) => command.fullName).join(" ")}`;
-      const theirs = decode(await ask(server.port, protocol, line)) as Reply[][];
-      const mine = decode(ours(protocol, line)) as Reply[][];
-      for (const [i, command] of shared.entries()) {
-        if (command.name === "migrate") {
-          // Redis allows it in scripts and transactions.
-          const flags = [...(theirs[i]![2] as Iterable<Reply>)].toSpliced(1, 0, "noscript", "no_multi");
-          theirs[i]![2] = protocol === 2 ? flags : new Set(flags);
-        }
-        assert.deepEqual(comparable(mine[i]!), comparable(theirs[i]!), command.fullName);
-      }
-    });
-
     test(`COMMAND DOCS has the same shape for every command in RESP${protocol}`, async () => {
       for (const { fullName } of shared.filter((command) => !otherSyntax.includes(command.fullName))) {
         const line = `command docs ${fullName}`;
@@ -212,15 +199,8 @@ describe("compared with redis-server", redis, () => {
   }
 });
 
-const program8 = process.env.KVORUM_TESTS_REDIS_8 ?? "";
-const redis8 = requireRight(
-  existsSync(program8),
-  "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
-  "test/shards/spanning.slow.test.ts tests the effects of the policies",
-);
-
-test("every command has the request and response policies of Redis 8.8", redis8, async () => {
-  await using server = await startRedisFrom(program8);
+test("every command has the description and the policies of Redis 8.8", redis8, async () => {
+  await using server = await startRedis8();
   const line = `command info ${commands.map(({ fullName }) => fullName).join(" ")}`;
   for (const protocol of [2, 3]) {
     const theirs = decode(await ask(server.port, protocol, line)) as (Reply[] | null)[];
@@ -230,11 +210,13 @@ test("every command has the request and response policies of Redis 8.8", redis8,
         String(tip).includes("_policy:"),
       );
       assert.deepEqual(mine[i]![7], protocol === 2 ? policies : new Set(policies), fullName);
+      if (theirs[i] !== null && !describedDifferently.test(fullName))
+        assert.deepEqual(comparable(mine[i]!), comparable(theirs[i]!), fullName);
     }
   }
 });
 
-/** A description without its tips, which have changed since Redis 7.0. Subcommands are compared on their own. */
+/** A description without its tips. Subcommands are compared on their own. */
 function comparable(entry: Reply[]): Reply[] {
   return [...entry.slice(0, 7), ...entry.slice(8, 9).map(withoutNotes)];
 }

@@ -67,8 +67,10 @@ function clientFields({ clients, settings, tracking }: ServerContext): Field[] {
     ["maxclients", settings.maxclients],
     ["client_recent_max_input_buffer", largest(clients.values(), ({ memory }) => memory.inputCapacityBytes)],
     ["client_recent_max_output_buffer", largest(clients.values(), outputCapacityBytes)],
-    ["blocked_clients", countBlocked(clients.values())],
+    ["blocked_clients", count(clients.values(), ({ isBlocked }) => isBlocked)],
     ["tracking_clients", tracking.trackers.size],
+    ["pubsub_clients", count(clients.values(), ({ state }) => state.isSubscribed)],
+    ["watching_clients", count(clients.values(), ({ state }) => state.watched.all.length > 0)],
   ];
 }
 
@@ -83,10 +85,10 @@ function outputCapacityBytes({ out, memory }: ClientContext): number {
   return out.buffer.length + memory.sendingBufferBytes;
 }
 
-function countBlocked(clients: Iterable<ClientContext>): number {
-  let blocked = 0;
-  for (const { isBlocked } of clients) if (isBlocked) blocked++;
-  return blocked;
+function count(clients: Iterable<ClientContext>, matches: (client: ClientContext) => boolean): number {
+  let matching = 0;
+  for (const client of clients) if (matches(client)) matching++;
+  return matching;
 }
 
 function memoryFields(server: ServerContext): Field[] {
@@ -95,6 +97,7 @@ function memoryFields(server: ServerContext): Field[] {
   const peak = Math.max(used, stats.peakBytes);
   const resident = parts.process.residentBytes();
   const dataset = replica.store.residentBytes;
+  const { scriptBytes, libraryBytes } = replica.store.scripting;
   return [
     ...bytesFields("used_memory", used),
     ...bytesFields("used_memory_rss", resident),
@@ -105,12 +108,21 @@ function memoryFields(server: ServerContext): Field[] {
     ["used_memory_dataset", dataset],
     ["used_memory_dataset_perc", percent(dataset, used)],
     ...bytesFields("total_system_memory", parts.process.systemBytes),
+    // Lua values exist only while a script runs, so only the stored code counts.
+    ...bytesFields("used_memory_lua", scriptBytes),
+    ["used_memory_vm_eval", scriptBytes],
+    ["used_memory_vm_functions", libraryBytes],
+    ...bytesFields("used_memory_vm_total", scriptBytes + libraryBytes),
+    ["used_memory_scripts_eval", scriptBytes],
+    ["used_memory_functions", libraryBytes],
+    ...bytesFields("used_memory_scripts", scriptBytes + libraryBytes),
     ["number_of_cached_scripts", replica.store.scripting.scripts],
     ["number_of_functions", replica.store.scripting.functions],
     ["number_of_libraries", replica.store.scripting.libraries],
     ...bytesFields("maxmemory", settings.maxmemoryBytes),
     ["maxmemory_policy", settings.maxmemoryPolicy],
     ["mem_fragmentation_ratio", (resident / Math.max(1, used)).toFixed(2)],
+    ["mem_fragmentation_bytes", resident - used],
     ["mem_not_counted_for_evict", clientMemory.bytes + server.budget.etcdBytes],
     ["mem_history", replica.store.history.bytes],
     ["lazyfree_pending_objects", 0],
@@ -138,23 +150,35 @@ function percent(part: number, whole: number): string {
 
 /**
  * Returns the Persistence section. Redis' rdb_* fields describe snapshots, and its aof_* fields the
- * write-ahead log.
+ * write-ahead log. A snapshot compacts the log, so it also counts as a rewrite.
  */
 function persistenceFields(server: ServerContext): Field[] {
   const { replica } = server;
   const { persistence, unavailability } = replica;
   const isLoading = unavailability?.everything !== undefined;
+  const { count: saves = 0, startedMs = 0, lastDurationMs = -1000 } = persistence?.saves ?? {};
+  const lastSeconds = Math.floor(lastDurationMs / 1000);
+  const currentSeconds = persistence?.isSaving
+    ? Math.floor((server.clock.monotonicMs() - startedMs) / 1000)
+    : -1;
+  const status = (persistence?.lastSaveOk ?? true) ? "ok" : "err";
   const fields: Field[] = [
     ["loading", isLoading ? 1 : 0],
     ["async_loading", 0],
     ["rdb_changes_since_last_save", persistence?.entriesSinceSave ?? replica.store.revision],
     ["rdb_bgsave_in_progress", persistence?.isSaving ? 1 : 0],
     ["rdb_last_save_time", Math.floor(lastSaveMs(server) / 1000)],
-    ["rdb_last_bgsave_status", (persistence?.lastSaveOk ?? true) ? "ok" : "err"],
+    ["rdb_last_bgsave_status", status],
+    ["rdb_last_bgsave_time_sec", lastSeconds],
+    ["rdb_current_bgsave_time_sec", currentSeconds],
+    ["rdb_saves", saves],
     ["aof_enabled", persistence === undefined ? 0 : 1],
-    ["aof_rewrite_in_progress", 0],
+    ["aof_rewrite_in_progress", persistence?.isSaving ? 1 : 0],
     ["aof_rewrite_scheduled", 0],
-    ["aof_last_bgrewrite_status", "ok"],
+    ["aof_last_rewrite_time_sec", lastSeconds],
+    ["aof_current_rewrite_time_sec", currentSeconds],
+    ["aof_last_bgrewrite_status", status],
+    ["aof_rewrites", saves],
     ["aof_last_write_status", (persistence?.diskState ?? "ok") === "ok" ? "ok" : "err"],
   ];
   if (persistence === undefined) return fields;
@@ -188,6 +212,10 @@ function statsFields(server: ServerContext): Field[] {
     ["instantaneous_input_kbps", (stats.receivedRate.perSecond / 1024).toFixed(2)],
     ["instantaneous_output_kbps", (stats.sentRate.perSecond / 1024).toFixed(2)],
     ["rejected_connections", stats.rejectedClients],
+    // Monitoring agents expect these. kvorum does not fork, and has no Redis replicas.
+    ...["sync_full", "sync_partial_ok", "sync_partial_err", "latest_fork_usec", "total_forks"].map(
+      (name): Field => [name, 0],
+    ),
     ["migrate_cached_sockets", server.migrationTargets.size],
     ["expired_keys", replica.store.expiredKeys - stats.expiredKeysBefore],
     ["expired_subkeys", replica.store.expiredFields - stats.expiredFieldsBefore],
@@ -209,6 +237,10 @@ function statsFields(server: ServerContext): Field[] {
     ["total_error_replies", stats.errorReplies],
     ["protocol_errors", stats.protocolErrors],
     ["client_output_buffer_limit_disconnections", stats.overflowedClients],
+    ["acl_access_denied_auth", stats.denials.auth],
+    ["acl_access_denied_cmd", stats.denials.command],
+    ["acl_access_denied_key", stats.denials.key],
+    ["acl_access_denied_channel", stats.denials.channel],
     ["eventloop_delay_max_ms", loop.delayMsMax.toFixed(2)],
   ];
 }
@@ -275,6 +307,8 @@ function cpuFields({ parts }: ServerContext): Field[] {
   return [
     ["used_cpu_sys", system.toFixed(6)],
     ["used_cpu_user", user.toFixed(6)],
+    ["used_cpu_sys_children", "0.000000"],
+    ["used_cpu_user_children", "0.000000"],
   ];
 }
 
