@@ -86,7 +86,7 @@ export const sessions: readonly Mutant[] = [
     point: 18,
     foundBy: ["simulator"],
     file: "replica/apply/cluster-time.js",
-    right: "Math.max(-maxSlewMs, Math.min(maxSlewMs, missingMs))",
+    right: "Math.max(-maxSlewMs, Math.min(maxSlewMs + jumpMs, missingMs))",
     wrong: "missingMs",
   },
 ];

@@ -5,7 +5,7 @@ import { overMaxmemory } from "../engine/state/scripts/growth-limit.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../protocol/commands/families/session.ts";
-import { execCommand, findCommand } from "../protocol/commands/table.ts";
+import { commandNamed, execCommand, findCommand } from "../protocol/commands/table.ts";
 import type { Reply } from "../protocol/reply.ts";
 import { type CallArgument, type CallTarget, call } from "../replica/caller.ts";
 import { FULL, LATER, type Request, type Verdict } from "../replica/contract.ts";
@@ -44,12 +44,15 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  *     databases or renames not stored yet  hold      x
  *     etcd-database is not stored yet      hold                         x
  *     CLIENT PAUSE                         hold      x                  x
+ *     OBJECT IDLETIME asks other members   hold      x
  *
  * (1) An etcd call carries its own token and names its keys in Protocol Buffers. etcd/services checks both when the call starts,
  * against the same users.
  * (2) Only while etcd clients share database 0. A database of their own is limited by `etcd-quota` instead.
  */
 export class Admission {
+  /** Whether OBJECT IDLETIME has to wait for other members. shards/idle-times.ts sets this function. */
+  awaitsIdleTime: (waiter: Waiter, db: number, args: Arguments) => boolean = () => false;
   readonly #server: ServerContext;
   readonly #memoryLimit: MemoryLimit;
 
@@ -92,7 +95,9 @@ export class Admission {
       etcdDatabase.hold(waiter);
       return this.#server.replica.timeoutOfHeld?.(waiter) ?? HOLD;
     }
-    return this.#isPaused(waiter, command, args, transaction) ? HOLD : ADMIT;
+    if (this.#isPaused(waiter, command, args, transaction)) return HOLD;
+    if (command !== objectIdletime || client === undefined || transaction !== undefined) return ADMIT;
+    return this.awaitsIdleTime(waiter, client.state.db, args) ? HOLD : ADMIT;
   }
 
   /**
@@ -376,3 +381,5 @@ const earlierWritesFailed =
 const overEtcdQuota = "OOM the etcd database has reached 'etcd-quota': delete keys, or raise it";
 const leaseGrants: ReadonlySet<string> = new Set(["lease|grant", "etcd|leasegrant", "etcd|leasecopy"]);
 const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";
+
+const objectIdletime = commandNamed("object|idletime")!;

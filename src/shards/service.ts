@@ -3,6 +3,7 @@ import type { Timer } from "../platform/clock.ts";
 import { IdleThrottle } from "../server/idle-throttle.ts";
 import { controlTasks } from "./control/tasks.ts";
 import { Directory } from "./directory.ts";
+import { IdleTimes } from "./idle-times.ts";
 import { MergeSource } from "./merge-source.ts";
 import { MergeTarget } from "./merge-target.ts";
 import { OwnShard } from "./own-shard.ts";
@@ -47,6 +48,7 @@ export class ShardService {
     this.requests = requests;
     this.directory = directory;
     server.shards = directory;
+    new IdleTimes(parts);
     this.#tasks = [
       own,
       new SplitChild(parts, onCanceled),

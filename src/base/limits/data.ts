@@ -21,6 +21,8 @@ export const dataLimits = {
    * therefore expire slightly early, so its holder must not rely on the full TTL.
    */
   clusterTimeSlew: 0.1,
+  /** How long OBJECT IDLETIME waits for another member. It is below the 2 s after which `KvClient` reconnects. */
+  idleTimeWaitMsMax: 1_000,
   /** The total by which `advanceTime` can move the clock: 200 years, so that Unix time in microseconds stays below 2^53. */
   advancedMsMax: 6_311_520_000_000,
   /**

@@ -92,8 +92,8 @@ const notTracked =
   "switching between policies at runtime LRU and LFU data will take some time to adjust.";
 
 /**
- * OBJECT IDLETIME. Only an LRU policy records reads; otherwise the idle time runs from the last write or
- * TOUCH. Inside a transaction the reply is 0, since access times differ between cluster members.
+ * OBJECT IDLETIME. The server has merged the access times of the other members (shards/idle-times.ts). It cannot do
+ * that for a transaction or a script, so the reply there is 0, except in a read-only script on the only member.
  */
 function idletime(x: Execution): void {
   const { accesses, writeTimes } = x.state;
@@ -101,13 +101,14 @@ function idletime(x: Execution): void {
   if (handle === 0) x.out.null();
   else if (x.state.isInTransaction) x.out.integer(0);
   else if (accesses.kind === "lfu") x.out.error(isTracked);
+  else if (!x.maySlice && accesses.hasPeers()) x.out.integer(0);
   else {
     const hash = x.keyspace.hashOf(handle);
-    let idleMs = accesses.idleMs(x.keyspace, hash, x.now);
-    if (accesses.kind === undefined) {
-      const unchangedMs = x.now - writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
-      idleMs = accesses.has(x.keyspace, hash) ? Math.min(idleMs, unchangedMs) : unchangedMs;
-    }
+    const writtenMs = writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
+    const idleMs =
+      accesses.kind === "lru"
+        ? accesses.idleMs(x.keyspace, hash, x.now)
+        : x.now - Math.max(writtenMs, accesses.knownSinceMs, accesses.lastReadMs(x.keyspace, hash, x.now));
     x.out.integer(Math.floor(Math.max(0, idleMs) / 1000));
   }
 }

@@ -54,6 +54,11 @@ export class Eviction {
     this.accesses = accesses;
   }
 
+  /** The keys of a database, for `accesses`. */
+  keyspaceOf(db: number): Keyspace | undefined {
+    return this.#state.keyspaces[db];
+  }
+
   /** Sets the policy by its name in `maxmemory-policy`. */
   setPolicy(name: string): void {
     this.policy = policyNamed(name);

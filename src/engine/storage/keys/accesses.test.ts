@@ -7,10 +7,10 @@ import { SegmentPool } from "./index-table.ts";
 const startMs = Date.UTC(2030, 0, 1);
 
 /** Keys with the hashes 1, 2 and 3. */
-function someKeys(): { db: number; uses: Index } {
+function someKeys(): { db: number; salt: number; uses: Index } {
   const uses = new Index(new SegmentPool(), 8, (a, b) => a < b);
   for (const hash of [1, 2, 3]) uses.insert(hash, hash);
-  return { db: 0, uses };
+  return { db: 0, salt: 0, uses };
 }
 
 test("a policy set before the time is known distinguishes used from unused keys", () => {
@@ -68,3 +68,36 @@ for (const kind of ["lru", "lfu"] as const)
     if (kind === "lru") assert.ok(other.idleMs(there, 1, endMs) <= 1_024);
     else assert.equal(other.frequency(there, 1, endMs), reader.frequency(here, 1, endMs));
   });
+
+test("without a policy, read times are never too early, and become exact once the table proves too small", () => {
+  const accesses = new Accesses();
+  const keys = someKeys();
+  const hashesOfOneBucket = Array.from({ length: 20 }, (_, i) => (i + 1) << 20);
+  for (const hash of hashesOfOneBucket) keys.uses.insert(hash, hash);
+  const bytes = keys.uses.residentBytes;
+  const readAll = (fromMs: number): number[] =>
+    hashesOfOneBucket.map((hash, i) => {
+      accesses.read(keys, hash, fromMs + i * 16);
+      return fromMs + i * 16;
+    });
+  const reported = (): number[] =>
+    hashesOfOneBucket.map((hash) => accesses.lastReadMs(keys, hash, startMs + 9_000));
+  const first = readAll(startMs);
+  assert.equal(keys.uses.residentBytes, bytes);
+  assert.deepEqual(
+    reported(),
+    first.map((ms) => Math.max(ms, first.at(-8)!)),
+  );
+  const second = readAll(startMs + 1_600);
+  assert.deepEqual(reported(), second);
+});
+
+test("the later read time of two members wins, also after the cells have wrapped around", () => {
+  const accesses = new Accesses();
+  const keys = someKeys();
+  for (const nowMs of [startMs, startMs + 2 ** 36 + 16_000]) {
+    accesses.read(keys, 1, nowMs);
+    for (const laterMs of [320, 160]) accesses.mergeRead(keys, 1, nowMs + laterMs, nowMs + 1_000);
+    assert.equal(accesses.lastReadMs(keys, 1, nowMs + 1_000), nowMs + 320);
+  }
+});

@@ -1,4 +1,5 @@
 import { viewOf } from "../../../base/words.ts";
+import { RecentReads } from "./recent-reads.ts";
 
 /** Stores one 32-bit cell of LRU or LFU statistics per key, addressed by key hash. 0 means no data. */
 export interface Uses {
@@ -7,22 +8,26 @@ export interface Uses {
   forgetUses(): void;
 }
 
-/** The parts of a keyspace that access tracking needs: its database number and its statistics. */
+/** The parts of a keyspace that access tracking needs. */
 interface Keys {
   readonly db: number;
+  /** Distinguishes equal keys of different keyspaces. Unlike `db`, it stays the same after SWAPDB. */
+  readonly salt: number;
   readonly uses: Uses;
 }
 
 /**
  * Tracks key accesses while an LRU or LFU eviction policy is set. Each key has a 32-bit cell next to its
- * index entry. Under other policies only TOUCH is recorded, as for LRU, and cells are allocated on demand.
- * Cell layout:
+ * index entry. Cell layout:
  *
  *     lru   time of the last access, in units of 16 ms
  *     lfu   counter 8 bits | minute of the last access 24 bits
  *
  * The LFU counter is logarithmic and decays while a key is idle, as in Redis. The cells are local to this
  * member and are not replicated.
+ *
+ * Under other policies only OBJECT IDLETIME needs access times, so they are kept in `RecentReads`, which takes no
+ * memory per key. Cells are allocated only for TOUCH, or once OBJECT IDLETIME finds that table too small.
  */
 export class Accesses {
   /** What is tracked; undefined if nothing is. */
@@ -39,6 +44,17 @@ export class Accesses {
   isShared = false;
   /** Whether accesses are ignored. Set during commands of a client with CLIENT NO-TOUCH. */
   isMuted = false;
+  /** Whether other members serve reads of the same keys. */
+  hasPeers: () => boolean = () => false;
+  /** The time before which reads are unknown, because a member has restarted or the policy has changed. */
+  knownSinceMs: number = Number.NEGATIVE_INFINITY;
+
+  /** Allocated at the first read. It no longer changes once `#hasReadCells` is set. */
+  #recent: RecentReads | undefined;
+  #hasReadCells = false;
+  /** The time of the latest read, in ms and as a cell value. */
+  #readMs = Number.NEGATIVE_INFINITY;
+  #readCell = 0;
 
   /**
    * Buffer of accesses to report to the other members. Each item is a key hash (4 bytes), a database number
@@ -62,6 +78,50 @@ export class Accesses {
     this.kind = kind;
     this.#sinceMs = nowMs - backdateMs;
     this.#reportBytes = 0;
+    this.knownSinceMs = nowMs;
+    this.#recent = undefined;
+    this.#hasReadCells = false;
+    this.#readMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Records that a command has looked up the key with this hash, under any policy. */
+  read(keys: Keys, hash: number, nowMs: number): void {
+    if (this.kind !== undefined) this.used(keys, hash, nowMs);
+    else if (!this.isMuted) {
+      if (nowMs > this.#readMs) {
+        this.#readMs = nowMs;
+        this.#readCell = this.#step(nowMs) | 0;
+      }
+      if (this.#hasReadCells) keys.uses.setUse(hash, this.#readCell);
+      else this.#recentReads.add(hash ^ keys.salt, this.#readCell);
+    }
+  }
+
+  get #recentReads(): RecentReads {
+    this.#recent ??= new RecentReads();
+    return this.#recent;
+  }
+
+  /** The latest time at which the key may have been accessed; -Infinity if it was not. Not for LFU. */
+  lastReadMs({ uses, salt }: Keys, hash: number, nowMs: number): number {
+    if (this.#recent?.mayHaveDropped(hash ^ salt)) this.#hasReadCells = true;
+    const recent = this.#recent?.timeOf(hash ^ salt) ?? 0;
+    return Math.max(this.#timeOf(uses.useOf(hash), nowMs), this.#timeOf(recent, nowMs));
+  }
+
+  /** Records the `lastReadMs` of another member, if it is later than that of this one. */
+  mergeRead(keys: Keys, hash: number, readMs: number, nowMs: number): void {
+    if (readMs <= this.lastReadMs(keys, hash, nowMs)) return;
+    const cell = this.#step(Math.min(readMs, nowMs)) | 0;
+    if (this.kind === "lru" || this.#hasReadCells) keys.uses.setUse(hash, cell);
+    else this.#recentReads.merge(hash ^ keys.salt, cell);
+  }
+
+  /** Decodes an LRU cell. Cells wrap around after two years, and may be slightly later than `nowMs`. */
+  #timeOf(cell: number, nowMs: number): number {
+    if (cell === 0) return Number.NEGATIVE_INFINITY;
+    const latest = this.#step(nowMs) + aheadStepsMax;
+    return this.#sinceMs + (latest - ((latest - cell) >>> 0) - 1) * stepMs;
   }
 
   /** Records that the key with this hash was created. */
@@ -120,14 +180,10 @@ export class Accesses {
     return this.kind === "lfu" ? 255 - this.#decayed(cell, nowMs) : this.#step(nowMs) - cell;
   }
 
-  /** Milliseconds since a key with this hash was used, for OBJECT IDLETIME. */
+  /** Milliseconds since a key with this hash was used, for OBJECT IDLETIME under an LRU policy. */
   idleMs(keys: Keys, hash: number, nowMs: number): number {
-    return this.coldness(keys, hash, nowMs) * stepMs;
-  }
-
-  /** Whether an access to the key with this hash has been recorded. */
-  has({ uses }: Keys, hash: number): boolean {
-    return uses.useOf(hash) !== 0;
+    const steps = this.coldness(keys, hash, nowMs);
+    return (((steps + aheadStepsMax) >>> 0) - aheadStepsMax) * stepMs;
   }
 
   /** The LFU counter of the key with this hash, for OBJECT FREQ. */
@@ -186,6 +242,8 @@ export class Accesses {
 }
 
 const stepMs = 16;
+/** A cell up to this far ahead of the current time (three days) has not wrapped around. */
+const aheadStepsMax = 1 << 24;
 /** How far `#sinceMs` is backdated (30 days), so that a restored key can have an idle time that long. */
 const backdateMs = 2_592_000_000;
 /** Low bits of the LRU time that reports ignore, so a key is reported about once per second at most. */

@@ -58,6 +58,8 @@ export class Keyspace {
   readonly observer: KeyObserver;
   /** The database number. SWAPDB changes it. */
   db: number;
+  /** The first database number, which identifies the keyspace in access statistics. */
+  readonly salt: number;
   /** The keys in byte order; undefined until a range is first requested. */
   order: KeyOrder | undefined = undefined;
   /** The evictable keys; undefined unless eviction has found that most keys are exempt from it. */
@@ -74,6 +76,7 @@ export class Keyspace {
 
   constructor(shared: Shared, db: number) {
     this.db = db;
+    this.salt = db;
     this.#shared = shared;
     this.context = shared.context;
     this.leases = shared.leases;
@@ -137,14 +140,13 @@ export class Keyspace {
     return this.#index.size - this.deadlines.countExpired(expiredMax);
   }
 
-  /** Returns the record of a key, or 0 if the key does not exist or has expired. Counts as an access for eviction. */
+  /** Returns the record of a key, or 0 if the key does not exist or has expired. Counts as an access. */
   find(bytes: Buffer, start: number, end: number): number {
     // A key over the length limit cannot exist, so skip hashing it.
     if (this.#index.size === 0 || end - start > limits.keyBytesMax) return 0;
     const handle = this.#finder.find(bytes, start, end);
     if (handle === 0 || !this.isLive(handle)) return 0;
-    if (this.#accesses.kind !== undefined)
-      this.#accesses.used(this, this.#finder.foundHash, this.context.estimate);
+    this.#accesses.read(this, this.#finder.foundHash, this.context.estimate);
     return handle;
   }
 

@@ -326,7 +326,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
       {
         ...inspectsKey,
         name: "idletime",
-        summary: "Returns the seconds since a key was last written or touched or, under an LRU policy, read",
+        summary: "Returns the seconds since a key was last read or written at any member",
       },
       {
         ...inspectsKey,

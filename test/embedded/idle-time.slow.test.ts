@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Redis } from "ioredis";
+import { type Member, startCluster } from "../../src/node/index.ts";
+import { until } from "../support/until.ts";
+import { call } from "./call.ts";
+import { hourMs, hoursOf } from "./check-advance.ts";
+
+async function pipeline({ url }: Member, commands: string[][]): Promise<unknown[]> {
+  const redis = new Redis(url);
+  const results = await redis
+    .pipeline(commands)
+    .exec()
+    .finally(() => redis.disconnect());
+  return results!.map(([error, reply]) => error ?? reply);
+}
+
+async function idleHours(member: Member, ...keys: string[]): Promise<number[]> {
+  const replies = await pipeline(
+    member,
+    keys.map((key) => ["object", "idletime", key]),
+  );
+  return replies.map((seconds) => hoursOf(Number(seconds) * 1000));
+}
+
+for (const maxmemoryPolicy of ["noeviction", "volatile-ttl", "allkeys-lru"])
+  test(`OBJECT IDLETIME counts the reads at every member under ${maxmemoryPolicy}`, async () => {
+    await using cluster = await startCluster({ maxmemoryPolicy, enableDebugCommand: "yes" });
+    const [first, second] = cluster.members as [Member, Member];
+    await call(first, "MSET", "n1", 1, "n2", 1, "n3", 1, "idle", 1);
+    for (const member of cluster.members) {
+      await cluster.advanceTime(hourMs);
+      await call(member, "GET", member.id);
+    }
+    await pipeline(first, [
+      ["ttl", "idle"],
+      ["type", "idle"],
+      ["exists", "idle"],
+    ]);
+    await pipeline(first, [
+      ["client", "no-touch", "on"],
+      ["get", "idle"],
+    ]);
+    await pipeline(first, [
+      ["select", "1"],
+      ["set", "idle", "1"],
+      ["get", "idle"],
+    ]);
+    for (const member of cluster.members)
+      assert.deepEqual(await idleHours(member, "n1", "n2", "n3", "idle"), [2, 1, 0, 3]);
+    for (const command of ["EVAL", "EVAL_RO"])
+      assert.equal(
+        await call(second, command, "return redis.call('OBJECT', 'IDLETIME', KEYS[1])", 1, "idle"),
+        0,
+      );
+    await cluster.kill(first);
+    assert.deepEqual(await idleHours(second, "n3", "idle"), [0, 3]);
+  });
+
+test("a key does not look idle because the member that read it has restarted", async () => {
+  await using cluster = await startCluster();
+  const leader = await cluster.leader();
+  const reader = cluster.members.find((member) => member !== leader)!;
+  await call(leader, "SET", "key", 1);
+  await until(async () => Number(await call(leader, "OBJECT", "IDLETIME", "key")) >= 4, 100);
+  const readMs = Date.now();
+  await call(reader, "GET", "key");
+  await cluster.restart(reader);
+  assert.ok(Number(await call(leader, "OBJECT", "IDLETIME", "key")) <= (Date.now() - readMs) / 1000 + 1);
+});
