@@ -141,6 +141,10 @@ export const introducedIn = {
   isolatedLimits: 9,
   /** A shard can be merged into its lower neighbor. */
   shardMerges: 9,
+  /** Scripts get subscriber counts from PUBLISH, SPUBLISH and PUBSUB. */
+  subscribersInScripts: 9,
+  /** Members relay the positions of their scripts' Pub/Sub messages among their other messages. */
+  orderedScriptMessages: 9,
   /** An idle leader may skip every second heartbeat. */
   idleHeartbeats: 9,
   /** A forced split may begin while database 0 has a history, and discards it once the slots have moved. */

@@ -5,7 +5,9 @@ import type { Clock } from "../platform/clock.ts";
 import type { NodeId } from "../raft/types.ts";
 import { sendAllCounts } from "./all-counts.ts";
 import type { TopicKind } from "./contract.ts";
+import type { MessageOrder } from "./message-order.ts";
 import {
+  type Marker,
   type RelayRecords,
   RelayRecordWriter,
   readRelayRecords,
@@ -17,6 +19,7 @@ import type { Topic, Topics } from "./topic.ts";
 export interface ClusterRelayParts {
   readonly relay: Relay;
   readonly clock: Clock;
+  readonly order: MessageOrder;
   readonly topics: Readonly<Record<TopicKind, Topics>>;
   /**
    * Delivers a message from another member to local subscribers. `ageMs` is how long that member buffered it.
@@ -37,6 +40,11 @@ export class ClusterRelay implements RelayListener {
   /** Topics whose local subscriber count changed in this event loop iteration. */
   #changed = new Set<Topic>();
   #isFlushScheduled = false;
+  /** The last script message that this member has applied. */
+  #marker: Marker | undefined;
+  /** Whether `#marker` must be sent before the next message. */
+  #isMarkerDue = false;
+  #isReportScheduled = false;
   /** Maps each other member's ID to its reported number of subscribers per topic. */
   readonly #remoteCounts = new Map<NodeId, Map<Topic, number>>();
   readonly #reader = new FieldReader();
@@ -48,9 +56,27 @@ export class ClusterRelay implements RelayListener {
 
   publish(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void {
     if (this.#parts.relay.isAlone) return;
+    this.#writeMarker();
     this.#unsent.publishes(kind, channel, message, ageMs);
     if (this.#unsent.isFull) this.flush();
     else this.#flushSoon();
+  }
+
+  /** Called for each message of a script in log entry `index`. Returns its position. */
+  mark(index: number, isOwn: boolean): Marker {
+    const ordinal = this.#marker?.index === index ? this.#marker.ordinal + 1 : 1;
+    // One marker covers the consecutive messages of an entry.
+    if (ordinal === 1) this.#writeMarker();
+    this.#marker = { index, ordinal, isOwn };
+    if (isOwn) this.#sendMarker();
+    else if (!this.#isReportScheduled) {
+      this.#isReportScheduled = true;
+      this.#parts.clock.after(reportMs, () => {
+        this.#isReportScheduled = false;
+        this.#sendMarker();
+      });
+    }
+    return this.#marker;
   }
 
   /** Called when the local subscriber count of a topic has changed. */
@@ -71,6 +97,7 @@ export class ClusterRelay implements RelayListener {
    * PUBLISH is already in transit.
    */
   flush(): void {
+    this.#writeMarker();
     for (const { kind, name, reported } of this.#changed) {
       this.#unsent.counts(kind, name.toString("latin1"), reported);
       if (this.#unsent.isFull) this.#parts.relay.relay(this.#unsent.take());
@@ -88,6 +115,7 @@ export class ClusterRelay implements RelayListener {
       countOf: ({ reported }) => reported,
       send: (records) => relay.relay(records, id),
     });
+    if (this.#marker !== undefined) this.#sendMarker();
   }
 
   relayed(from: NodeId, payload: Buffer, ageMs?: number): void {
@@ -102,23 +130,44 @@ export class ClusterRelay implements RelayListener {
   }
 
   silent(from: NodeId): void {
+    this.#forgetCounts(from);
+    this.#parts.order.setConnected(from, false);
+  }
+
+  #sendMarker(): void {
+    this.#isMarkerDue = true;
+    this.#flushSoon();
+  }
+
+  #writeMarker(): void {
+    if (this.#isMarkerDue) this.#unsent.marks(this.#marker!);
+    this.#isMarkerDue = false;
+  }
+
+  #forgetCounts(from: NodeId): void {
     const reported = this.#remoteCounts.get(from);
     this.#remoteCounts.delete(from);
     for (const [topic, count] of reported ?? []) this.#add(topic, -count);
   }
 
   #recordHandlersFor(from: NodeId, ageMs: number | undefined): RelayRecords {
+    const { order, deliver } = this.#parts;
     return {
-      begins: () => this.silent(from),
+      begins: () => {
+        this.#forgetCounts(from);
+        order.setConnected(from, true);
+      },
       counts: (kind, name, count) => this.#setRemoteCount(from, kind, name, count),
       sets: (setting) => this.settingListener?.received(setting),
-      publishes: (kind, channel, message, earlierMs) =>
-        this.#parts.deliver(
-          kind,
-          channel,
-          message,
-          earlierMs === undefined ? ageMs : earlierMs + (ageMs ?? 0),
-        ),
+      marks: (marker) => order.add(from, marker),
+      publishes: (kind, channel, message, earlierMs) => {
+        const totalMs = earlierMs === undefined ? ageMs : earlierMs + (ageMs ?? 0);
+        if (order.isHolding(from))
+          order.add(from, undefined, channel.length + message.length, () =>
+            deliver(kind, channel, message, totalMs),
+          );
+        else deliver(kind, channel, message, totalMs);
+      },
     };
   }
 
@@ -134,7 +183,7 @@ export class ClusterRelay implements RelayListener {
 
   #add(topic: Topic, delta: number): void {
     topic.elsewhere += delta;
-    this.#parts.topics[topic.kind].release(topic);
+    this.#parts.topics[topic.kind].changed(topic);
   }
 
   #flushSoon(): void {
@@ -146,3 +195,6 @@ export class ClusterRelay implements RelayListener {
     });
   }
 }
+
+/** The delay of a marker for another member's script. It matters only if that member has failed. */
+const reportMs = 50;

@@ -9,14 +9,7 @@ export interface Subscriber {
   disconnect(reason: string): void;
 }
 
-/**
- * The kind of a subscription. For example:
- *
- *     channel   SUBSCRIBE news    receives PUBLISH news hello
- *     pattern   PSUBSCRIBE n*     receives PUBLISH news hello
- *     shard     SSUBSCRIBE news   receives SPUBLISH news hello, which the others do not
- */
-export type TopicKind = "channel" | "pattern" | "shard";
+export type { TopicKind } from "../engine/state/scripts/subscriber-counts.ts";
 
 /** The keyspace events or changed keys of all other shards. src/shards/shared/feeds implements this. */
 export interface ShardFeeds {

@@ -1,12 +1,16 @@
 import type { Changes } from "../engine/state/changes.ts";
+import { rulesAt } from "../engine/version.ts";
 import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
 import { PushMessage } from "../protocol/push-message.ts";
+import type { Replica, Store } from "../replica/contract.ts";
 import { ClusterRelay } from "./cluster-relay.ts";
 import type { OtherShards, Subscriber, TopicKind } from "./contract.ts";
 import { KeyspaceNotifications } from "./keyspace-notifications.ts";
+import { MessageOrder } from "./message-order.ts";
 import { matchesKeyspaceChannels, Patterns } from "./patterns.ts";
 import type { SettingRelay } from "./relay-records.ts";
+import { ScriptCounts } from "./script-counts.ts";
 import { type Topic, Topics } from "./topic.ts";
 
 export interface PubSubHubParts {
@@ -14,6 +18,10 @@ export interface PubSubHubParts {
   readonly clock: Clock;
   /** The transport to the other members; undefined for a standalone node. */
   readonly relay: Relay | undefined;
+  /** The member whose scripts publish here; absent for a hub without scripts. */
+  readonly replica?: Pick<Replica, "appliedIndex"> & {
+    readonly store: Pick<Store, "version" | "subscribers">;
+  };
   /** Source of the key change events on this member. */
   readonly events: Changes;
   /** Whether the member is still loading its state, and so cannot serve reads. */
@@ -31,6 +39,7 @@ export class PubSubHub {
   otherShards: OtherShards<Topic> | undefined;
   readonly #patterns: Patterns;
   readonly #clock: Clock;
+  readonly #order: MessageOrder;
   readonly #others: ClusterRelay | undefined;
   /** Total number of subscriptions of this member's clients. */
   #subscriptions = 0;
@@ -42,22 +51,31 @@ export class PubSubHub {
   /** Publishes keyspace notifications. */
   readonly notices: KeyspaceNotifications;
 
-  constructor({ clock, relay, events, isLoading, limits }: PubSubHubParts) {
+  constructor({ clock, relay, replica, events, isLoading, limits }: PubSubHubParts) {
     this.limits = limits;
     this.#clock = clock;
     this.#patterns = new Patterns(clock);
     const isOld = (): boolean => events.isRepeated || isLoading();
-    this.topics = {
+    const appliedIndex = (): number => replica?.appliedIndex ?? 0;
+    this.#order = new MessageOrder(clock, appliedIndex);
+    const topics = {
       channel: new Topics("channel"),
       pattern: this.#patterns,
       shard: new Topics("shard"),
     };
+    this.topics = topics;
+    if (replica !== undefined) {
+      const counts = new ScriptCounts(topics, replica.store.subscribers);
+      replica.store.subscribers.live = counts;
+      for (const ofKind of Object.values(topics))
+        ofKind.onChange = (kind, name) => counts.changed(kind, name);
+    }
     this.notices = new KeyspaceNotifications({
       events,
       isOld,
-      publish: (channel, message) => void this.#deliver("channel", channel, message),
+      publish: (channel, message) => void this.#notify(channel, message),
       publishMiss: (channel, message, isShared) => {
-        if (this.#deliver("channel", channel, message) === 0) return;
+        if (this.#notify(channel, message) === 0) return;
         if (!isShared) this.#others?.publish("channel", channel, message);
         if (!isShared || events.isOwn) this.otherShards?.publish(channel, message);
       },
@@ -73,14 +91,19 @@ export class PubSubHub {
       if (isOld()) return;
       // Every member of the shard executes the script, but only one may send its messages to the other shards.
       if (kind === "channel" && events.isOwn) this.otherShards?.publish(channel, message);
-      this.#deliverWithGuests(kind, channel, message);
+      const deliver = (): void => void this.#deliverWithGuests(kind, channel, message);
+      if (relay?.isAlone === false && rulesAt(replica?.store.version).orderedScriptMessages) {
+        const marker = this.#others!.mark(appliedIndex() + 1, events.isOwn);
+        this.#order.add(undefined, marker, channel.length + message.length, deliver);
+      } else deliver();
     };
     this.#others =
       relay &&
       new ClusterRelay({
         relay,
         clock,
-        topics: this.topics,
+        topics,
+        order: this.#order,
         deliver: (kind, channel, message, ageMs) =>
           void this.#deliverWithGuests(kind, channel, message, ageMs),
       });
@@ -103,6 +126,7 @@ export class PubSubHub {
   join(kind: TopicKind, name: string, subscriber: Subscriber): Topic {
     const topic = this.topics[kind].obtain(name);
     topic.subscribers.add(subscriber);
+    this.topics[kind].changed(topic);
     if (!this.#subscribedAtMs.has(subscriber))
       this.#subscribedAtMs.set(subscriber, this.#clock.monotonicMs());
     this.#subscriptions++;
@@ -119,7 +143,7 @@ export class PubSubHub {
     this.#nameBytes -= topic.name.length;
     if (matchesKeyspaceChannels(topic.kind, topic.name.toString("latin1")))
       this.notices.subscribed(subscriber, -1);
-    this.topics[topic.kind].release(topic);
+    this.topics[topic.kind].changed(topic);
     this.#others?.changed(topic);
     this.otherShards?.changed(topic);
   }
@@ -127,7 +151,7 @@ export class PubSubHub {
   /** Changes the number of a topic's subscribers in other shards for which this member is the gateway. */
   addGuests(topic: Topic, delta: number): void {
     topic.guests += delta;
-    this.topics[topic.kind].release(topic);
+    this.topics[topic.kind].changed(topic);
     this.#others?.changed(topic);
   }
 
@@ -145,6 +169,10 @@ export class PubSubHub {
   /** Publishes a message on the members of this shard. `ageMs` is how long another shard has buffered it. */
   publishInShard(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): number {
     this.#others?.publish(kind, channel, message, ageMs);
+    if (this.#order.isHolding())
+      return this.#hold(kind, channel, message, (...copies) =>
+        this.#deliverWithGuests(kind, ...copies, ageMs),
+      );
     return this.#deliverWithGuests(kind, channel, message, ageMs);
   }
 
@@ -177,9 +205,12 @@ export class PubSubHub {
       send: () => {
         if (kind === "channel") this.otherShards?.publish(channel, message);
         else if (this.otherShards?.publishAtOwner(channel, message)) return;
-        else this.#sendToGuests(channel, message);
-        this.#others?.publish(kind, channel, message);
-        for (const part of parts) part();
+        if (this.#order.isHolding()) this.publishInShard(kind, channel, message);
+        else {
+          if (kind === "shard") this.#sendToGuests(channel, message);
+          this.#others?.publish(kind, channel, message);
+          for (const part of parts) part();
+        }
       },
     };
   }
@@ -193,6 +224,25 @@ export class PubSubHub {
   flush(): void {
     this.#others?.flush();
     this.otherShards?.flush();
+  }
+
+  /** Delivers a keyspace notification. Returns the number of matching subscriptions. */
+  #notify(channel: Buffer, message: Buffer): number {
+    return this.#order.isHolding()
+      ? this.#hold("channel", channel, message, (...copies) => this.#deliver("channel", ...copies))
+      : this.#deliver("channel", channel, message);
+  }
+
+  /** Delivers a copy of a message after the waiting messages of scripts. Returns the number of matching subscriptions. */
+  #hold(
+    kind: "channel" | "shard",
+    channel: Buffer,
+    message: Buffer,
+    deliver: (channel: Buffer, message: Buffer) => void,
+  ): number {
+    const copies = [Buffer.from(channel), Buffer.from(message)] as const;
+    this.#order.add(undefined, undefined, channel.length + message.length, () => deliver(...copies));
+    return this.#deliver(kind, channel, message, () => {});
   }
 
   /** Delivers a message that was published in this shard, `ageMs` ago if it was buffered. */

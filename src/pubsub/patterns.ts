@@ -1,17 +1,13 @@
 import { Glob } from "../base/glob.ts";
+import { literalPrefixOf, PatternIndex } from "../engine/state/scripts/pattern-index.ts";
 import type { Clock } from "../platform/clock.ts";
 import { ChannelMatcher } from "./channel-matcher.ts";
 import type { Subscriber, TopicKind } from "./contract.ts";
 import { type Topic, Topics } from "./topic.ts";
 
-/**
- * The subscribed patterns, indexed by their literal prefix, such as `user:17:` in `user:17:*`. Matching a
- * channel takes one map lookup per distinct prefix length, so ten thousand clients with a pattern each do not
- * cause a linear scan.
- */
+/** The subscribed patterns. */
 export class Patterns extends Topics {
-  /** Pattern index: literal prefix length → literal prefix → topic → compiled glob. */
-  readonly #byPrefix: Map<number, Map<string, Map<Topic, Glob>>> = new Map();
+  readonly index: PatternIndex<{ readonly glob: Glob; readonly topic: Topic }> = new PatternIndex();
   readonly #matcher: ChannelMatcher;
   /**
    * Subscribers that are already being disconnected. Their patterns stay registered until the connection
@@ -27,19 +23,13 @@ export class Patterns extends Topics {
   override obtain(name: string): Topic {
     const { size } = this;
     const topic = super.obtain(name);
-    if (this.size > size) this.#bucketOf(literalPrefixOf(name)).set(topic, new Glob(topic.name));
+    if (this.size > size) this.index.set(name, { glob: new Glob(topic.name), topic });
     return topic;
   }
 
   protected override forget(topic: Topic): void {
     super.forget(topic);
-    const prefix = literalPrefixOf(topic.name.toString("latin1"));
-    const ofLength = this.#byPrefix.get(prefix.length)!;
-    const patterns = ofLength.get(prefix)!;
-    patterns.delete(topic);
-    if (patterns.size > 0) return;
-    ofLength.delete(prefix);
-    if (ofLength.size === 0) this.#byPrefix.delete(prefix.length);
+    this.index.delete(topic.name.toString("latin1"));
   }
 
   /**
@@ -48,15 +38,11 @@ export class Patterns extends Topics {
    */
   matching(channel: Buffer, name: string): Topic[] {
     const found: Topic[] = [];
-    for (const [length, ofLength] of this.#byPrefix) {
-      const patterns = length <= name.length ? ofLength.get(name.slice(0, length)) : undefined;
-      if (patterns === undefined) continue;
-      for (const [topic, glob] of patterns) {
-        const isMatch = this.#matcher.matches(glob, channel);
-        if (isMatch) found.push(topic);
-        else if (isMatch === undefined) this.#disconnect(topic);
-      }
-    }
+    this.index.forEachCandidate(name, ({ glob, topic }) => {
+      const isMatch = this.#matcher.matches(glob, channel);
+      if (isMatch) found.push(topic);
+      else if (isMatch === undefined) this.#disconnect(topic);
+    });
     return found;
   }
 
@@ -65,14 +51,6 @@ export class Patterns extends Topics {
       if (!this.#disconnected.has(subscriber)) subscriber.disconnect(tooSlow);
       this.#disconnected.add(subscriber);
     }
-  }
-
-  #bucketOf(literalPrefix: string): Map<Topic, Glob> {
-    const ofLength = this.#byPrefix.get(literalPrefix.length) ?? new Map<string, Map<Topic, Glob>>();
-    this.#byPrefix.set(literalPrefix.length, ofLength);
-    const patterns = ofLength.get(literalPrefix) ?? new Map<Topic, Glob>();
-    ofLength.set(literalPrefix, patterns);
-    return patterns;
   }
 }
 
@@ -89,10 +67,4 @@ export function matchesKeyspaceChannels(kind: TopicKind, name: string): boolean 
   return ["__keyspace@", "__keyevent@"].some(
     (start) => prefix.startsWith(start) || (kind === "pattern" && start.startsWith(prefix)),
   );
-}
-
-/** Returns the part of a pattern before its first special character. */
-function literalPrefixOf(pattern: string): string {
-  const end = pattern.search(/[*?[\\]/);
-  return end < 0 ? pattern : pattern.slice(0, end);
 }

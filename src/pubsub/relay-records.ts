@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { topicKinds } from "../engine/state/scripts/subscriber-counts.ts";
 import { CorruptFrameError, type FieldReader, FieldWriter } from "../peers/fields.ts";
 import type { TopicKind } from "./contract.ts";
 
@@ -24,6 +25,14 @@ export interface SettingListener {
   received(message: SettingMessage): void;
 }
 
+/** The position of a script's message: its log entry, and its number among the messages of that entry. */
+export interface Marker {
+  readonly index: number;
+  readonly ordinal: number;
+  /** Whether the member that created the marker has submitted the script. */
+  readonly isOwn: boolean;
+}
+
 /** The Pub/Sub records that members exchange, with one method per record type. */
 export interface RelayRecords {
   /** Resets the sender's subscriber counts. A complete set of new counts follows. */
@@ -37,6 +46,8 @@ export interface RelayRecords {
    * cluster uses it, and so older releases never receive it.
    */
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void;
+  /** Reports that the sender has applied a script's message at this point. Sent from engine version 9 on. */
+  marks(marker: Marker): void;
 }
 
 const begin = 0;
@@ -44,9 +55,9 @@ const count = 1;
 const publish = 2;
 const set = 3;
 const publishDelayed = 4;
+const mark = 5;
 /** A batch is sent at this size, so that a peer message can always fit one more maximum-size Pub/Sub message. */
 const batchBytesMax = 1_048_576;
-const kinds: readonly TopicKind[] = ["channel", "pattern", "shard"];
 
 /** Serializes Pub/Sub records in relay format 1 (see peers/hello.ts). */
 export class RelayRecordWriter implements RelayRecords {
@@ -71,7 +82,7 @@ export class RelayRecordWriter implements RelayRecords {
 
   counts(kind: TopicKind, name: string, subscribers: number): void {
     this.#fields.u8(count);
-    this.#fields.u8(kinds.indexOf(kind));
+    this.#fields.u8(topicKinds.indexOf(kind));
     this.#fields.text(Buffer.from(name, "latin1"));
     this.#fields.u32(subscribers);
   }
@@ -85,10 +96,17 @@ export class RelayRecordWriter implements RelayRecords {
 
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void {
     this.#fields.u8(ageMs === undefined ? publish : publishDelayed);
-    this.#fields.u8(kinds.indexOf(kind));
+    this.#fields.u8(topicKinds.indexOf(kind));
     this.#fields.text(channel);
     this.#fields.text(message);
     if (ageMs !== undefined) this.#fields.u32(ageMs);
+  }
+
+  marks({ index, ordinal, isOwn }: Marker): void {
+    this.#fields.u8(mark);
+    this.#fields.u48(index);
+    this.#fields.u32(ordinal);
+    this.#fields.u8(Number(isOwn));
   }
 
   /** Returns the serialized records and resets the writer. */
@@ -112,12 +130,16 @@ export function readRelayRecords(fields: FieldReader, to: RelayRecords): void {
       to.begins();
       continue;
     }
+    if (recordType === mark) {
+      to.marks({ index: fields.u48(), ordinal: fields.u32(), isOwn: fields.u8() === 1 });
+      continue;
+    }
     if (recordType === set) {
       const text = (): string => fields.text(settingBytesMax).toString("latin1");
       to.sets({ name: text(), value: text(), setAtMs: fields.u48() });
       continue;
     }
-    const kind = kinds[fields.u8()];
+    const kind = topicKinds[fields.u8()];
     if (kind === undefined || recordType > publishDelayed)
       throw new CorruptFrameError(`an unknown word ${recordType}`);
     const name = fields.text(limits.elementBytesMax);

@@ -28,8 +28,10 @@ export class Topic {
   }
 }
 
-/** The topics of one kind, by name. `release` removes a topic once it has no subscribers. */
+/** The topics of one kind, by name. `changed` removes a topic once it has no subscribers. */
 export class Topics {
+  /** Called when the number of subscribers of a topic has changed. */
+  onChange: ((kind: TopicKind, name: string) => void) | undefined;
   readonly #kind: TopicKind;
   readonly #byName: NameMap<Topic> = new NameMap();
 
@@ -59,9 +61,10 @@ export class Topics {
     return topic;
   }
 
-  /** Removes a topic if it has no subscribers left. */
-  release(topic: Topic): void {
+  /** Must be called after each change of a count. Removes the topic if it has no subscribers left. */
+  changed(topic: Topic): void {
     if (topic.count === 0) this.forget(topic);
+    this.onChange?.(topic.kind, topic.name.toString("latin1"));
   }
 
   protected forget(topic: Topic): void {

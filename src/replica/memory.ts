@@ -59,6 +59,7 @@ export class MemoryReplica implements Replica {
     this.#engine = engine;
     this.#clock = clock;
     engine.raiseVersion(engineVersionMax);
+    engine.subscribers.hasLog = false;
     engine.waiters.presence.begin(caller.term);
     this.#time = new ClusterTime(clock, engine, true);
     this.pauses = new Pauses({ clock, toleranceMs: 5 * tickMs, commandMsMax: () => commandMsMaxOf(engine) });

@@ -122,3 +122,14 @@ test("a client whose script or message is held by CLIENT PAUSE counts as blocked
     assert.equal(await client.reply(), 0);
   }
 });
+
+test("a script on a node without a log counts the current subscribers", async () => {
+  await using live = await LiveServer.start();
+  using listener = await RawClient.connect(live.port);
+  using client = await RawClient.connect(live.port);
+  const script = "return {redis.call('publish', 'news', 1), redis.call('pubsub', 'numsub', 'news')[2]}";
+  assert.deepEqual(await client.call("eval", script, "0"), [0, 0]);
+  await listener.call("subscribe", "news");
+  await listener.call("psubscribe", "n*");
+  assert.deepEqual(await client.call("eval", script, "0"), [2, 1]);
+});

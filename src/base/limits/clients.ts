@@ -95,6 +95,16 @@ export const clientLimits = {
    * or one PUBSUB CHANNELS. They take about 100 ms.
    */
   channelGlobExtraStepsMax: 33_554_432,
+  /** Maximum length of a channel whose subscribers a logged script counts. Its name must fit in a log entry. */
+  countedChannelBytesMax: 65_535,
+  /** The size of one update of the replicated subscriber counts: about 1,000 channels, or a few ms of work. */
+  countUpdateBytes: 49_152, // 48 KiB
+  /**
+   * How long a member holds a Pub/Sub message for an earlier one, and how much memory all of them may use. The time
+   * covers an election. After it, delivery continues without the log.
+   */
+  orderedMessageMsMax: 2_000,
+  orderedMessageBytesMax: 33_554_432, // 32 MiB
   /**
    * Maximum size of the CLIENT TRACKING table, which records the keys that clients have cached. It holds over
    * a million keys. Above this, some keys are invalidated early.
@@ -145,6 +155,8 @@ export const clientLimits = {
   clientNameBytesMax: 1_024,
   /** Maximum number of client IDs in one CLIENT LIST. It equals `clientsMax`, and takes about 20 ms. */
   clientIdsMax: 10_000,
+  /** How long CLIENT LIST, KILL and UNBLOCK wait for another member. Clients commonly time out after 3 to 5 s. */
+  clientRequestMsMax: 2_000,
   /**
    * Maximum number of ACL users in a cluster, and maximum size of one user's rules. They are limited because
    * every node reloads all users whenever one changes.

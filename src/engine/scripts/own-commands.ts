@@ -1,27 +1,32 @@
-import { Exhausted, spend } from "../../lua/budget.ts";
+import { spend } from "../../lua/budget.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
-import { stepsPerMessage } from "../costs.ts";
 import { requestWork } from "../executor/work.ts";
 import { redisVersion, rulesAt } from "../version.ts";
+import { publish, pubsubQueries } from "./pubsub-commands.ts";
 import type { ScriptClient } from "./script-client.ts";
 
 /**
  * Handlers by full command name for connection-level commands, which the engine executes when a script calls
- * them. Their replies depend only on the script's log entry, so they are the same on every member.
+ * them. Their replies depend only on the log, so they are the same on every member.
  */
-const handlers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
+const handlers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map<
+  string,
+  (client: ScriptClient) => void
+>([
   ["ping", ping],
   ["echo", ({ out, args }) => out.bulk(args.bytes, args.start[1]!, args.end[1]!)],
   ["select", select],
   ["time", time],
   ["info", info],
+  ...pubsubQueries,
   ["cluster|keyslot", ({ out, args }) => out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!))],
 ]);
 
 export function isOwn({ fullName, publishes, route }: Command, engineVersion: number): boolean {
   if (route !== "local") return false;
   if (fullName === "info") return rulesAt(engineVersion).infoInScripts;
+  if (pubsubQueries.has(fullName)) return rulesAt(engineVersion).subscribersInScripts;
   return publishes !== undefined || handlers.has(fullName);
 }
 
@@ -29,19 +34,6 @@ export function answerOwn(client: ScriptClient, command: Command): void {
   spend(requestWork(command, client.args));
   if (command.publishes === undefined) handlers.get(command.fullName)!(client);
   else publish(client, command.publishes);
-}
-
-/**
- * Publishes a message and always replies 0. The real subscriber count may briefly differ between members, and
- * a script could store it.
- */
-function publish({ state, args, out }: ScriptClient, kind: "channel" | "shard"): void {
-  spend(stepsPerMessage);
-  // A queued message has three times as many objects as a changed key.
-  if (!state.budget.hold(stepsPerMessage + 2 * args.to) || !state.budget.holdMemory(2 * args.to, 3))
-    throw new Exhausted();
-  state.changes.messages.add({ kind, channel: args.copyOf(1), message: args.copyOf(2) });
-  out.integer(0);
 }
 
 function ping({ out, args }: ScriptClient): void {

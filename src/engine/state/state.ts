@@ -24,6 +24,7 @@ import { GrowthLimit } from "./scripts/growth-limit.ts";
 import { ScriptGrowth } from "./scripts/script-growth.ts";
 import { ScriptTime } from "./scripts/script-time.ts";
 import { Scripts } from "./scripts/scripts.ts";
+import { ReplicatedCounts } from "./scripts/subscriber-counts.ts";
 import { TransactionBudget } from "./scripts/transaction-budget.ts";
 import { Sessions } from "./sessions/session.ts";
 import { ShardState } from "./shard/shard-state.ts";
@@ -97,6 +98,7 @@ export class State {
   readonly budget: TransactionBudget;
   /** How much data the scripts of the current log entry may add. */
   readonly growthLimit: GrowthLimit;
+  readonly subscribers: ReplicatedCounts;
   readonly settings: StoredSettings;
   /** Function libraries, for FCALL. */
   readonly functions: Functions;
@@ -152,6 +154,7 @@ export class State {
     this.scriptTime = new ScriptTime(this.tables, this);
     this.budget = new TransactionBudget(this.scriptTime, this);
     this.growthLimit = new GrowthLimit(this.tables);
+    this.subscribers = new ReplicatedCounts(this.tables);
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables, this);
     this.users = new Users(this.tables);
@@ -468,6 +471,7 @@ export class State {
     );
     this.settings.snapshotLoads++;
     this.databases.grow(keys.length);
+    this.subscribers.reset();
     this.raiseVersion(version);
     this.context.wallAheadMs = wallAheadMs;
     this.revision = revision;
@@ -500,6 +504,7 @@ export class State {
     this.databases.reset();
     this.sessions.clear();
     this.tables.clear();
+    this.subscribers.reset();
     this.waiters.clear();
     this.historyRows.clear();
     this.history.clear();

@@ -19,6 +19,7 @@ import { workSignatureOf } from "./pending-work.ts";
 import { Prefixer } from "./prefixer.ts";
 import { limitScripts } from "./script-limits.ts";
 import { splitOf } from "./split.ts";
+import { SubscriberUpdates } from "./subscriber-updates.ts";
 import type { VersionGate } from "./version-gate.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -46,6 +47,7 @@ export class Writes {
   readonly #waiting: WaitingClients;
   readonly #versionGate: VersionGate;
   readonly #longWrites: LongWrites;
+  readonly #subscriberUpdates: SubscriberUpdates;
   readonly #prefixer = new Prefixer();
 
   constructor(parts: WritesParts) {
@@ -56,6 +58,7 @@ export class Writes {
     this.#waiting = parts.waiting;
     this.#versionGate = parts.versionGate;
     this.#longWrites = new LongWrites(parts);
+    this.#subscriberUpdates = new SubscriberUpdates(parts);
   }
 
   /**
@@ -110,6 +113,8 @@ export class Writes {
     // A delayed write must add nothing to the batch: sealing it retries the write, which would log entries in a loop.
     const isAccepted = this.#queue.accepts(wanted, signature);
     if (split === undefined && !isAccepted) return this.#queue.later(origin);
+    if (signature !== undefined && !this.#subscriberUpdates.precede(request, wanted))
+      return this.#queue.later(origin);
     this.#waiting.departures.report();
     // The report may have begun the batch, with the default quorum.
     if (isAccepted && this.#queue.open.writes > 0) this.#queue.open.writeQuorum = wanted;

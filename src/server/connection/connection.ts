@@ -331,7 +331,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   get mayBeUndone(): boolean {
-    return this.out.isWithinAnother && !this.isGone;
+    // The transaction of a disconnected client does not use `out`, but its messages must stay in order.
+    return this.isGone ? this.server.replica.store.events.messages.hasPending : this.out.isWithinAnother;
   }
 
   whenCommitted(action: () => void): void {

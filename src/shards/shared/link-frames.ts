@@ -37,4 +37,4 @@ export function readFrame(payload: Buffer, read: (fields: FieldReader) => Partia
   }
 }
 
-const ignored: RelayRecords = { begins() {}, counts() {}, sets() {}, publishes() {} };
+const ignored: RelayRecords = { begins() {}, counts() {}, sets() {}, publishes() {}, marks() {} };

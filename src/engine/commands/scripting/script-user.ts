@@ -4,6 +4,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { oneShardSuffix, runsScript } from "../../scripts/route.ts";
+import { topicKinds } from "../../state/scripts/subscriber-counts.ts";
 
 /**
  * Internal commands that run a script for a user with restricted permissions. The cluster member that the
@@ -23,7 +24,17 @@ export const scriptUserCommands: EngineCommands = {
   "kvorum|exhausted": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
   "kvorum|nolease": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
   "kvorum|scriptgrowth": { run: limitGrowth, since: 9, allocates: "none", event: "none" },
+  "kvorum|subscribers": { run: setSubscribers, since: 9, allocates: "elements", event: "none" },
 };
+
+/** KVORUM SUBSCRIBERS kind name count [...]: sets the Pub/Sub subscriber counts that later scripts see. */
+function setSubscribers({ args, state, out }: Execution): void {
+  for (let i = 2; i + 2 < args.count; i += 3) {
+    const kind = topicKinds[Number(args.integer(i))];
+    if (kind !== undefined) state.subscribers.set(kind, args.text(i + 1), Number(args.integer(i + 2)) >>> 0);
+  }
+  out.ok();
+}
 
 /** KVORUM SCRIPTGROWTH soft hard: covers the following scripts and copies of this log entry, in case memory fills up before they run. */
 function limitGrowth({ args, state, out }: Execution): void {

@@ -21,6 +21,11 @@ export class ScriptMessages {
     this.#countChanges = countChanges;
   }
 
+  /** Whether the running transaction has published a message. */
+  get hasPending(): boolean {
+    return this.#pending.length > 0;
+  }
+
   add(message: ScriptMessage): void {
     this.whenCommitted(() => this.deliver(message));
   }

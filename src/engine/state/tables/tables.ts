@@ -63,6 +63,8 @@ export const tables = {
   sessionSlots: 27,
   /** When each library was last loaded or deleted in a shard: ../scripts/library-changes.ts. */
   libraryChanges: 28,
+  /** The number of subscribers of each Pub/Sub topic: ../scripts/subscriber-counts.ts. */
+  subscribers: 29,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

@@ -1,0 +1,109 @@
+import { limits } from "../base/limits.ts";
+import {
+  type CountChange,
+  type LiveCounts,
+  type ReplicatedCounts,
+  type TopicKind,
+  topicKinds,
+} from "../engine/state/scripts/subscriber-counts.ts";
+import { NameMap } from "./name-map.ts";
+import type { Patterns } from "./patterns.ts";
+import type { Topics } from "./topic.ts";
+
+type AllTopics = Readonly<Record<TopicKind, Topics> & { pattern: Patterns }>;
+
+/**
+ * Gives scripts this member's subscriber counts, and tracks where the replicated counts differ from them.
+ * Tracking starts with the first logged script, so Pub/Sub without scripts never writes to the log.
+ */
+export class ScriptCounts implements LiveCounts {
+  readonly patterns: LiveCounts["patterns"];
+  readonly #topics: AllTopics;
+  readonly #replicated: ReplicatedCounts;
+  /** The changes that are not proposed yet, and the last proposed one of each topic, by kind and name. */
+  readonly #unsent = new NameMap<CountChange>();
+  readonly #inFlight = new NameMap<CountChange>();
+  /** The comparison of all topics that is in progress. */
+  #scan: Iterator<number> | undefined;
+  /** The value of `ReplicatedCounts.resets` when the last such comparison began; -1 before the first. */
+  #resets = -1;
+
+  constructor(topics: AllTopics, replicated: ReplicatedCounts) {
+    this.patterns = topics.pattern.index;
+    this.#topics = topics;
+    this.#replicated = replicated;
+  }
+
+  countOf(kind: TopicKind, name: string): number {
+    return this.#topics[kind].find(name)?.count ?? 0;
+  }
+
+  *names(kind: TopicKind): Iterable<string> {
+    for (const { name } of this.#topics[kind].all()) yield name.toString("latin1");
+  }
+
+  get isReplicated(): boolean {
+    return this.#isScanStarted && this.#scan === undefined && this.#unsent.size === 0;
+  }
+
+  changed(kind: TopicKind, name: string): void {
+    if (this.#resets < 0 || name.length > limits.countedChannelBytesMax) return;
+    const key = kind + name;
+    const count = this.countOf(kind, name);
+    const expected = this.#inFlight.get(key)?.[2] ?? this.#replicated.countOf(kind, name);
+    if (count === expected) this.#unsent.delete(key);
+    else this.#unsent.set(key, [kind, name, count]);
+  }
+
+  takeUpdate(): readonly CountChange[] {
+    this.#continueScan();
+    const update: CountChange[] = [];
+    let bytes = 0;
+    for (const change of this.#unsent.values()) {
+      const [kind, name] = change;
+      this.#unsent.delete(kind + name);
+      this.#inFlight.set(kind + name, change);
+      update.push(change);
+      bytes += name.length + bytesPerChange;
+      if (bytes >= limits.countUpdateBytes) break;
+    }
+    return update;
+  }
+
+  settle(update: readonly CountChange[]): void {
+    for (const change of update) {
+      const [kind, name] = change;
+      if (this.#inFlight.get(kind + name) === change) this.#inFlight.delete(kind + name);
+      this.changed(kind, name);
+    }
+  }
+
+  get #isScanStarted(): boolean {
+    return this.#resets === this.#replicated.resets;
+  }
+
+  #continueScan(): void {
+    if (!this.#isScanStarted) {
+      this.#resets = this.#replicated.resets;
+      this.#scan = this.#compareAll();
+    }
+    for (let bytes = 0; this.#scan !== undefined && bytes < limits.countUpdateBytes; ) {
+      const { done, value } = this.#scan.next();
+      if (done) this.#scan = undefined;
+      else bytes += value;
+    }
+  }
+
+  /** Yields the size of each topic after comparing it. */
+  *#compareAll(): Iterator<number> {
+    for (const counts of [this.#replicated, this])
+      for (const kind of topicKinds)
+        for (const name of counts.names(kind)) {
+          this.changed(kind, name);
+          yield name.length + bytesPerChange;
+        }
+  }
+}
+
+/** The size of a change in a log entry, without the name. */
+const bytesPerChange = 24;

@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Chance } from "../support/chance.ts";
+import { Cluster } from "../support/cluster.ts";
+import type { RawClient } from "../support/server/raw-client.ts";
+import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { until } from "../support/until.ts";
+
+const ids = ["n1", "n2", "n3"];
+/** Publishes to a channel whose name is in no argument, and stores the count. */
+const notify = `local n = redis.call('PUBLISH', 'user:' .. ARGV[1], 'x') redis.call('RPUSH', KEYS[1], n) return n`;
+
+function untilCount(client: RawClient, channel: string, count: number): Promise<void> {
+  return until(async () => (await client.call("PUBLISH", channel, "probe")) === count);
+}
+
+test("scripts count subscribers, with the same results on all members and after a restart", async () => {
+  await using cluster = await Cluster.start(...ids);
+  await cluster.leader("n1");
+  using listener = await cluster.client("n2");
+  await listener.call("SSUBSCRIBE", "user:7");
+  await listener.call("PSUBSCRIBE", "user:[0-7]");
+  await listener.call("SUBSCRIBE", "user:7");
+  await cluster.call(
+    "n1",
+    "FUNCTION",
+    "LOAD",
+    `#!lua name=a\nredis.register_function('f', function(KEYS, ARGV) ${notify} end)`,
+  );
+  const any = "return redis.call(unpack(ARGV))";
+  for (const id of ids) {
+    using client = await cluster.client(id);
+    await untilCount(client, "user:7", 2);
+    assert.equal(await client.call("EVAL", notify, "1", "counts", "7"), 2);
+    // The later entries are replayed on top of a snapshot that has the counts.
+    await client.call("SAVE");
+    await client.call("MULTI");
+    await client.call("FCALL", "f", "1", "counts", "6");
+    await client.call("EVAL", notify, "1", "counts", "8");
+    assert.deepEqual(await client.call("EXEC"), [1, 0]);
+    assert.equal(await client.call("EVAL", any, "0", "SPUBLISH", "user:7", "x"), 1);
+    for (const query of [
+      "NUMSUB user:7 b",
+      "SHARDNUMSUB user:7",
+      "NUMPAT",
+      "CHANNELS u*",
+      "SHARDCHANNELS b*",
+    ]) {
+      const words = ["PUBSUB", ...query.split(" ")];
+      for (const command of ["EVAL", "EVAL_RO"])
+        assert.deepEqual(await client.call(command, any, "0", ...words), await client.call(...words));
+    }
+  }
+  await Promise.all(ids.map((id) => cluster.kill(id)));
+  for (const id of ids) cluster.start(id);
+  for (const id of ids) await cluster.serving(id);
+  assert.equal(await cluster.call("n3", "EVAL", notify, "1", "counts", "7"), 0);
+  for (const id of ids)
+    assert.deepEqual(await cluster.call(id, "LRANGE", "counts", "0", "-1"), [..."2102102100"]);
+});
+
+test("a script waits for counts that need many updates", async () => {
+  await using cluster = await Cluster.start(...ids);
+  const leader = await cluster.leader("n1");
+  using client = await cluster.client(ids.find((id) => id !== leader)!);
+  const digest = String(await client.call("SCRIPT", "LOAD", notify));
+  const last = 20_000;
+  {
+    using listener = await cluster.client(leader);
+    await listener.call("SUBSCRIBE", ...Array.from({ length: last }, (_, i) => `user:${i + 1}`));
+    await untilCount(client, `user:${last}`, 1);
+    assert.equal(await client.call("EVALSHA", digest, "1", "counts", `${last}`), 1);
+  }
+  await untilCount(client, `user:${last}`, 0);
+  assert.deepEqual(await client.call("EVAL", "return redis.call('PUBSUB', 'CHANNELS')", "0"), []);
+});
+
+test("scripts count the subscribers of other shards", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await cluster.split(0, 8_192);
+  using listener = await cluster.client("n1");
+  using client = await cluster.client("n1.1");
+  await listener.call("SUBSCRIBE", "user:7");
+  await untilCount(client, "user:7", 1);
+  for (const key of [...keysInSlots(0, 8_191), ...keysInSlots(8_192, 16_383)])
+    assert.equal(await client.call("EVAL", notify, "1", key, "7"), 1);
+});
+
+test("the messages of each connection arrive in order, in any mix of commands", async () => {
+  await using cluster = await Cluster.start(...ids);
+  await cluster.leader("n1");
+  const listeners = await Promise.all(ids.map((id) => cluster.client(id)));
+  for (const listener of listeners) await listener.call("SUBSCRIBE", ...ids).then(() => listener.replies(2));
+  const [rounds, perRound] = [150, 8];
+  const publishAll = async (id: string, seed: number): Promise<void> => {
+    using client = await cluster.client(id);
+    const chance = new Chance(seed);
+    const ways = [["PUBLISH"], ["EVAL", "redis.call('PUBLISH', unpack(ARGV))", "0"]];
+    for (let round = 0; round < rounds; round++) {
+      const commands = Array.from({ length: perRound }, (_, i) => [
+        ...chance.pick(ways),
+        id,
+        `${round * perRound + i}`,
+      ]);
+      if (chance.percent(50)) commands.splice(2, 4, ["MULTI"], ...commands.slice(2, 6), ["EXEC"]);
+      if (chance.percent(30)) for (const words of commands) await client.call(...words);
+      else await client.pipeline(commands);
+    }
+  };
+  await Promise.all(ids.map(publishAll));
+  const expected = Array.from({ length: rounds * perRound }, (_, i) => `${i}`);
+  for (using listener of listeners) {
+    const received = (await listener.replies(ids.length * expected.length)) as string[][];
+    for (const id of ids)
+      assert.deepEqual(
+        received.flatMap(([, channel, message]) => (channel === id ? message : [])),
+        expected,
+      );
+  }
+});
