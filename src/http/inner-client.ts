@@ -23,6 +23,7 @@ export class InnerClient implements Stream {
   readonly certifiedName: string | undefined;
   readonly unsentBytes = 0;
   readonly ignoresRedirects: boolean;
+  readonly addressesOneMember = true;
   /** Receives the replies that no `call` waits for: those to `send`, and the output of MONITOR. */
   onReply: ((reply: Reply) => void) | undefined;
   readonly #server: ServerContext;

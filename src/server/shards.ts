@@ -40,4 +40,6 @@ export interface Shards {
    * member makes the next one execute it too. Rejects with KvorumError if it is refused or no member answers.
    */
   ask(shard: number, action: string, fields?: PeerReply): Promise<PeerReply>;
+  /** Executes an action at the member with this peer address. Rejects like `ask`. */
+  askMember(peer: string, action: string, fields: PeerReply): Promise<PeerReply>;
 }

@@ -100,6 +100,10 @@ export class Directory implements Shards {
     return this.#requests.ask([...new Set(peers)], shard, action, fields);
   }
 
+  askMember(peer: string, action: string, fields: PeerReply): Promise<PeerReply> {
+    return this.#requests.ask([peer], undefined, action, fields);
+  }
+
   tick(): void {
     const own = this.#own;
     this.#map = undefined;

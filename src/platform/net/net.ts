@@ -27,6 +27,8 @@ export interface Stream {
   readonly certifiedName?: string | undefined;
   /** Set for an in-process client that cannot follow MOVED. Its commands are always forwarded to other shards. */
   readonly ignoresRedirects?: boolean;
+  /** Set for an in-process client that asks each member itself. Its CLIENT commands cover no other member. */
+  readonly addressesOneMember?: boolean;
   /**
    * Sends bytes. Returns true if they were sent or copied, so the caller may reuse the buffer. Returns false
    * if the stream holds on to the buffer until it is sent.

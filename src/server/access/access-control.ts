@@ -10,7 +10,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { ConfiguredUser } from "../../settings/acl-file.ts";
-import { describeClient } from "../commands/client/list.ts";
+import { describeClient } from "../commands/client/describe.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedRequest } from "./access-log.ts";

@@ -39,6 +39,7 @@ export class ClientState {
   /** Whether the client gets MOVED, and commands such as DBSIZE concern only this shard, as in Redis Cluster. */
   readonly hasClusterSemantics: boolean;
   readonly ignoresRedirects: boolean;
+  readonly addressesOneMember: boolean;
   readonly remoteAddress: string;
   readonly localAddress: string;
   /** The path of the Unix domain socket through which the client is connected, if any. */
@@ -99,6 +100,7 @@ export class ClientState {
     this.id = id;
     this.port = port;
     this.ignoresRedirects = stream.ignoresRedirects === true;
+    this.addressesOneMember = stream.addressesOneMember === true;
     this.hasClusterSemantics =
       port.isForClusterClients === true || (redirects && !port.neverRedirects && !stream.ignoresRedirects);
     this.remoteAddress = stream.remoteAddress;

@@ -1,6 +1,9 @@
 import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
+const clientFilters =
+  "<ID client-id [client-id ...] | TYPE <NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB> | USER username | ADDR ip:port | LADDR ip:port | SKIPME yes/no | MAXAGE seconds | IDLE seconds | NAME name | FLAGS flags | LIB-NAME name | LIB-VER version | DB db | CAPA capa | IP ip> [...]";
+
 /** The fields shared by the commands that are accepted before authentication. */
 const beforeAuth = {
   flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
@@ -144,8 +147,7 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         flags: ["admin", "noscript", "loading", "stale"],
         summary: "Closes connections",
         complexity: "O(N) where N is the number of client connections",
-        syntax:
-          "<ip:port | <ID client-id | TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB> | USER username | ADDR ip:port | LADDR ip:port | SKIPME yes/no> [...]>",
+        syntax: `<ip:port | ${clientFilters}>`,
       },
       {
         name: "leases",
@@ -162,7 +164,7 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         flags: ["admin", "noscript", "loading", "stale"],
         summary: "Describes the client connections",
         complexity: "O(N) where N is the number of client connections",
-        syntax: "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]",
+        syntax: `[${clientFilters}]`,
       },
       {
         name: "no-evict",

@@ -258,3 +258,39 @@ test("SKIP drops only the intended reply, even if it is late and others follow i
     "+PONG\r\n",
   );
 });
+
+test("CLIENT LIST and KILL have the filters of Valkey", async () => {
+  await using live = await LiveServer.start();
+  using me = await RawClient.connect(live.port);
+  using other = await RawClient.connect(live.port);
+  await me.call("CLIENT", "SETNAME", "me");
+  const id = await other.call("CLIENT", "ID");
+  const setup = [
+    "SETNAME other",
+    "SETINFO LIB-NAME lib",
+    "SETINFO LIB-VER 2",
+    "CAPA redirect",
+    "NO-EVICT ON",
+  ];
+  await other.pipeline([...setup.map((line) => ["CLIENT", ...line.split(" ")]), ["SELECT", "3"]]);
+  const call = async (line: string): Promise<string> => String(await me.call("CLIENT", ...line.split(" ")));
+  const names = async (filters: string): Promise<string> =>
+    String((await call(`LIST ${filters}`)).match(/(?<= name=)\w+/g));
+  for (const filter of [
+    "NAME other",
+    "LIB-NAME lib",
+    "LIB-VER 2",
+    "CAPA r",
+    "FLAGS e",
+    "DB 3",
+    `ID 99 ${id}`,
+  ]) {
+    assert.equal(await names(`${filter} IP 127.0.0.1`), "other");
+    assert.equal(await names(`NOT-${filter}`), "me");
+  }
+  assert.equal(await names("SKIPME yes"), "other");
+  assert.equal(await call("LIST IDLE 1000"), "");
+  assert.match(await call("LIST NOT-FLAGS Q"), /Unknown flags found in the NOT-FLAGS filter: Q/);
+  assert.match(await call("KILL DB -1"), /DB number should be between 0 and 15/);
+  assert.equal(await call(`KILL ID ${id} ${id} NOT-TYPE primary`), "1");
+});

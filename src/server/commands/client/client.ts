@@ -3,9 +3,11 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { wrongSubcommand } from "../../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import { notAnInteger, syntaxError } from "../parsing.ts";
+import { describeClient } from "./describe.ts";
 import { kill } from "./kill.ts";
-import { describeClient, list } from "./list.ts";
+import { list } from "./list.ts";
 import { nameProblem } from "./names.ts";
+import { askOtherMembers } from "./other-members.ts";
 import { trackingHandlers } from "./tracking.ts";
 
 /** CLIENT: inspects and changes client connections. */
@@ -156,11 +158,25 @@ function unblock(connection: ClientContext, args: Arguments): void {
     const id = args.integer(2);
     const client = server.clients.get(Number(id));
     if (id === undefined) out.error(notAnInteger);
-    else if (client === undefined) out.integer(0);
+    else if (client === undefined) unblockElsewhere(connection, Number(id), isError);
     else if (unblockLocal(client, isError)) out.integer(1);
     else if (client.mayWait) endWaiting(connection, client, isError);
     else out.integer(0);
   }
+}
+
+function unblockElsewhere(connection: ClientContext, id: number, isError: boolean): void {
+  const { out } = connection;
+  askOtherMembers(
+    connection,
+    async (ask) => (await ask("unblockClient", { id, isError })).outcome,
+    (outcomes, failures) => {
+      const outcome = outcomes.find((one) => one !== undefined);
+      if (typeof outcome === "string") out.error(outcome);
+      else if (outcome !== undefined || failures === "") out.integer(outcome ? 1 : 0);
+      else out.error(`ERR the client may be connected to ${failures}: try again, or send the command there`);
+    },
+  );
 }
 
 /**

@@ -1,0 +1,60 @@
+import { limits } from "../../../base/limits.ts";
+import { connectionRefused } from "../../../peers/greeting.ts";
+import type { PeerReply } from "../../../peers/requests.ts";
+import type { Timer } from "../../../platform/clock.ts";
+import type { ShardMember } from "../../../protocol/shard-map.ts";
+import type { ClientContext, ServerContext } from "../../context.ts";
+
+/** Executes an action of shards/shared/remote-clients.ts at one member. */
+export type AskMember = (action: string, fields: PeerReply) => Promise<PeerReply>;
+
+/** The other members, of all shards, whose clients a client's CLIENT commands cover. */
+function otherMembers({ server, state }: ClientContext): ShardMember[] {
+  if (server.settings.redisMode !== "standalone" || state.addressesOneMember) return [];
+  const members = server.shards?.map.flatMap((shard) => shard.members) ?? [];
+  return members.filter(({ id }) => id !== server.parts.nodeId);
+}
+
+/**
+ * Runs `request` for each of `otherMembers`, and then calls `reply`. `failures` describes the members that gave no
+ * result, or is "". A member whose process is not running has no clients, so it is not a failure. A transaction
+ * cannot wait, so there the requests are sent after the commit, and `reply` gets no results.
+ */
+export function askOtherMembers<Result>(
+  client: ClientContext,
+  request: (ask: AskMember) => Promise<Result>,
+  reply: (results: readonly Result[], failures: string) => void,
+): void {
+  const members = otherMembers(client);
+  const results: Result[] = [];
+  const failures: string[] = [];
+  const askOne = async (member: ShardMember): Promise<void> => {
+    try {
+      results.push(await request((action, fields) => askInTime(client.server, member, action, fields)));
+    } catch (error) {
+      const { message } = error as Error;
+      const reason = message.startsWith("unknown action") ? "it runs an older release" : message;
+      if (!message.endsWith(connectionRefused)) failures.push(`${member.id} (${reason})`);
+    }
+  };
+  const askAll = async (): Promise<void> => void (await Promise.all(members.map(askOne)));
+  if (members.length > 0 && client.mayAnswerLater)
+    client.late.when(askAll(), () => reply(results, failures.join(", ")));
+  else {
+    if (members.length > 0) client.whenCommitted(() => void askAll());
+    reply([], "");
+  }
+}
+
+function askInTime(
+  { shards, clock }: ServerContext,
+  { id, peer }: ShardMember,
+  action: string,
+  fields: PeerReply,
+): Promise<PeerReply> {
+  let timer: Timer;
+  return new Promise<PeerReply>((resolve, reject) => {
+    timer = clock.after(limits.clientRequestMsMax, () => reject(new Error("no reply in time")));
+    shards!.askMember(peer, action, { ...fields, member: id }).then(resolve, reject);
+  }).finally(() => timer.cancel());
+}

@@ -1,0 +1,24 @@
+import { KvorumError } from "../../base/errors.ts";
+import { unblockLocal, unblockWaiting } from "../../server/commands/client/client.ts";
+import type { ClientFilter } from "../../server/commands/client/filter.ts";
+import { killClients } from "../../server/commands/client/kill.ts";
+import { listPage } from "../../server/commands/client/list.ts";
+import type { ShardParts } from "../parts.ts";
+import type { ActionHandler } from "../requests.ts";
+
+/** Executes CLIENT LIST, KILL and UNBLOCK for other members, which have checked the arguments and permissions. */
+export function serveRemoteClients({ server, own, requests }: ShardParts): void {
+  const serve = (action: string, run: ActionHandler): void =>
+    requests.onAction(action, (fields) => {
+      if (fields.member !== own.id) throw new KvorumError("ERR", `its address now belongs to ${own.id}`);
+      return run(fields);
+    });
+  serve("listClients", ({ filter, fromId }) => listPage(server, filter as ClientFilter, Number(fromId)));
+  serve("killClients", ({ filter }) => ({ killed: killClients(server, filter as ClientFilter) }));
+  serve("unblockClient", async ({ id, isError }) => {
+    const client = server.clients.get(Number(id));
+    if (client === undefined) return {};
+    if (unblockLocal(client, isError === true)) return { outcome: true };
+    return { outcome: client.mayWait && (await unblockWaiting(client, isError === true)) };
+  });
+}
