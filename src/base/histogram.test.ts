@@ -29,3 +29,12 @@ test("one sample can represent many events, and durations of years are counted t
   assert.equal(histogram.countUpTo(9), 61);
   assert.equal(histogram.countUpTo(36), 62);
 });
+
+test("the difference from an earlier copy has only the later events", () => {
+  const histogram = new Histogram();
+  histogram.add(100, 5);
+  const earlier = histogram.minus(new Histogram());
+  histogram.add(3);
+  const added = histogram.minus(earlier);
+  assert.deepEqual([added.count, added.sumMs, Math.round(added.micros(0.99))], [1, 3, 3025]);
+});

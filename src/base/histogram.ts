@@ -17,6 +17,16 @@ export class Histogram {
     this.sumMs += ms * times;
   }
 
+  /** Returns a new histogram of the events that are not in `earlier`, an earlier copy of this one. */
+  minus(earlier: Histogram): Histogram {
+    const rest = new Histogram();
+    rest.count = this.count - earlier.count;
+    rest.sumMs = this.sumMs - earlier.sumMs;
+    for (let bucket = 0; bucket <= lastBucket; bucket++)
+      rest.#counts[bucket] = this.#counts[bucket]! - earlier.#counts[bucket]!;
+    return rest;
+  }
+
   /**
    * Number of events that took at most 2 ** `power` µs. A fractional power is rounded to the nearest bucket.
    * From `powerMax` on, the count also includes all longer events.

@@ -1,4 +1,4 @@
-import type { Histogram } from "../base/histogram.ts";
+import { Histogram } from "../base/histogram.ts";
 import { limits } from "../base/limits.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Sample } from "./api.ts";
@@ -44,37 +44,21 @@ export class Samples {
   }
 }
 
+const empty = new Histogram();
+
 /** Tracks what has been added to a histogram since the previous sample. */
 class HistogramDelta {
-  #before: readonly number[] = [];
+  #source = empty;
+  #before = empty;
 
   /**
    * Returns a function that maps a quantile (0 to 1) to the latency in milliseconds of the observations added
    * since the last call, or to null if there are none.
    */
-  since(histogram: Histogram | undefined): (quantile: number) => number | null {
-    const counts = histogram?.classes() ?? [];
-    const isNew = counts.some((count, power) => count < (this.#before[power] ?? 0));
-    const added = isNew ? counts : counts.map((count, power) => count - (this.#before[power] ?? 0));
-    this.#before = counts;
-    const sum = added.reduce((a, b) => a + b, 0);
-    return (quantile) => (sum === 0 ? null : timeOf(added, quantile * sum));
+  since(histogram: Histogram = empty): (quantile: number) => number | null {
+    const added = histogram.minus(histogram === this.#source ? this.#before : empty);
+    this.#source = histogram;
+    this.#before = histogram.minus(empty);
+    return (quantile) => (added.count === 0 ? null : Math.round(added.micros(quantile)) / 1000);
   }
-}
-
-/**
- * Returns the latency in milliseconds of the observation with rank `wanted`. `counts[i]` is the bucket that
- * ends at 2^i µs. Interpolates linearly within a bucket, so that the chart does not jump between bucket
- * boundaries.
- */
-function timeOf(counts: readonly number[], wanted: number): number {
-  let sum = 0;
-  for (const [power, count] of counts.entries()) {
-    if (count > 0 && sum + count >= wanted) {
-      const [from, to] = [power === 0 ? 0 : 2 ** (power - 1), 2 ** power];
-      return Math.round(from + ((to - from) * (wanted - sum)) / count) / 1000;
-    }
-    sum += count;
-  }
-  return 2 ** (counts.length - 1) / 1000;
 }
