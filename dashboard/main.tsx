@@ -1,14 +1,17 @@
 import { render } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import "uplot/dist/uPlot.min.css";
+import { DeletePage } from "./bulk/delete.tsx";
+import { MemoryPage } from "./bulk/memory.tsx";
 import { cluster } from "./cluster/cluster.ts";
 import { healthOf } from "./cluster/health.ts";
 import { login } from "./cluster/login.ts";
 import { ConsolePage } from "./console/console.tsx";
 import { KeysPage } from "./keys/keys.tsx";
-import { useHash } from "./parts/route.ts";
+import { lastUrl, useHash, viewOf } from "./parts/route.ts";
 import { useSignal } from "./parts/signal.ts";
 import "./styles/base.css";
+import "./styles/bulk.css";
 import "./styles/cluster.css";
 import "./styles/console.css";
 import "./styles/editor.css";
@@ -22,10 +25,12 @@ import { LocksPage } from "./views/locks.tsx";
 import { LoginDialog, LoginPage } from "./views/login.tsx";
 import { OverviewPage } from "./views/overview.tsx";
 import { SlowPage } from "./views/slow.tsx";
+import { LogoutButton, UnfinishedWork } from "./views/unfinished.tsx";
 
 const views = {
   cluster: { name: "Cluster", show: OverviewPage },
   keys: { name: "Keys", show: KeysPage },
+  memory: { name: "Memory", show: MemoryPage },
   console: { name: "Console", show: ConsolePage },
   clients: { name: "Clients", show: ClientsPage },
   locks: { name: "Locks", show: LocksPage },
@@ -36,13 +41,14 @@ const views = {
 function Dashboard() {
   const { failure, info, members, sharding } = useSignal(cluster);
   const { user, credentials, isAsking } = useSignal(login);
-  const name = useHash().slice(1).split("/")[0]!;
-  const { show: View } = Object.hasOwn(views, name) ? views[name as keyof typeof views] : views.cluster;
+  const name = viewOf(useHash());
+  const listed = Object.hasOwn(views, name) ? views[name as keyof typeof views] : views.cluster;
+  const [tab, View] = name === "delete" ? [views.keys, DeletePage] : [listed, listed.show];
   const isUnauthenticated = failure?.status === 401;
   // Only the cluster overview needs the INFO permission. The other views need only the permissions for their
   // own commands.
   const lacksMetrics = failure?.needsLogin === true && !isUnauthenticated;
-  // A view stays mounted through an outage, so that its search and unsaved edits are not lost.
+  // A view stays mounted through an outage, so that its data and open dialogs are not lost.
   const hasConnected = useRef(false);
   hasConnected.current = !isUnauthenticated && (hasConnected.current || info !== undefined);
   const showsView = info !== undefined || ((lacksMetrics || hasConnected.current) && View !== OverviewPage);
@@ -61,14 +67,15 @@ function Dashboard() {
         </a>
         <nav>
           {Object.entries(views).map(([path, view]) => (
-            <a key={path} href={`#${path}`} aria-current={view.show === View ? "page" : undefined}>
+            <a key={path} href={lastUrl(path)} aria-current={view === tab ? "page" : undefined}>
               {view.name}
             </a>
           ))}
         </nav>
-        {!isUnauthenticated && (
-          <button type="button" class="quiet" onClick={() => (user === "" ? login.ask(true) : login.end())}>
-            {user === "" ? "Log in" : `Log out ${user}`}
+        {!isUnauthenticated && user !== "" && <LogoutButton />}
+        {!isUnauthenticated && user === "" && (
+          <button type="button" class="quiet" onClick={() => login.ask(true)}>
+            Log in
           </button>
         )}
       </header>
@@ -80,6 +87,7 @@ function Dashboard() {
             <p>Last error: {failure.message}. Retrying.</p>
           </section>
         )}
+        <UnfinishedWork isHidden={isUnauthenticated} />
         {showsView ? (
           <View key={credentials} />
         ) : isUnauthenticated ? (

@@ -125,6 +125,11 @@ export function isError(value: Value): value is { readonly error: string } {
   return typeof value === "object" && value !== null && "error" in value;
 }
 
+/** Whether a command was not executed, because the user lacks permission or `rename-command` disables it. */
+export function isForbidden({ error }: { readonly error: string }): boolean {
+  return /^(NOPERM|ERR unknown command) /.test(error);
+}
+
 /** Whether a request failed because it or its replies exceeded the size limit. */
 export function isTooLarge(error: unknown): boolean {
   return error instanceof Failure && error.status === 413;

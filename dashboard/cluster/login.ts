@@ -20,6 +20,15 @@ class Login extends Signal {
     return new TextDecoder().decode(bytes).split(":", 1)[0]!;
   }
 
+  /** Calls `listener` when a logged-in user logs out or is replaced by another one. */
+  onLogout(listener: () => void): void {
+    let { user } = this;
+    this.listen(() => {
+      if (user !== "" && user !== this.user) listener();
+      ({ user } = this);
+    });
+  }
+
   ask(isAsking: boolean): void {
     this.isAsking = isAsking;
     this.changed();

@@ -4,6 +4,7 @@ import { cluster } from "../cluster/cluster.ts";
 import { textareaProps } from "../editor/editor.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
+import { useRetained } from "../parts/retained.ts";
 import { useSignal } from "../parts/signal.ts";
 import { session } from "./session.ts";
 
@@ -109,7 +110,7 @@ export function ConsolePage() {
 
 function CommandLine({ submit }: { readonly submit: (lines: readonly string[]) => void }) {
   const { prompt, history, commands } = session;
-  const [text, setText] = useState("");
+  const [text, setText] = useRetained("command line", "");
   /** How many steps the user has gone back in the history. */
   const [back, setBack] = useState(0);
   const input = useRef<HTMLTextAreaElement>(null);

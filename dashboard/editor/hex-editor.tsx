@@ -1,18 +1,23 @@
 import { useState } from "preact/hooks";
 import { type Bytes, byteOf, hex } from "../parts/bytes.ts";
 import { Pager } from "../parts/controls.tsx";
+import { type StateStore, useRetained } from "../parts/retained.ts";
 import { type EditorProps, textareaProps } from "./editor.ts";
 
 const pageBytes = 4_096;
 const invalid = "Enter two hexadecimal digits for each byte.";
 
 /** Edits one page of a value in hexadecimal, between its offsets and its ASCII characters. */
-export function HexEditor(props: EditorProps) {
-  const { value, change } = props;
+export function HexEditor(props: EditorProps & { readonly state: StateStore }) {
+  const { value, change, state } = props;
   const [width] = useState(() => (innerWidth < 1_200 ? 8 : 16));
-  const [starts, setStarts] = useState<readonly number[]>([]);
+  const [starts, setStarts] = useRetained<readonly number[]>("hex pages", [], state);
   /** The text while it is being edited, and the number of bytes in `value` that it stands for. */
-  const [typed, setTyped] = useState<{ readonly text: string; readonly length: number }>();
+  const [typed, setTyped] = useRetained<{ readonly text: string; readonly length: number } | undefined>(
+    "hex text",
+    undefined,
+    state,
+  );
   const start = starts.at(-1) ?? 0;
   const end = start + (typed?.length ?? pageBytes);
   const lines = value.slice(start, end).match(new RegExp(`.{1,${width}}`, "gs")) ?? [""];
@@ -25,9 +30,9 @@ export function HexEditor(props: EditorProps) {
         <textarea
           {...textareaProps(props)}
           {...{ wrap: "off", rows: text.split("\n").length, value: text, style: { width: `${3 * width}ch` } }}
+          ref={(area) => area?.setCustomValidity(isValid ? "" : invalid)}
           onInput={({ currentTarget }) => {
             const bytes = parseHex(currentTarget.value);
-            currentTarget.setCustomValidity(bytes === undefined ? invalid : "");
             setTyped({ text: currentTarget.value, length: bytes?.length ?? end - start });
             change?.(bytes === undefined ? value : value.slice(0, start) + bytes + value.slice(end));
           }}

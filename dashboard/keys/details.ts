@@ -1,9 +1,10 @@
 import { useEffect, useMemo, useReducer, useState } from "preact/hooks";
 import type { Value } from "../../src/http/api.ts";
-import { type Argument, callAll, Failure, isError } from "../cluster/ask.ts";
+import { type Argument, callAll, Failure, isError, isForbidden } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { type Bytes, wire } from "../parts/bytes.ts";
 import { shown } from "../parts/text.ts";
+import { batchesOf } from "./scan.ts";
 
 export interface Details {
   /** The reply to TYPE, or "denied" if the user may not access the key. */
@@ -14,9 +15,8 @@ export interface Details {
   readonly size: number;
 }
 
-/** The number of keys, and of bytes in their names, that fit into one request. */
+/** The number of keys whose `detailCommands` fit into one request. */
 const batchKeysMax = 300;
-const batchBytesMax = 500_000;
 
 export function detailCommands(key: Bytes): Argument[][] {
   const name = wire(key);
@@ -27,9 +27,9 @@ export function detailCommands(key: Bytes): Argument[][] {
   ];
 }
 
-/** Interprets the replies to `detailCommands`. Throws on any error other than a missing permission. */
+/** Interprets the replies to `detailCommands`. Throws on any error other than a forbidden command. */
 export function detailsOf(replies: readonly Value[]): Details {
-  const failed = replies.filter(isError).find(({ error }) => !error.startsWith("NOPERM"));
+  const failed = replies.filter(isError).find((reply) => !isForbidden(reply));
   if (failed !== undefined) throw new Failure(failed.error);
   const [type = null, ttl, size] = replies;
   return {
@@ -54,8 +54,7 @@ export function useDetails(
     for (const key of known.keys()) if (!listed.has(key)) known.delete(key);
     const missing = keys.filter((key) => known.get(key)?.version !== version);
     const load = async (): Promise<void> => {
-      while (isWanted && missing.length > 0) {
-        const batch = missing.splice(0, batchLength(missing));
+      for (const batch of batchesOf(missing, batchKeysMax)) {
         const replies = await callAll(cluster.base, db, batch.flatMap(detailCommands));
         if (!isWanted) return;
         for (const [i, key] of batch.entries())
@@ -70,11 +69,4 @@ export function useDetails(
     };
   }, [keys, version]);
   return { details: known, error };
-}
-
-function batchLength(keys: readonly Bytes[]): number {
-  let length = 0;
-  for (let bytes = 0; length < Math.min(keys.length, batchKeysMax) && bytes < batchBytesMax; length++)
-    bytes += keys[length]!.length;
-  return length;
 }

@@ -8,6 +8,7 @@ import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { bytes, duration, number } from "../parts/format.ts";
 import { useLoad, useSettled } from "../parts/load.ts";
+import { useRetained } from "../parts/retained.ts";
 import { type Column, Table } from "../parts/table.tsx";
 import { items } from "../parts/text.ts";
 import { Wrapped } from "../parts/wrapped.tsx";
@@ -31,7 +32,7 @@ const shownFieldsMax = 8;
 
 /** Shows the elements of a collection page by page, and lets the user add, edit and remove them. */
 export function Elements({ db, name, version, edited, kind }: ContentProps & { readonly kind: Kind }) {
-  const [text, setText] = useState("");
+  const [text, setText] = useRetained(`${kind.searchLabel} ${db} ${name}`, "");
   const search = useSettled(text);
   const [paging, setPaging] = useState({ search, cursors: [] as readonly string[] });
   const cursors = paging.search === search ? paging.cursors : [];

@@ -9,6 +9,7 @@ import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { duration, number } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
+import { useRetained } from "../parts/retained.ts";
 import { Table } from "../parts/table.tsx";
 import { fields, items, shown } from "../parts/text.ts";
 import { type ContentProps, StreamId } from "./elements.tsx";
@@ -36,7 +37,7 @@ export function Groups({ db, name, version, edited }: ContentProps) {
     [version],
     pollIntervalMs,
   );
-  const [chosen, choose] = useState<Bytes>();
+  const [chosen, choose] = useRetained<Bytes | undefined>(`group ${db} ${name}`, undefined);
   const [request, ask] = useState<Request>();
   const names = groups?.map(nameOf) ?? [];
   const group = names.find((one) => one === chosen) ?? names[0];

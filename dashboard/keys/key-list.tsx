@@ -7,6 +7,7 @@ import { Icon, Pager } from "../parts/controls.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { bytes, count, duration, number } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
+import { useRetained } from "../parts/retained.ts";
 import { keyUrl } from "../parts/route.ts";
 import { type Details, useDetails } from "./details.ts";
 import type { Entry, Level, Query } from "./level.ts";
@@ -134,9 +135,12 @@ function Entries(props: LevelProps & { readonly scan: LevelScan }) {
 }
 
 function Folder(props: LevelProps & { readonly entry: Entry; readonly isExact: boolean }) {
-  const { entry, prefix, chosen, isSmall, isExact } = props;
+  const { query, entry, prefix, chosen, isSmall, isExact } = props;
   const hasChosen = chosen?.startsWith(entry.name) === true;
-  const [isOpen, setOpen] = useState(isSmall || hasChosen);
+  const [isOpen, setOpen] = useRetained(
+    `folder ${JSON.stringify(query)} ${entry.name}`,
+    isSmall || hasChosen,
+  );
   useEffect(() => {
     if (hasChosen) setOpen(true);
   }, [chosen]);

@@ -9,14 +9,17 @@ import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { bytes, count, duration } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
+import { useRetained } from "../parts/retained.ts";
 import { keyUrl } from "../parts/route.ts";
+import { useSignal } from "../parts/signal.ts";
 import { shown } from "../parts/text.ts";
 import { Wrapped } from "../parts/wrapped.tsx";
 import { type Details, detailCommands, detailsOf } from "./details.ts";
+import { drafts } from "./drafts.ts";
 import { Elements } from "./elements.tsx";
 import { Groups } from "./groups.tsx";
 import { kinds } from "./kinds.ts";
-import { StringValue } from "./string-value.tsx";
+import { OrphanedDraft, StringValue } from "./string-value.tsx";
 
 interface KeyProps {
   readonly db: number;
@@ -38,10 +41,10 @@ interface Content extends Details {
 
 /** Shows the selected key, with its editor and actions. */
 export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
-  const { data: content, error, reload } = useLoad(() => read(db, name), [hasLeader]);
-  const [discards, setDiscards] = useState(0);
-  const [dialog, setDialog] = useState<"delete" | "ttl" | "rename">();
-  const [tab, setTab] = useState<"Entries" | "Groups">("Entries");
+  const { data: content, error, reload, update } = useLoad(() => read(db, name), [hasLeader]);
+  const draft = useSignal(drafts).get(db, name);
+  const [dialog, setDialog] = useState<"delete" | "ttl" | "rename" | "discard">();
+  const [tab, setTab] = useRetained<"Entries" | "Groups">(`tab ${db} ${name}`, "Entries");
   const title = keyLabel(name);
   const close = (): void => setDialog(undefined);
   const edited = (): void => {
@@ -62,13 +65,7 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
         </h2>
         {exists && <Facts {...content} />}
         <div class="buttons">
-          <button
-            type="button"
-            onClick={() => {
-              setDiscards(discards + 1);
-              edited();
-            }}
-          >
+          <button type="button" onClick={() => (draft ? setDialog("discard") : edited())}>
             Reload
           </button>
           {exists && (
@@ -94,9 +91,14 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
             This key no longer exists in database {db}. It may have been deleted or have expired.
           </p>
         )}
+        {draft && (content ? content.type !== "string" : error !== undefined) && <OrphanedDraft {...draft} />}
         {content?.type === "string" && (
           <StringValue
-            {...{ db, name, edited, discards, stored: content.value }}
+            {...{ db, name, draft, stored: content.value }}
+            saved={(value) => {
+              update({ ...content, value });
+              edited();
+            }}
             isLeaseKnown={content.lease !== undefined}
           />
         )}
@@ -114,11 +116,24 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
           {...{ title: `Delete ${title}?`, action: "Delete", isDangerous: true, close }}
           act={async () => {
             await call(cluster.base, db, "DEL", wire(name));
+            drafts.discard(db, name);
             reload();
             changed("keys");
           }}
         >
           <p>The key will be permanently deleted from all members.</p>
+          {draft && <p>Your unsaved edit will be discarded.</p>}
+        </Dialog>
+      )}
+      {dialog === "discard" && (
+        <Dialog
+          {...{ title: "Discard your edit?", action: "Discard", isDangerous: true, close }}
+          act={() => {
+            drafts.discard(db, name);
+            edited();
+          }}
+        >
+          <p>Reloading replaces your unsaved edit with the stored value.</p>
         </Dialog>
       )}
       {dialog === "ttl" && <TtlDialog {...{ db, name, close, edited, ttlMs: content?.ttlMs }} />}
@@ -219,6 +234,7 @@ function RenameDialog({ db, name, close, renamed }: KeyDialogProps & { readonly 
       act={async () => {
         if ((await call(cluster.base, db, "RENAMENX", wire(name), wire(target))) === 0)
           throw new Failure("A key with this name already exists. Choose another name.");
+        drafts.rename(db, name, target);
         location.replace(keyUrl(db, target));
         renamed();
       }}

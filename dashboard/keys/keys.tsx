@@ -1,24 +1,28 @@
 import { useMemo, useRef, useState } from "preact/hooks";
+import { DeleteButton } from "../bulk/delete.tsx";
+import { deletionForm } from "../bulk/deletion.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { Icon, Search, Segments } from "../parts/controls.tsx";
 import { DatabaseSelect } from "../parts/database-select.tsx";
 import { useSettled } from "../parts/load.ts";
+import { useRetained } from "../parts/retained.ts";
 import { keyUrl, parseKeyUrl, useHash } from "../parts/route.ts";
 import { useSignal } from "../parts/signal.ts";
 import { KeyView } from "./key.tsx";
 import { KeyList } from "./key-list.tsx";
 import { kinds } from "./kinds.ts";
 import { NewKey } from "./new-key.tsx";
+import { searchGlob } from "./pattern.ts";
 
 type Layout = "Tree" | "List";
 
 /** The key browser. The URL holds the database and the selected key. */
 export function KeysPage() {
   const { db, key: chosen } = parseKeyUrl(useHash());
-  const [text, setText] = useState("");
+  const [text, setText] = useRetained("key search", "");
   const search = useSettled(text);
-  const [type, setType] = useState("");
-  const [layouts, setLayouts] = useState<Record<"browse" | "search", Layout>>({
+  const [type, setType] = useRetained("key type", "");
+  const [layouts, setLayouts] = useRetained<Record<"browse" | "search", Layout>>("key layouts", {
     browse: "Tree",
     search: "List",
   });
@@ -31,7 +35,8 @@ export function KeysPage() {
   const lastInfo = useRef(info);
   lastInfo.current = info ?? lastInfo.current;
   const leader = lastInfo.current?.leader;
-  const version = `${refreshes} ${leader}`;
+  const { isDeleting } = useSignal(deletionForm);
+  const version = `${refreshes} ${leader} ${isDeleting}`;
   const mode = search === "" ? "browse" : "search";
   const layout = layouts[mode];
   // The cluster is polled every second, which must not re-render thousands of rows.
@@ -46,11 +51,11 @@ export function KeysPage() {
         </button>
         <Segments<Layout>
           {...{ label: "Layout", names: ["Tree", "List"], chosen: layout }}
-          choose={(name) => setLayouts((before) => ({ ...before, [mode]: name }))}
+          choose={(name) => setLayouts({ ...layouts, [mode]: name })}
         />
       </KeyList>
     ),
-    [db, search, type, layout, chosen, version, edits],
+    [db, search, type, layouts, chosen, version, edits],
   );
   return (
     <div class={`browser ${chosen === undefined ? "" : "chosen"}`}>
@@ -62,6 +67,9 @@ export function KeysPage() {
             value={text}
             change={setText}
           />
+          <button type="button" class="main" onClick={() => setAdding(true)}>
+            New key
+          </button>
           <DatabaseSelect db={db} choose={(other) => location.assign(keyUrl(other))} />
           <select aria-label="Type" value={type} onChange={(event) => setType(event.currentTarget.value)}>
             <option value="">All types</option>
@@ -69,9 +77,7 @@ export function KeysPage() {
               <option key={name}>{name}</option>
             ))}
           </select>
-          <button type="button" class="main" onClick={() => setAdding(true)}>
-            New key
-          </button>
+          <DeleteButton db={db} pattern={text && searchGlob(text)} />
         </div>
         {list}
       </section>

@@ -1,8 +1,6 @@
-import { call, isTooLarge } from "../cluster/ask.ts";
-import { cluster } from "../cluster/cluster.ts";
-import { type Bytes, bytesOf, compareNames, wire } from "../parts/bytes.ts";
-import { items, shown } from "../parts/text.ts";
-import { literal, patternOf } from "./pattern.ts";
+import { type Bytes, compareNames } from "../parts/bytes.ts";
+import { literal, nextPrefix, patternOf } from "./pattern.ts";
+import { scanKeys } from "./scan.ts";
 
 export interface Query {
   readonly db: number;
@@ -39,14 +37,8 @@ const pageEntriesMax = 10_000;
 const pageBytesMax = 8_000_000;
 /** A scan pauses after this many keys until the user continues it, which bounds the load on the server. */
 const scannedKeysMax = 2_000_000;
-/** SCAN's COUNT adapts so that a reply has about this many keys. */
-const replyKeys = 5_000;
-const countMax = 100_000;
 const reportIntervalMs = 250;
 const keptKeysMax = 5_000;
-
-/** The next part of a name, up to and including a separator. */
-const segment = /^[:/]*[^:/]+[:/]/;
 
 /**
  * Keeps the first page of the entries after `after`, while keys arrive in any order. The end of the page only
@@ -65,8 +57,7 @@ class Page {
 
   /** Adds a key of the level below `parent`. In a flat list, `parent` is undefined. */
   add(key: Bytes, parent: Bytes | undefined): void {
-    const part = parent === undefined ? undefined : segment.exec(key.slice(parent.length))?.[0];
-    const prefix = part && parent + part;
+    const prefix = parent === undefined ? undefined : nextPrefix(key, parent);
     const entry = { name: prefix ?? key, isPrefix: prefix !== undefined, key, count: 1 };
     const known = this.#byName.get(entry.name);
     if (known !== undefined) known.count += Number(known.isPrefix);
@@ -115,39 +106,21 @@ export async function* scanLevel(
   prefix: Bytes,
   after: Entry | undefined,
 ): AsyncGenerator<Level | undefined, void> {
-  // A cursor is valid only on the member that returned it.
-  const { base } = cluster;
   const pattern = search === "" ? `${literal(prefix)}*` : patternOf(search);
-  const options = ["MATCH", wire(pattern), ...(type === "" ? [] : ["TYPE", type])];
   const page = new Page(after);
   const kept: Bytes[] = [];
-  let [cursor, count, countLimit] = ["0", replyKeys, countMax];
-  let [matched, scanned, pauseAt, reportedMs] = [0, 0, scannedKeysMax, Number.NEGATIVE_INFINITY];
-  for (;;) {
-    const reply = await call(base, db, "SCAN", cursor, ...options, "COUNT", count).catch((error: unknown) => {
-      if (!isTooLarge(error) || count === 1) throw error;
-      return undefined;
-    });
-    if (reply === undefined) {
-      count = countLimit = Math.ceil(count / 8);
-      continue;
-    }
-    const keys = items(items(reply)[1]);
-    for (const text of keys) {
-      const key = bytesOf(text);
+  let [matched, pauseAt, reportedMs] = [0, scannedKeysMax, Number.NEGATIVE_INFINITY];
+  for await (const { keys, scanned, isLast } of scanKeys(db, pattern, type)) {
+    for (const key of keys) {
       if (!key.startsWith(prefix)) continue;
       page.add(key, isTree ? prefix : undefined);
       if (++matched <= keptKeysMax) kept.push(key);
     }
-    cursor = shown(items(reply)[0]);
-    scanned += count;
-    if (keys.length < replyKeys / 2) count = Math.min(2 * count, countLimit);
-    const status = cursor === "0" ? "complete" : scanned >= pauseAt ? "paused" : "scanning";
+    const status = isLast ? "complete" : scanned >= pauseAt ? "paused" : "scanning";
     if (status === "paused") pauseAt += scannedKeysMax;
     const isDue = status !== "scanning" || performance.now() - reportedMs >= reportIntervalMs;
     const all = status === "complete" && matched <= keptKeysMax ? kept : undefined;
     yield isDue ? { ...page.trim(), matched, scanned, status, keys: all } : undefined;
     if (isDue) reportedMs = performance.now();
-    if (status === "complete") return;
   }
 }

@@ -64,6 +64,12 @@ export function keyLabel(key: Bytes): string {
   return label(key) || "(empty name)";
 }
 
+/** Like `keyLabel`, but truncates a long name. The layout of a table of such names would take seconds. */
+export function shortLabel(key: Bytes): string {
+  const text = keyLabel(key);
+  return text.length > 400 ? `${text.slice(0, 400)}…` : text;
+}
+
 /** Formats the start of a value for a table cell. */
 export function preview(bytes: Bytes): string {
   const start = bytes.slice(0, 400);

@@ -6,14 +6,19 @@ export interface Line {
   readonly name: string;
   /** The index of the line's colour in the member palette (`--member-N`). */
   readonly colorIndex: number;
-  /** One value per timestamp; null where there is no sample. */
-  readonly values: readonly (number | null)[];
+  /**
+   * One value per timestamp. The line continues across undefined, where there was nothing to measure, and has
+   * a gap at null, where the member did not report.
+   */
+  readonly values: readonly (number | null | undefined)[];
 }
 
 interface ChartProps {
   readonly title: string;
   /** The current value, shown in large type. */
   readonly now: string;
+  /** How old `now` is, if it is not current. */
+  readonly age?: string;
   readonly remark: string;
   /** The timestamps of the x axis, in Unix seconds. */
   readonly times: readonly number[];
@@ -21,10 +26,14 @@ interface ChartProps {
   readonly format: (value: number) => string;
 }
 
+/** The number of colors in the member palette. */
+export const colors = 7;
 const height = 150;
+/** Axis steps that the formats show without rounding. */
+const steps = [0.1, 1, 10, 100, 1e3, 1e4, 1e5, 1e6].flatMap((unit) => [unit, 2 * unit, 5 * unit]);
 
 /** A time series chart with one line per member. Hovering shows the values at that time. */
-export function Chart({ title, now, remark, times, lines, format }: ChartProps) {
+export function Chart({ title, now, age, remark, times, lines, format }: ChartProps) {
   const container = useRef<HTMLDivElement>(null);
   const caption = useRef<HTMLParagraphElement>(null);
   const plot = useRef<uPlot>();
@@ -49,15 +58,15 @@ export function Chart({ title, now, remark, times, lines, format }: ChartProps) 
       {
         ...{ width: element.clientWidth, height, legend: { show: false }, padding: [8, 14, 0, 0] },
         cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false } },
-        scales: { y: { range: (_, __, max) => [0, Math.max(max * 1.1, 1e-3)] } },
+        scales: { y: { range: (_, __, max) => [0, Math.max((max || 1) * 1.1, 0.3)] } },
         axes: [
           {
-            ...{ stroke: () => color("--soft"), font: "11px system-ui", size: 24, space: 70 },
+            ...{ stroke: () => color("--soft"), font: "11px system-ui", size: 24, space: 56 },
             ...{ grid: { show: false }, ticks: { show: false }, incrs: [60, 120, 300] },
             values: (_, seconds) => seconds.map((second) => clock(second * 1000).slice(0, 5)),
           },
           {
-            ...{ stroke: () => color("--soft"), font: "11px system-ui", size: 52, space: 36 },
+            ...{ stroke: () => color("--soft"), font: "11px system-ui", size: 56, space: 24, incrs: steps },
             ...{ grid: { stroke: () => color("--line"), width: 1 }, ticks: { show: false } },
             values: (_, values) => values.map((value) => shown.current.format(value)),
           },
@@ -68,8 +77,8 @@ export function Chart({ title, now, remark, times, lines, format }: ChartProps) 
             ...{ label: line.name, width: 1.5 },
             points: {
               show: false,
-              filter: isolatedSamples,
-              size: 6,
+              filter: sparseSamples,
+              size: 4,
               fill: () => color(`--member-${line.colorIndex}`),
             },
             stroke: () => color(`--member-${line.colorIndex}`),
@@ -100,8 +109,14 @@ export function Chart({ title, now, remark, times, lines, format }: ChartProps) 
   return (
     <section class="chart">
       <h3>{title}</h3>
-      <p class="figure">{now}</p>
-      <div ref={container} role="img" aria-label={`${title} over the last few minutes: currently ${now}`} />
+      <p class="figure">
+        {now} {age && <span class="remark">{age}</span>}
+      </p>
+      <div
+        ref={container}
+        role="img"
+        aria-label={`${title} over the last few minutes: ${age || "currently"} ${now}`}
+      />
       <p class="remark" ref={caption}>
         {remark}
       </p>
@@ -109,13 +124,13 @@ export function Chart({ title, now, remark, times, lines, format }: ChartProps) 
   );
 }
 
-/**
- * Returns the indexes of samples that have no neighbour. A line cannot show them, so they are drawn as
- * points.
- */
-function isolatedSamples({ data }: uPlot, series: number): number[] {
-  const has = (at: number): boolean => typeof data[series]![at] === "number";
-  return Array.from(data[0], (_, at) => at).filter((at) => has(at) && !has(at - 1) && !has(at + 1));
+/** Returns the indexes of values next to a missing one. Points mark them, to show what was measured. */
+function sparseSamples({ data }: uPlot, series: number): number[] {
+  const values = data[series]!;
+  const isMissing = (at: number): boolean => at in values && typeof values[at] !== "number";
+  return Array.from(data[0], (_, at) => at).filter(
+    (at) => !isMissing(at) && (isMissing(at - 1) || isMissing(at + 1)),
+  );
 }
 
 function color(name: string): string {

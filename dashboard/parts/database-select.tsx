@@ -1,15 +1,25 @@
-import { databases } from "./route.ts";
+import { cluster } from "../cluster/cluster.ts";
+import { useSignal } from "./signal.ts";
 
 interface DatabaseSelectProps {
   readonly db: number;
   readonly choose: (db: number) => void;
+  readonly disabled?: boolean;
 }
 
-/** A drop-down list of the sixteen databases. */
-export function DatabaseSelect({ db, choose }: DatabaseSelectProps) {
+const defaultDatabases = 16;
+const databasesMax = 256;
+
+/** A drop-down list of the databases. Without the INFO permission, it lists all that may exist. */
+export function DatabaseSelect({ db, choose, disabled = false }: DatabaseSelectProps) {
+  const { bestOverview } = useSignal(cluster);
+  const length = bestOverview ? (bestOverview.databases ?? defaultDatabases) : databasesMax;
   return (
-    <select aria-label="Database" value={db} onChange={(event) => choose(Number(event.currentTarget.value))}>
-      {Array.from({ length: databases }, (_, index) => (
+    <select
+      {...{ "aria-label": "Database", value: db, disabled }}
+      onChange={(event) => choose(Number(event.currentTarget.value))}
+    >
+      {[...new Set([...Array(length).keys(), db])].map((index) => (
         <option key={index} value={index}>
           db {index}
         </option>

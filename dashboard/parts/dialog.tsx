@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useNavigationGuard } from "./route.ts";
 
 interface DialogProps {
   readonly title: string;
@@ -22,6 +23,8 @@ export function Dialog(props: DialogProps) {
   const element = useRef<HTMLDialogElement>(null);
   const [failure, setFailure] = useState("");
   const [isBusy, setBusy] = useState(false);
+  const [isEdited, setEdited] = useState(false);
+  useNavigationGuard(isEdited);
   useLayoutEffect(() => {
     element.current!.showModal();
     element.current!.querySelector<HTMLElement>("input, textarea")?.focus();
@@ -42,7 +45,7 @@ export function Dialog(props: DialogProps) {
 
   return (
     <dialog ref={element} class={isWide ? "roomy" : undefined} onClose={close} aria-label={title}>
-      <form onSubmit={(event) => void submit(event)}>
+      <form onInput={() => setEdited(true)} onSubmit={(event) => void submit(event)}>
         <h2>{title}</h2>
         {children}
         {failure !== "" && (

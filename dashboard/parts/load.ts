@@ -5,6 +5,8 @@ export interface Loaded<T> {
   readonly data: T | undefined;
   readonly error: unknown;
   reload(): void;
+  /** Replaces `data` until the next result arrives. */
+  update(data: T): void;
 }
 
 /**
@@ -16,7 +18,10 @@ export function useLoad<T>(
   inputs: readonly unknown[],
   pollMs?: number,
 ): Loaded<T> {
-  const [state, setState] = useState<Omit<Loaded<T>, "reload">>({ data: undefined, error: undefined });
+  const [state, setState] = useState<Pick<Loaded<T>, "data" | "error">>({
+    data: undefined,
+    error: undefined,
+  });
   const [reloads, setReloads] = useState(0);
   useEffect(() => {
     let isWanted = true;
@@ -36,7 +41,11 @@ export function useLoad<T>(
       clearTimeout(timer);
     };
   }, [...inputs, reloads]);
-  return { ...state, reload: () => setReloads((count) => count + 1) };
+  return {
+    ...state,
+    reload: () => setReloads((count) => count + 1),
+    update: (data) => setState({ data, error: undefined }),
+  };
 }
 
 /** Returns `value` once it has stopped changing, so that a search starts after a pause in typing. */

@@ -1,29 +1,79 @@
-import { useLayoutEffect, useState } from "preact/hooks";
+import { useLayoutEffect } from "preact/hooks";
 import { type Bytes, byteOf, encode, hex } from "./bytes.ts";
+import { viewState } from "./retained.ts";
+import { Signal, useSignal } from "./signal.ts";
 
-export const databases = 16;
+/** The fragment of the URL, which selects the view. */
+class Route extends Signal {
+  hash = location.hash;
+  /** The number of open forms whose input a navigation would discard. */
+  editedForms = 0;
+
+  constructor() {
+    super();
+    addEventListener("hashchange", ({ oldURL }) => {
+      if (this.editedForms > 0 && !confirm("Leave this dialog and discard your input?"))
+        return history.pushState(null, "", oldURL);
+      viewState.set(`url ${viewOf(this.hash)}`, this.hash);
+      this.hash = location.hash;
+      this.changed();
+    });
+  }
+}
+
+const route = new Route();
 
 /** Returns the fragment of the URL, and re-renders the calling component when it changes. */
 export function useHash(): string {
-  const [hash, setHash] = useState(location.hash);
+  return useSignal(route).hash;
+}
+
+export function viewOf(hash: string): string {
+  return hash.slice(1).split("/")[0]!;
+}
+
+/** The URL at which the user left a view. */
+export function lastUrl(view: string): string {
+  return view === viewOf(route.hash) ? route.hash : String(viewState.get(`url ${view}`) ?? `#${view}`);
+}
+
+/** While `isActive`, the browser asks before it closes or reloads the tab. */
+export function useUnloadGuard(isActive: boolean): void {
   useLayoutEffect(() => {
-    const moved = (): void => setHash(location.hash);
-    addEventListener("hashchange", moved);
-    return () => removeEventListener("hashchange", moved);
-  }, []);
-  return hash;
+    if (!isActive) return undefined;
+    const ask = (event: Event): void => event.preventDefault();
+    addEventListener("beforeunload", ask);
+    return () => removeEventListener("beforeunload", ask);
+  }, [isActive]);
+}
+
+/** While `isEdited`, every navigation needs confirmation, including the browser's Back button. */
+export function useNavigationGuard(isEdited: boolean): void {
+  useUnloadGuard(isEdited);
+  useLayoutEffect(() => {
+    if (!isEdited) return undefined;
+    route.editedForms++;
+    return () => void route.editedForms--;
+  }, [isEdited]);
 }
 
 /** The URL of a database, #keys/DB, or of one of its keys, #keys/DB/KEY, with the key's bytes percent-encoded. */
 export function keyUrl(db: number, key?: Bytes): string {
-  if (key === undefined) return `#keys/${db}`;
-  return `#keys/${db}/${key.replace(/[^\w:/.@-]/g, (byte) => hex(byte, "%").toUpperCase())}`;
+  return key === undefined ? `#keys/${db}` : `#keys/${db}/${percentEncoded(key)}`;
 }
 
-/** The inverse of `keyUrl`. Any other fragment selects database 0. */
+/** The URL of the memory usage below a prefix. */
+export function memoryUrl(db: number, prefix: Bytes): string {
+  return `#memory/${db}/${percentEncoded(prefix)}`;
+}
+
+/** The inverse of `keyUrl` and `memoryUrl`. Any other fragment selects database 0. */
 export function parseKeyUrl(hash: string): { readonly db: number; readonly key: Bytes | undefined } {
-  const [, db, key] = /^#keys\/(\d+)(?:\/(.*))?$/s.exec(hash) ?? [];
-  if (db === undefined || Number(db) >= databases) return { db: 0, key: undefined };
+  const [, db = 0, key] = /^#\w+\/(\d{1,10})(?:\/(.*))?$/s.exec(hash) ?? [];
   const decoded = key && encode(key).replace(/%([\da-f]{2})/gi, (_, digits: string) => byteOf(digits));
   return { db: Number(db), key: decoded };
+}
+
+function percentEncoded(name: Bytes): string {
+  return name.replace(/[^\w:/.@-]/g, (byte) => hex(byte, "%").toUpperCase());
 }

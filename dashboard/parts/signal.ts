@@ -1,4 +1,4 @@
-import { useEffect, useReducer } from "preact/hooks";
+import { useLayoutEffect, useReducer } from "preact/hooks";
 
 /** Observable state that notifies its listeners when it changes. */
 export class Signal {
@@ -15,8 +15,8 @@ export class Signal {
 }
 
 /** Re-renders the calling component whenever `signal` changes. */
-export function useSignal<S extends Signal>(signal: S): S {
+export function useSignal<S extends Signal | undefined>(signal: S): S {
   const [, redraw] = useReducer((count: number) => count + 1, 0);
-  useEffect(() => signal.listen(() => redraw(undefined)), [signal]);
+  useLayoutEffect(() => signal?.listen(() => redraw(undefined)), [signal]);
   return signal;
 }

@@ -7,6 +7,7 @@ import { DatabaseSelect } from "../parts/database-select.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { clock, number } from "../parts/format.ts";
 import { KeyLink } from "../parts/key-link.tsx";
+import { useRetained } from "../parts/retained.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { items, pairs, shown } from "../parts/text.ts";
@@ -37,8 +38,9 @@ export function ChangesPage() {
 
 function Changes() {
   const hasLeader = useSignal(cluster).info?.leader !== undefined;
-  const [prefix, setPrefix] = useState("");
-  const [db, setDb] = useState(cluster.unsplitDatabase);
+  const [text, setText] = useRetained("changes prefix", "");
+  const [prefix, setPrefix] = useState(text);
+  const [db, setDb] = useRetained("changes database", cluster.unsplitDatabase);
   const [isOn, setOn] = useState(true);
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [error, setError] = useState<unknown>();
@@ -81,7 +83,8 @@ function Changes() {
             placeholder: "Filter by key prefix",
             "aria-label": "Key prefix",
           }}
-          value={prefix}
+          value={text}
+          onInput={(event) => setText(event.currentTarget.value)}
           onChange={(event) => setPrefix(event.currentTarget.value)}
         />
         <DatabaseSelect db={db} choose={setDb} />

@@ -7,6 +7,7 @@ import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { bytes, count, duration } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
+import { useRetained } from "../parts/retained.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { shown } from "../parts/text.ts";
@@ -36,7 +37,7 @@ const pollIntervalMs = 3_000;
 export function ClientsPage() {
   const memberCount = useSignal(cluster).reachable.length;
   const { data, error, reload } = useLoad(() => fromEachMember(readClients), [memberCount], pollIntervalMs);
-  const [filter, setFilter] = useState("");
+  const [filter, setFilter] = useRetained("client filter", "");
   const [offsets, setOffsets] = useState<readonly number[]>([]);
   const [doomed, setDoomed] = useState<Client>();
   const matching = data?.filter(({ member, address, name, user, library, state, command }) =>

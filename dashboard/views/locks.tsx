@@ -18,6 +18,7 @@ import { Failed } from "../parts/failed.tsx";
 import { count, duration, number } from "../parts/format.ts";
 import { KeyLink } from "../parts/key-link.tsx";
 import { useLoad, useSettled } from "../parts/load.ts";
+import { useRetained } from "../parts/retained.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { Unreachable } from "../parts/unreachable.tsx";
@@ -40,7 +41,7 @@ export function LocksPage() {
 }
 
 function Locks({ memberCount }: { readonly memberCount: number }) {
-  const [text, setText] = useState("");
+  const [text, setText] = useRetained("lock filter", "");
   const filter = useSettled(text);
   const [offsets, setOffsets] = useState<readonly number[]>([]);
   const [callsMax, setCallsMax] = useState(firstCallsMax);

@@ -3,9 +3,9 @@ import type { ClusterInfo, Overview } from "../../src/http/api.ts";
 import { call, Failure } from "../cluster/ask.ts";
 import { cluster, type MemberState } from "../cluster/cluster.ts";
 import { isMemberUp, type Quorums } from "../cluster/health.ts";
+import { colors } from "../parts/chart.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { bytes, count, duration, number } from "../parts/format.ts";
-import { colors } from "./overview.tsx";
 
 interface MembersProps {
   readonly members: readonly MemberState[];

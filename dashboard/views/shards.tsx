@@ -1,10 +1,10 @@
 import type { ComponentChildren } from "preact";
 import type { MergeInfo, RebalanceInfo, ShardDetails, Sharding, SplitInfo } from "../../src/http/api.ts";
 import { baseOf, cluster } from "../cluster/cluster.ts";
+import { colors } from "../parts/chart.tsx";
 import { bytes, count, number } from "../parts/format.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
-import { colors } from "./overview.tsx";
 
 type ShardMember = ShardDetails["members"][number];
 
@@ -177,7 +177,7 @@ export function OwnShardNotice({ children }: { readonly children: ComponentChild
   );
 }
 
-/** Shows `children` at shard 0, which has databases 1 to 15, and elsewhere links to the same view there. */
+/** Shows `children` at shard 0, which has all databases but 0, and elsewhere links to the same view there. */
 export function AtHomeShard({
   what,
   children,

@@ -24,6 +24,8 @@ export interface Overview {
   readonly cluster: ClusterInfo;
   /** Absent until a cluster's first split begins. */
   readonly sharding?: Sharding;
+  /** The number of databases. Absent in releases before 0.3.0, which have 16. */
+  readonly databases?: number;
   readonly figures: NodeMetrics;
   readonly samples: readonly Sample[];
   /** The sequence number of the latest event. */

@@ -56,6 +56,7 @@ export class Observer {
       alarms: server.parts.health?.alarmsOf(server.parts.nodeId) ?? [],
       cluster: clusterOf(server),
       ...(sharding && { sharding }),
+      databases: server.engineSettings.databases,
       figures: nodeMetricsOf(server),
       samples: this.#samples.since(sinceMs),
       lastEvent: events.last,

@@ -7,6 +7,7 @@ import { runKvorum } from "../support/command-line.ts";
 import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 
 const httpPort = 8379;
 
@@ -74,6 +75,26 @@ test("the dashboard keeps working when the leader that served it dies", program,
   } finally {
     await browser.close();
   }
+});
+
+test("in standalone mode, each client is listed once, with its member", program, async () => {
+  const ids = ["n1", "n2"];
+  await using cluster = new Cluster(ids);
+  const hosts = ids.map((id) => `${cluster.hostOf(id)}:${httpPort}`);
+  for (const [i, id] of ids.entries())
+    cluster.start(id, "--cluster", cluster.list, "--http-listen", hosts[i]!, "--redis-mode", "standalone");
+  for (const id of ids) await cluster.serving(id);
+  await cluster.call("n2", "SET", "key", "value");
+  using client = await cluster.client("n2");
+  await client.call("CLIENT", "SETNAME", "worker");
+  await using browser = await browse();
+  const page = await open(browser, `http://${hosts[0]}/#clients`, hosts, []);
+  const rows = page.getByRole("row").filter({ hasText: "worker" });
+  await rows.getByRole("cell", { name: "n2", exact: true }).waitFor(patience);
+  assert.equal(await rows.count(), 1);
+  await rows.getByRole("button").click();
+  await page.getByRole("dialog").getByRole("button", { name: "Disconnect" }).click();
+  await rows.waitFor({ ...patience, state: "detached" });
 });
 
 test("status and the dashboard report failing backups, a dead voter and an outage", program, async () => {
@@ -211,7 +232,8 @@ test(
       await page.getByText("Another client has changed this key").waitFor(patience);
       await button("Cancel").click();
       await button("Reload").click();
-      while ((await value.inputValue()) !== "changed by somebody else");
+      await button("Discard").click();
+      await until(async () => (await value.inputValue()) === "changed by somebody else");
       await value.fill("better");
       await button("Save").click();
       await button("Overwrite").click();
@@ -227,6 +249,8 @@ test(
       await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
       await page.getByText("This key no longer exists").waitFor(patience);
       assert.equal(await client.call("EXISTS", evil), 0);
+      await page.goto(`http://127.0.0.1:${port}/#keys`);
+      await page.getByText("Select a key").waitFor(patience);
       await page.getByRole("link", { name: "Cluster" }).click();
       await page.getByText("The user shop does not have it.").waitFor(patience);
 
@@ -243,6 +267,7 @@ test(
       // A view that is still loading always fits, so wait for its content.
       const contents = {
         Keys: page.getByRole("button", { name: "a:10 string" }),
+        Memory: button("Analyze"),
         Console: page.getByText("Connected to"),
         Clients: button("Disconnect").first(),
         Locks: page.getByText("There are no leases."),

@@ -128,6 +128,15 @@ test("the dashboard shows all shards, their operations and the keys", { skip: pr
   for (const name of ["Save", "Overwrite"]) await page.getByRole("button", { name, exact: true }).click();
   await page.getByRole("dialog").waitFor({ state: "detached" });
   assert.equal(await callOwner(cluster, "GET", keys[0]!), "edited");
+  await page.getByRole("link", { name: "Memory" }).click();
+  await page.getByRole("button", { name: "Analyze" }).click();
+  await page.getByText("in 5 keys Complete scan").waitFor();
+  await page.goto(`http://${hosts[1]}/#delete`);
+  await page.getByLabel("Pattern").fill("*");
+  for (const name of ["Preview", "Delete 5 keys", "Delete"])
+    await page.getByRole("button", { name, exact: true }).click();
+  await page.getByText("Deleted 5 of 5 keys").waitFor();
+  for (const key of keys) assert.equal(await callOwner(cluster, "EXISTS", key), 0);
   await page.getByRole("link", { name: "Console" }).click();
   await page.getByText("This console serves shard 1 only").waitFor();
   await page.getByRole("link", { name: "Locks" }).click();

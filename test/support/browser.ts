@@ -23,7 +23,10 @@ export async function open(
 ): Promise<Page> {
   const page = await browser.newPage();
   page.on("pageerror", (error) => faults.push(error.message));
-  page.on("dialog", (dialog) => faults.push(`a script of a key runs: ${dialog.message()}`));
+  page.on("dialog", (dialog) => {
+    if (dialog.type() === "beforeunload") void dialog.accept();
+    else if (dialog.type() !== "confirm") faults.push(`a script of a key runs: ${dialog.message()}`);
+  });
   page.on("request", (request) => {
     const { host } = new URL(request.url());
     if (!hosts.includes(host)) faults.push(`asks ${host}`);

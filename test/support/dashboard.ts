@@ -14,8 +14,8 @@ export class Dashboard {
   etcdPort = 0;
   #host = "";
 
-  /** Registers the hooks that start and stop everything. */
-  constructor() {
+  /** Registers the hooks that start and stop everything. `flags` are passed to the node. */
+  constructor(...flags: readonly string[]) {
     if (program.skip) return;
     let browser: Browser | undefined;
     const faults: string[] = [];
@@ -23,7 +23,7 @@ export class Dashboard {
       this.#host = `127.0.0.1:${await freePort()}`;
       this.etcdPort = await freePort();
       const ports = ["--http-listen", this.#host, "--etcd-listen", `127.0.0.1:${this.etcdPort}`];
-      this.node = await SpawnedNode.startWith({ runMsMax: 0 }, "--memory", ...ports);
+      this.node = await SpawnedNode.startWith({ runMsMax: 0 }, "--memory", ...ports, ...flags);
       this.client = await RawClient.connect(this.node.port);
       browser = await browse();
       this.page = await open(browser, "about:blank", [this.#host], faults);
@@ -44,6 +44,22 @@ export class Dashboard {
   async visit(hash: string): Promise<void> {
     await this.page.goto("about:blank");
     await this.page.goto(`http://${this.#host}/${hash}`);
+  }
+
+  /** Changes the view through the navigation bar. */
+  async openView(name: string): Promise<void> {
+    const link = this.page.getByRole("navigation").getByRole("link", { name });
+    await link.click();
+    await link.and(this.page.locator("[aria-current]")).waitFor();
+  }
+
+  /** Creates a user with these ACL rules, and logs in as that user. */
+  async logInAs(user: string, rules: string): Promise<void> {
+    assert.equal(await this.client.call("ACL", "SETUSER", user, "on", ">secret", ...rules.split(" ")), "OK");
+    await this.button("Log in").click();
+    await this.page.getByLabel("User", { exact: true }).fill(user);
+    await this.page.getByLabel("Password").fill("secret");
+    await this.confirm("Log in");
   }
 
   button(name: string, within: Page | Locator = this.page): Locator {
