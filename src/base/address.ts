@@ -8,6 +8,28 @@ export interface Address {
   readonly port: number;
 }
 
+/** The addresses at which one service listens. `host` and `port` are the main one, which the node advertises. */
+export interface ListenAddress extends Address {
+  /** Whether this address accepts connections without TLS, regardless of `tls-plain`. */
+  readonly allowsPlain?: true;
+  /** The further addresses, if any. */
+  readonly others?: readonly Omit<ListenAddress, "others">[];
+}
+
+/** Returns each address of a service, beginning with the main one. */
+export function eachAddress({ others = [], ...main }: ListenAddress): ListenAddress[] {
+  return [main, ...others];
+}
+
+/** Returns the most widely reachable of one or more addresses. */
+export function widestAddress<T extends Pick<Address, "host">>(addresses: readonly T[]): T {
+  return (
+    addresses.find(({ host }) => isWildcardHost(host)) ??
+    addresses.find(({ host }) => !isLoopback(host)) ??
+    addresses[0]!
+  );
+}
+
 /**
  * Start of the ephemeral port range used for outgoing connections: 32768 to 60999 on Linux, 49152 and up on
  * macOS and Windows.

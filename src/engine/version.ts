@@ -139,6 +139,13 @@ export const introducedIn = {
    * of other clients.
    */
   isolatedLimits: 9,
+  /**
+   * etcd transactions may exceed etcd's default limits, and the history keeps large values of etcd keys. The member
+   * that receives a request enforces the configured limits.
+   */
+  raisedEtcdLimits: 9,
+  /** A member that etcd's MemberAdd has registered may join under any ID, and keeps its etcd member ID. */
+  assignedEtcdIds: 9,
   /** A shard can be merged into its lower neighbor. */
   shardMerges: 9,
   /** Scripts get subscriber counts from PUBLISH, SPUBLISH and PUBSUB. */

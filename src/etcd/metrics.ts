@@ -5,7 +5,7 @@ import { topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { EtcdStats, MethodStats } from "../server/stats/etcd-stats.ts";
 import { codes } from "./calls/status.ts";
-import { numberOf } from "./identity.ts";
+import { memberIdOf } from "./identity.ts";
 import { etcdClusterVersion, etcdVersion } from "./version.ts";
 
 /** The traffic with each other member, by member ID. */
@@ -29,7 +29,7 @@ function aboutServer(text: MetricsText, server: ServerContext, stats: EtcdStats)
   const { self, leader } = topologyOf(server) ?? {};
   const { process } = server.parts;
   const { user, system } = process.cpuSeconds();
-  const id = self === undefined ? "0" : numberOf(self.name).toString(16);
+  const id = self === undefined ? "0" : memberIdOf(self).toString(16);
   text
     .gauge("etcd_server_id", "The ID of this member.", [1, { server_id: id }])
     .gauge("etcd_server_version", "The etcd version whose API is served.", [
@@ -128,9 +128,9 @@ function labelsOf({ path, type }: MethodStats): Record<string, string> {
 }
 
 function aboutPeers(text: MetricsText, server: ServerContext, traffic: TrafficByMember): void {
-  const peers = (topologyOf(server)?.members ?? []).flatMap(({ id, name }) => {
-    const counters = traffic.get(id);
-    return counters === undefined ? [] : [{ counters, id: numberOf(name).toString(16) }];
+  const peers = (topologyOf(server)?.members ?? []).flatMap((member) => {
+    const counters = traffic.get(member.id);
+    return counters === undefined ? [] : [{ counters, id: memberIdOf(member).toString(16) }];
   });
   const samples = (field: "sentBytes" | "receivedBytes" | "sendFailures", label: string): Sample[] =>
     peers.map(({ counters, id }) => [counters[field], { [label]: id }]);

@@ -1,6 +1,7 @@
-import { type Address, isWildcardHost } from "../base/address.ts";
+import { type Address, isWildcardHost, type ListenAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { type Clock, pause, type Timer } from "../platform/clock.ts";
+import { listenOnAll } from "../platform/net/listener-set.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
 import { realMicrotask } from "../platform/real-time.ts";
@@ -111,8 +112,8 @@ export class EtcdServer implements CallHost {
     this.deadlines = new CallDeadlines(server.clock);
     this.#guard = new PortGuard(server);
     this.#gate = new StartupGate(server, () => this.#poll());
-    const { replica, admission, pause, clientMemory, parts } = server;
-    this.#store = { replica, admission, pause, clientMemory, parts, gate: this.#gate };
+    const { replica, admission, pause, clientMemory, parts, settings } = server;
+    this.#store = { replica, admission, pause, clientMemory, parts, settings, gate: this.#gate };
     this.#ownClient = new Client(this.#store, this.#outputPool);
     const watches = new DatabaseWatches(server);
     this.#services = new Services({
@@ -139,10 +140,8 @@ export class EtcdServer implements CallHost {
    * Starts listening and returns the port. `announced` is the address that clients use, if it differs from
    * the listen address.
    */
-  async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
-    this.#listener = await this.#server.parts.net.listen({
-      host,
-      port,
+  async listen(address: ListenAddress, announced: Address | undefined): Promise<number> {
+    this.#listener = await listenOnAll(this.#server.parts.net, address, {
       flag: "--etcd-listen",
       // Prefer HTTP/1.1 in ALPN. HTTP/2 here serves only gRPC, whose clients offer nothing else, while
       // browsers and curl offer both.
@@ -150,8 +149,8 @@ export class EtcdServer implements CallHost {
       ...this.#server.settings.keepAliveOptions(),
       accept: (stream) => this.#accept(stream),
     });
-    const own = { host, port: this.#listener.port };
-    this.address = announced ?? (isWildcardHost(host) ? undefined : own);
+    const own = { host: address.host, port: this.#listener.port };
+    this.address = announced ?? (isWildcardHost(own.host) ? undefined : own);
     return own.port;
   }
 
@@ -175,6 +174,10 @@ export class EtcdServer implements CallHost {
     this.#pollTimer.cancel();
     this.deadlines.close();
     this.#services.close();
+  }
+
+  get messageBytesMax(): number {
+    return this.#server.settings.etcdRequestBytesMax + limits.etcdMessageOverheadBytes;
   }
 
   admit(client: Client, pass: CallCredentials, needsLeader: boolean): Method {

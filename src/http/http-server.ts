@@ -1,7 +1,8 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { type Address, isWildcardHost } from "../base/address.ts";
+import { type Address, isWildcardHost, type ListenAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { Bridge } from "../platform/net/bridge.ts";
+import { listenOnAll } from "../platform/net/listener-set.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import { finalHttpResponse } from "../platform/net/tls-port.ts";
 import { hostOf } from "../server/access/host.ts";
@@ -66,10 +67,8 @@ export class HttpServer {
    * Starts listening and returns the port. `announced` is the address that browsers use, if it differs from
    * the listen address.
    */
-  async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
-    this.#listener = await this.#server.parts.net.listen({
-      host,
-      port,
+  async listen(address: ListenAddress, announced: Address | undefined): Promise<number> {
+    this.#listener = await listenOnAll(this.#server.parts.net, address, {
       flag: this.#metricsPort ? "--metrics-listen" : "--http-listen",
       allowsPlain: this.#metricsPort?.allowsPlain === true,
       protocols: ["http/1.1", "http/1.0"],
@@ -77,8 +76,8 @@ export class HttpServer {
       answerProbe: (first) => this.#answerProbe(first),
       accept: (stream) => this.#accept(stream),
     });
-    const own = { host, port: this.#listener.port };
-    this.address = announced ?? (isWildcardHost(host) ? undefined : own);
+    const own = { host: address.host, port: this.#listener.port };
+    this.address = announced ?? (isWildcardHost(own.host) ? undefined : own);
     return own.port;
   }
 

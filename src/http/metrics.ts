@@ -93,7 +93,7 @@ function aboutClients(text: MetricsText, server: ServerContext): void {
     .gauge(
       "kvorum_certificate_expiry_time_seconds",
       "Expiry time of the certificates in each TLS file, in Unix seconds.",
-      ...Object.entries(server.parts.tls?.certificates.expiryMs ?? {}).map(
+      ...Object.entries(server.parts.tls?.expiryMs() ?? {}).map(
         ([file, ms]): Sample => [ms / 1000, { file }],
       ),
     )

@@ -231,7 +231,7 @@ function previousSecretAlarm(needing: readonly string[] | undefined): Alarm | un
 }
 
 function certificateAlarms({ parts, clock }: ServerContext): Alarm[] {
-  return Object.entries(parts.tls?.certificates.expiryMs ?? {})
+  return Object.entries(parts.tls?.expiryMs() ?? {})
     .filter(([, expiryMs]) => expiryMs < clock.wallMs())
     .map(([setting, expiryMs]) => ({
       severity: "critical",

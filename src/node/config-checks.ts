@@ -1,4 +1,4 @@
-import { isLoopback, isWildcardHost } from "../base/address.ts";
+import { eachAddress, isLoopback, isWildcardHost } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { nodeIdPattern } from "../base/node-id.ts";
 import { isS3, s3KeysMissing } from "../platform/s3/location.ts";
@@ -15,15 +15,18 @@ export function refusalsOf(config: NodeConfig): string[] {
       `${name} (${sources[name]}): memory (${sources.memory}) keeps nothing on a disk; leave one of them out`,
     );
   }
+  const etcdAddresses = config.etcdListen === undefined ? [] : eachAddress(config.etcdListen);
+  const plainEtcd = etcdAddresses.find((address) => address.allowsPlain && !isLoopback(address.host));
   for (const [name, at] of [
     ["listen", host],
     ["cluster-client-listen", (server.clusterClientListen || undefined)?.host],
-    ["etcd-listen", config.etcdListen?.host],
+    ["etcd-listen", (plainEtcd ?? config.etcdListen)?.host],
     ["http-listen", config.httpListen?.host],
     ["sentinel-listen", config.sentinelListen?.host],
   ] as const) {
     if (at === undefined || isLoopback(at) || requiresPassword(server) || insecure) continue;
-    if (config.tls?.clients === "yes" && config.tls.plain !== "yes") continue;
+    const allowsPlain = config.tls?.plain === "yes" || (name === "etcd-listen" && plainEtcd !== undefined);
+    if (config.tls?.clients === "yes" && !allowsPlain) continue;
     refusals.push(
       `${name} (${sources[name]}): ${at} can be reached from other machines; set KVORUM_REQUIREPASS, or add --insecure`,
     );
@@ -83,8 +86,12 @@ function shardRefusalsOf(config: NodeConfig): string[] {
 }
 
 /** Checks that the TLS settings are complete and consistent. */
-function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
+function tlsRefusalsOf({ tls, server, sources }: NodeConfig): string[] {
   if (tls === undefined) {
+    const modes: Readonly<Record<string, unknown>> = {
+      "tls-auth-clients": server.tlsAuthClients,
+      "tls-cluster": server.tlsCluster,
+    };
     const given = (
       [
         "tls-key-file",
@@ -93,8 +100,11 @@ function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
         "tls-plain",
         "tls-cluster",
         "tls-member-names",
+        "tls-peer-cert-file",
+        "tls-peer-key-file",
+        "tls-peer-ca-cert-file",
       ] as const
-    ).find((name) => sources[name] !== "default");
+    ).find((name) => sources[name] !== "default" && modes[name] !== "no");
     return given === undefined ? [] : [`${given} (${sources[given]}): there is no TLS without tls-cert-file`];
   }
   const refusals: string[] = [];
@@ -102,7 +112,9 @@ function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
     refusals.push(
       `tls-cert-file (${sources["tls-cert-file"]}): its private key is missing; set tls-key-file`,
     );
-  if (tls.files.ca === "" && (tls.clients !== "no" || tls.cluster !== "no")) {
+  const { cert, key, ca } = tls.peerFiles ?? {};
+  if (!cert !== !key) refusals.push("tls-peer-cert-file and tls-peer-key-file: set both or neither");
+  if (tls.files.ca === "" && (tls.clients !== "no" || (tls.cluster !== "no" && !ca))) {
     const name = tls.clients === "no" ? "tls-cluster" : "tls-auth-clients";
     refusals.push(
       `${name} (${sources[name]}): verifying certificates requires the CA that signed them; set tls-ca-cert-file`,

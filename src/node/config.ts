@@ -115,11 +115,18 @@ function announcedOf(values: SettingValues, service: "etcd" | "http" | "sentinel
   return { host: announce.host, port: listen.port };
 }
 
+function peerFilesOf(values: SettingValues): TlsConfig["peerFiles"] {
+  const [cert, key, ca] = [values.tlsPeerCertFile, values.tlsPeerKeyFile, values.tlsPeerCaCertFile];
+  return cert || key || ca ? { cert, key, ca } : undefined;
+}
+
 function tlsOf(values: SettingValues): TlsConfig | undefined {
   if (values.tlsCertFile === "") return undefined;
   const [cert, key, ca] = [values.tlsCertFile, values.tlsKeyFile, values.tlsCaCertFile];
+  const peerFiles = peerFilesOf(values);
   return {
     files: { cert, key, ca },
+    ...(peerFiles && { peerFiles }),
     clients: values.tlsAuthClients,
     plain: values.tlsPlain,
     cluster: values.tlsCluster,

@@ -98,6 +98,9 @@ export class MembershipManager {
     this.#rejectOlderRelease(from);
     await this.#recordOwnAddresses();
     await this.#admit(from, about);
+    // The placeholder is removed last, so that a request that is repeated after a failure still finds it.
+    const placeholder = this.#placeholderAt(about.peer);
+    if (placeholder !== undefined) await this.#change({ type: "remove", id: placeholder.id });
     // A repeated request may find the entry of an earlier one, which the next leader can still discard.
     const { index, configuration } = this.#parts.member.placed;
     const committed = configuration.members.find(({ id }) => id === from.id);
@@ -140,18 +143,18 @@ export class MembershipManager {
         "CONFIG SET has relaxed its fsync: set appendfsync always there, or restart it with --fsync interval",
       );
     if (known === undefined) {
-      await this.#change({ type: "addLearner", id, about: text }, from);
+      const placeholder = this.#placeholderAt(about.peer);
+      await this.#change(
+        { type: "addLearner", id, about: placeholder ? asRegistered(about, placeholder) : text },
+        from,
+      );
       logger.info(`${id} (${about.peer}) is a member now`);
       return;
     }
     const before = decodeAbout(known.about)?.incarnation;
     if (before === about.incarnation) return;
     if (before === "") {
-      // KVORUM ADD has registered the node in advance. It becomes a voter only if both that command and the
-      // node request it.
-      const { wantsVote: _, ...plain } = about;
-      const mayVote = decodeAbout(known.about)?.wantsVote === true;
-      await this.#change({ type: "describe", id, about: mayVote ? text : encodeAbout(plain) }, from);
+      await this.#change({ type: "describe", id, about: asRegistered(about, known) }, from);
       logger.info(`${id} (${about.peer}) has joined, as announced`);
       return;
     }
@@ -169,6 +172,14 @@ export class MembershipManager {
     }
   }
 
+  /** Returns the learner that etcd's MemberAdd has registered for a peer address. That call does not know the node's ID. */
+  #placeholderAt(peer: string): Configured | undefined {
+    return this.#members.find((member) => {
+      const about = decodeAbout(member.about);
+      return about?.etcdId !== undefined && about.incarnation === "" && about.peer === peer;
+    });
+  }
+
   /**
    * Updates this node's addresses in the membership if they have changed, or are missing because it was the
    * only member.
@@ -177,7 +188,11 @@ export class MembershipManager {
     const { directory, network } = this.#parts;
     const { nodeId, incarnation } = directory.identity;
     const own = this.#find(nodeId);
-    const about = encodeAbout({ ...network.self, incarnation });
+    const about = encodeAbout({
+      ...network.self,
+      incarnation,
+      etcdId: decodeAbout(own?.about ?? "")?.etcdId,
+    });
     if (own !== undefined && own.about !== about) await this.#change({ type: "describe", id: nodeId, about });
   }
 
@@ -323,6 +338,12 @@ export class MembershipManager {
   #find(id: NodeId): Configured | undefined {
     return this.#members.find((member) => member.id === id);
   }
+}
+
+/** Returns the metadata of a node that was registered in advance. It becomes a voter only if both request it. */
+function asRegistered({ wantsVote, ...about }: MemberMetadata, registered: Configured): string {
+  const { wantsVote: mayVote, etcdId } = decodeAbout(registered.about)!;
+  return encodeAbout({ ...about, etcdId, ...(wantsVote && mayVote && { wantsVote }) });
 }
 
 function ignore(): undefined {}

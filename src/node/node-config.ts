@@ -1,4 +1,4 @@
-import type { Address } from "../base/address.ts";
+import type { Address, ListenAddress } from "../base/address.ts";
 import type { RetentionSettings } from "../log/retention/retention.ts";
 import type { LogLevel } from "../platform/logger.ts";
 import type { ServerSettings } from "../settings/settings.ts";
@@ -12,7 +12,7 @@ export interface NodeConfig {
   readonly host: string;
   readonly port: number;
   /** The address for other members. Port 0 selects any free port. */
-  readonly peerListen: Address;
+  readonly peerListen: ListenAddress;
   /**
    * The default peer port of earlier releases, if it differs from `peerListen`. The node also listens on it
    * if it is free, so that members of those releases can connect.
@@ -23,13 +23,13 @@ export interface NodeConfig {
   /** The advertised address of the peer port, if it differs from the listen address. */
   readonly peerAnnounce: Address | undefined;
   /** The address for etcd clients; undefined disables the port. */
-  readonly etcdListen: Address | undefined;
+  readonly etcdListen: ListenAddress | undefined;
   /** The advertised address of the etcd port, if it differs from the listen address. */
   readonly etcdAnnounce: Address | undefined;
   /** The address for the dashboard, metrics and health checks; undefined disables the port. */
   readonly httpListen: Address | undefined;
   /** The address for metrics and health checks without the dashboard. */
-  readonly metricsListen?: Address | undefined;
+  readonly metricsListen?: ListenAddress | undefined;
   readonly httpAnnounce: Address | undefined;
   /** The address for Redis Sentinel clients; undefined disables the port. */
   readonly sentinelListen: Address | undefined;

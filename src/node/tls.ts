@@ -16,6 +16,8 @@ import type { SettingValues } from "../settings/table.ts";
 /** The TLS settings of a node that has a certificate. */
 export interface TlsConfig {
   readonly files: CertificateFiles;
+  /** The files for connections between members, if any differs. An empty path stands for that in `files`. */
+  readonly peerFiles?: CertificateFiles;
   /** Whether clients must present a certificate. */
   readonly clients: TlsPortOptions["clients"];
   /** Which clients may connect without TLS. */
@@ -36,7 +38,7 @@ const refreshMs = 10_000;
  * not start.
  */
 export function checkCertificates(config: TlsConfig): string[] {
-  const certificates = new Certificates(config.files);
+  const certificates = peerCertificatesOf(config, new Certificates(config.files));
   if (config.cluster !== "no") new MemberNames(certificates, config.memberNames).check();
   return warningsOf(config, certificates);
 }
@@ -49,10 +51,18 @@ export function checkTlsSettings(values: SettingValues, needsMemberTls: boolean)
   if (needsMemberTls && values.tlsCluster !== "yes")
     return "the peer port can be reached from other machines and there is no cluster secret; restart the members with KVORUM_CLUSTER_SECRET first";
   const files = filesOf(values);
-  if (files.ca === "" && (values.tlsAuthClients !== "no" || values.tlsCluster !== "no"))
+  const peerFiles = {
+    cert: values.tlsPeerCertFile,
+    key: values.tlsPeerKeyFile,
+    ca: values.tlsPeerCaCertFile,
+  };
+  if (
+    files.ca === "" &&
+    (values.tlsAuthClients !== "no" || (values.tlsCluster !== "no" && peerFiles.ca === ""))
+  )
     return "verifying the certificates of clients or members requires tls-ca-cert-file";
   try {
-    const certificates = new Certificates(files);
+    const certificates = peerCertificatesOf({ files, peerFiles }, new Certificates(files));
     if (values.tlsCluster !== "no" && values.tlsMemberNames === "") new MemberNames(certificates, []).check();
     return undefined;
   } catch (error) {
@@ -64,13 +74,28 @@ function filesOf({ tlsCertFile, tlsKeyFile, tlsCaCertFile }: SettingValues): Cer
   return { cert: tlsCertFile, key: tlsKeyFile, ca: tlsCaCertFile };
 }
 
-function warningsOf(
-  { cluster, files }: Pick<TlsConfig, "cluster" | "files">,
-  certificates: Certificates,
-): string[] {
-  if (cluster === "no" || certificates.isTrustedByOwnCa) return [];
+type TlsFiles = Pick<TlsConfig, "files" | "peerFiles">;
+
+function effectivePeerFiles({ files, peerFiles = files }: TlsFiles): CertificateFiles {
+  return {
+    cert: peerFiles.cert || files.cert,
+    key: peerFiles.key || files.key,
+    ca: peerFiles.ca || files.ca,
+  };
+}
+
+/** Loads the certificates for connections between members, unless they are those for clients. */
+function peerCertificatesOf(config: TlsFiles, forClients: Certificates): Certificates {
+  return config.peerFiles === undefined
+    ? forClients
+    : new Certificates(effectivePeerFiles(config), "tls-peer");
+}
+
+function warningsOf(config: TlsConfig, certificates: Certificates): string[] {
+  if (config.cluster === "no" || certificates.isTrustedByOwnCa) return [];
+  const files = effectivePeerFiles(config);
   return [
-    `tls-cert-file: ${files.cert} is not signed by a CA in ${files.ca}, so members that use this CA file will reject this node`,
+    `${certificates.prefix}-cert-file: ${files.cert} is not signed by a CA in ${files.ca}, so members that use this CA file will reject this node`,
   ];
 }
 
@@ -85,6 +110,8 @@ export class NodeTls {
   /** The TLS settings for connections between members. */
   readonly memberTls: MemberTls;
   readonly info: TlsInfo;
+  readonly #config: TlsConfig;
+  readonly #peerCertificates: Certificates;
   readonly #memberDialer: MemberDialer;
   readonly #timer: Timer;
   readonly #logger: Logger;
@@ -95,16 +122,24 @@ export class NodeTls {
 
   /** Throws KvorumError if the certificate cannot be used. */
   constructor(
-    { files, clients, plain, cluster, memberNames }: TlsConfig,
+    config: TlsConfig,
     { loginMsMax, maxclientsPerAddress }: Pick<ServerSettings, "loginMsMax" | "maxclientsPerAddress">,
     { net, dialer, clock }: Platform,
     logger: Logger,
   ) {
+    const { files, clients, plain, cluster, memberNames } = config;
     const certificates = new Certificates(files);
-    for (const warning of warningsOf({ cluster, files }, certificates)) logger.error(warning);
+    const peerCertificates = peerCertificatesOf(config, certificates);
+    this.#config = config;
+    this.#peerCertificates = peerCertificates;
+    for (const warning of warningsOf(config, peerCertificates)) logger.error(warning);
     this.#rejections = new SummedLogger(logger, clock);
     const handshakeMsMax = limits.tlsHandshakeMsMax;
-    this.info = { certificates, refusals: { handshake: 0, plain: 0, address: 0 } };
+    this.info = {
+      certificates,
+      refusals: { handshake: 0, plain: 0, address: 0 },
+      expiryMs: () => ({ ...certificates.expiryMs, ...peerCertificates.expiryMs }),
+    };
     this.#logger = logger;
     this.#settings = { tlsAuthClients: clients, loginMsMax, maxclientsPerAddress };
     const current = () => this.#settings;
@@ -121,20 +156,20 @@ export class NodeTls {
         return current().maxclientsPerAddress;
       },
     });
-    const names = new MemberNames(certificates, memberNames);
+    const names = new MemberNames(peerCertificates, memberNames);
     if (cluster !== "no") names.check();
     const terms = memberVerification(names, this.#rejections);
-    const memberDialer = new MemberDialer(dialer, certificates, terms, cluster);
+    const memberDialer = new MemberDialer(dialer, peerCertificates, terms, cluster);
     this.#memberDialer = memberDialer;
     this.memberTls = {
-      certificates,
+      certificates: peerCertificates,
       memberNames,
       get mode() {
         return memberDialer.mode;
       },
     };
     const peerNet = withTls(net, {
-      certificates,
+      certificates: peerCertificates,
       clients: "yes",
       get isDisabled() {
         return memberDialer.mode === "no";
@@ -147,7 +182,9 @@ export class NodeTls {
       members: terms,
     });
     this.members = { net: peerNet, dialer: memberDialer };
-    this.#timer = clock.every(refreshMs, () => this.#reload(() => certificates.refresh()));
+    this.#timer = clock.every(refreshMs, () => {
+      for (const each of new Set([certificates, peerCertificates])) this.#reload(() => each.refresh());
+    });
   }
 
   /**
@@ -157,20 +194,18 @@ export class NodeTls {
   follow(settings: Settings, network: Pick<PeerNetwork, "reconnect"> | undefined): void {
     this.#settings = settings;
     settings.onChange(({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCluster }) => {
+      const config = { ...this.#config, files: filesOf(settings), cluster: settings.tlsCluster };
       if ((tlsCertFile ?? tlsKeyFile ?? tlsCaCertFile) !== undefined)
         this.#reload(() => {
           this.usesCurrentFiles = false;
-          this.info.certificates.load(filesOf(settings));
+          this.info.certificates.load(config.files);
+          if (config.peerFiles !== undefined) this.#peerCertificates.load(effectivePeerFiles(config));
           this.usesCurrentFiles = true;
           return true;
         });
       if (tlsCluster === undefined || tlsCluster === this.#memberDialer.mode) return;
       this.#memberDialer.mode = tlsCluster;
-      for (const warning of warningsOf(
-        { cluster: tlsCluster, files: filesOf(settings) },
-        this.info.certificates,
-      ))
-        this.#logger.error(warning);
+      for (const warning of warningsOf(config, this.#peerCertificates)) this.#logger.error(warning);
       network?.reconnect(`tls-cluster was set to ${tlsCluster}`);
     });
   }

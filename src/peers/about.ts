@@ -1,4 +1,5 @@
 import { ephemeralPortsStart, parseAddress } from "../base/address.ts";
+import { isHex } from "../base/node-id.ts";
 
 const peerPortAbove = 10_000;
 /** Not a round number, so that it rarely leads to a port that was chosen for another node or shard. */
@@ -62,11 +63,13 @@ export interface MemberMetadata extends AdvertisedAddresses {
   readonly wantsVote?: true;
   /** Set on a learner that copies the data for the split with this number. Clients are not told of it. */
   readonly split?: number;
+  /** The member ID that etcd's MemberAdd has returned for this member (16 hexadecimal digits). */
+  readonly etcdId?: string | undefined;
 }
 
 /** Encodes member metadata as JSON, so that operators can read it in a log dump. */
 export function encodeAbout(about: MemberMetadata): string {
-  const { peer, client, clusterClient, etcd, sentinel, http, incarnation, wantsVote, split } = about;
+  const { peer, client, clusterClient, etcd, sentinel, http, incarnation, wantsVote, split, etcdId } = about;
   return JSON.stringify({
     peer,
     client,
@@ -77,6 +80,7 @@ export function encodeAbout(about: MemberMetadata): string {
     incarnation,
     ...(wantsVote && { wantsVote }),
     ...(split && { split }),
+    ...(etcdId && { etcdId }),
   });
 }
 
@@ -96,7 +100,7 @@ export function decodeAbout(text: string): MemberMetadata | undefined {
 
 export function isAbout(value: unknown): value is MemberMetadata {
   if (typeof value !== "object" || value === null) return false;
-  const { peer, client, clusterClient, etcd, sentinel, http, incarnation, wantsVote, split } =
+  const { peer, client, clusterClient, etcd, sentinel, http, incarnation, wantsVote, split, etcdId } =
     value as Record<string, unknown>;
   return (
     isAddress(peer) &&
@@ -107,6 +111,7 @@ export function isAbout(value: unknown): value is MemberMetadata {
     (http === undefined || isAddress(http)) &&
     typeof incarnation === "string" &&
     /^([0-9a-f]{16})?$/.test(incarnation) &&
+    (etcdId === undefined || isHex(etcdId, 16)) &&
     (split === undefined || Number.isSafeInteger(split)) &&
     (wantsVote === undefined || wantsVote === true)
   );

@@ -1,6 +1,7 @@
-import { formatAddress } from "../base/address.ts";
+import type { Address } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
-import type { Listener, ListenOptions, Net } from "../platform/net/net.ts";
+import { ListenerSet, type ServiceOptions } from "../platform/net/listener-set.ts";
+import type { Net } from "../platform/net/net.ts";
 import { type BindAddress, bindAddressesOf } from "../settings/bind-addresses.ts";
 
 /** The values of the settings `bind` and `port`. */
@@ -18,17 +19,13 @@ export class ClientPort {
   binding: Binding = { bind: "", port: 0 };
   /** The first address that is being listened on. */
   host = "";
-  readonly #net: Net;
-  readonly #options: Omit<ListenOptions, "host" | "port">;
-  /** The open listeners by HOST:PORT. */
-  readonly #listeners = new Map<string, Listener>();
+  readonly #listeners: ListenerSet;
   /** Settles when the latest move has ended. Moves run one at a time. */
   #lastMove: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(net: Net, options: Omit<ListenOptions, "host" | "port">) {
-    this.#net = net;
-    this.#options = options;
+  constructor(net: Net, options: ServiceOptions) {
+    this.#listeners = new ListenerSet(net, options);
   }
 
   /**
@@ -36,10 +33,8 @@ export class ClientPort {
    * on those.
    */
   async open(host: string, port: number, bind: string = host): Promise<void> {
-    const listener = await this.#net.listen({ ...this.#options, host, port });
-    this.binding = { bind: host, port: listener.port };
+    this.binding = { bind: host, port: await this.#listeners.add({ host, port }) };
     this.host = host;
-    this.#listeners.set(formatAddress({ host, port: listener.port }), listener);
     const addresses = bindAddressesOf(bind);
     if (addresses.length === 1 || !addresses.some((address) => address.host === host)) return;
     await this.move({ bind });
@@ -59,7 +54,7 @@ export class ClientPort {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#lastMove;
-    await this.#closeAllBut([]);
+    await this.#listeners.close();
   }
 
   async #move(next: Binding): Promise<void> {
@@ -69,11 +64,11 @@ export class ClientPort {
       await this.#listenOn(next).catch(async (error: unknown) => {
         if (next.port !== previous.port || codeOf(error) !== "EADDRINUSE") throw error;
         // The conflict may be with this node: a wildcard address overlaps with all others on the same port.
-        await this.#closeAllBut([]);
+        await this.#listeners.close();
         await this.#listenOn(next);
       });
     } catch (error) {
-      await this.#closeAllBut(keysOf(previous));
+      await this.#listeners.close(addressesOf(previous));
       await this.#listenOn(previous);
       throw error;
     }
@@ -86,7 +81,7 @@ export class ClientPort {
     for (const address of addresses)
       if (await this.#ensureListener(address, port, addresses.length > 1)) hosts.push(address.host);
     if (hosts.length === 0) throw new KvorumError("ERR", "none of them is an address of this machine");
-    await this.#closeAllBut(keysOf(binding));
+    await this.#listeners.close(addressesOf(binding));
     this.binding = binding;
     this.host = hosts[0]!;
   }
@@ -97,31 +92,18 @@ export class ClientPort {
     port: number,
     isIpv6Only: boolean,
   ): Promise<boolean> {
-    const key = formatAddress({ host, port });
     try {
-      if (!this.#listeners.has(key))
-        this.#listeners.set(
-          key,
-          await this.#net.listen({ ...this.#options, host, port, isIpv6Only, flag: "bind" }),
-        );
+      await this.#listeners.add({ host, port, isIpv6Only, flag: "bind" });
       return true;
     } catch (error) {
       if (isOptional && absentAddressCodes.includes(codeOf(error))) return false;
       throw error;
     }
   }
-
-  async #closeAllBut(kept: readonly string[]): Promise<void> {
-    for (const [key, listener] of this.#listeners) {
-      if (kept.includes(key)) continue;
-      this.#listeners.delete(key);
-      await listener.close();
-    }
-  }
 }
 
-function keysOf({ bind, port }: Binding): string[] {
-  return bindAddressesOf(bind).map(({ host }) => formatAddress({ host, port }));
+function addressesOf({ bind, port }: Binding): Address[] {
+  return bindAddressesOf(bind).map(({ host }) => ({ host, port }));
 }
 
 /** The errors of an address or a protocol that this machine does not have. */

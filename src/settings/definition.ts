@@ -19,7 +19,7 @@ export interface Definition<T> {
   readonly type: SettingType<T>;
   /** The default value, written as a user would write it. */
   readonly default: string;
-  /** The maximum of a number for which Redis allows more. At startup, a higher value is lowered with a warning. */
+  /** The maximum of a number for which Redis or etcd allows more. At startup, a higher value is lowered with a warning. */
   readonly cap?: number;
   readonly scope: Scope;
   readonly help: string;

@@ -1,4 +1,7 @@
-/** The precedence of each kind of source. `implied` is for defaults that Redis' or etcd's options bring along. */
+/**
+ * The precedence of each kind of source. `implied` is for defaults: those that Redis' or etcd's options bring along,
+ * and those of KVORUM_DEFAULT_… variables.
+ */
 export const ranks = { implied: 0, file: 1, variable: 2, flag: 3 } as const;
 
 /** The place where a value was given. */
@@ -53,6 +56,15 @@ export class GivenValues {
     if (this.has(setting)) return;
     this.set(setting, { value, source: `implied by ${cause.source}`, rank: ranks.implied });
     this.note(setting, `set to ${value}, ${reason}`);
+  }
+
+  /** Replaces the default of a setting, including an implied one. Does nothing if a source has set it. */
+  setDefault(name: string, value: string, source: string): void {
+    const current = this.get(name);
+    if (current !== undefined && current.rank > ranks.implied) return;
+    for (const [text, options] of this.#notes)
+      if (current !== undefined && options.delete(name) && options.size === 0) this.#notes.delete(text);
+    this.set(name, { value, source, rank: ranks.implied });
   }
 
   /** Reports what became of an option. Options with the same text share one line. */

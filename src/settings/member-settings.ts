@@ -1,4 +1,4 @@
-import type { Address } from "../base/address.ts";
+import type { Address, ListenAddress } from "../base/address.ts";
 import { defaults, type Setting, type SettingKey, type SettingValues, settings } from "./table.ts";
 
 /** The settings that describe one node, and from which the nodes of a local cluster cannot derive theirs. */
@@ -7,8 +7,9 @@ export const singleNodeSettings: readonly Setting[] = settings.filter(
 );
 
 /** Returns an address with a higher port. Port 0, which selects any free port, is kept. */
-export function shifted(address: Address, offset: number): Address {
-  return { ...address, port: address.port === 0 ? 0 : address.port + offset };
+export function shifted(address: ListenAddress, offset: number): ListenAddress {
+  const others = address.others?.map((other) => shifted(other, offset));
+  return { ...address, port: address.port === 0 ? 0 : address.port + offset, ...(others && { others }) };
 }
 
 /**
@@ -19,8 +20,8 @@ export function nodeListens(
   shared: Partial<SettingValues>,
   id: string,
   index: number,
-): Map<string, Address | string> {
-  const listens = new Map<string, Address | string>();
+): Map<string, ListenAddress | string> {
+  const listens = new Map<string, ListenAddress | string>();
   for (const { name, key, perMember } of settings) {
     const value = shared[key];
     if (value && perMember === "listen") listens.set(name, shifted(value as Address, index));

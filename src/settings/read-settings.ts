@@ -1,11 +1,12 @@
 import { KvorumError } from "../base/errors.ts";
 import { type ConfiguredUser, loadAclFile, readUserLines } from "./acl-file.ts";
 import { ConfigError } from "./config-error.ts";
+import { applyDefaultVariables, completeDefaultAddresses } from "./default-variables.ts";
 import { Invalid } from "./definition.ts";
 import { isTimeUnit, parseDuration } from "./durations.ts";
 import { type FileEntry, type FileReading, Unquoted } from "./file-entries.ts";
 import type { Directive } from "./foreign/directive.ts";
-import { implyEtcdPorts, translateEtcd } from "./foreign/etcd.ts";
+import { implyEtcdDefaults, translateEtcd } from "./foreign/etcd.ts";
 import { etcdVariables } from "./foreign/etcd-variables.ts";
 import { isRedisDirective, translateRedis } from "./foreign/redis.ts";
 import { applyListenDirectives } from "./foreign/redis-listen.ts";
@@ -13,7 +14,7 @@ import { type Given, GivenValues, ranks } from "./given-values.ts";
 import { ignoredVariables } from "./ignored-variables.ts";
 import { settingForForeignName, unknownSettingHint } from "./suggestions.ts";
 import { allSettings, defaults, type Setting, type SettingValues, settings } from "./table.ts";
-import { type Environment, fileVariableOf, readVariable } from "./variables.ts";
+import { type Environment, fileVariableOf, readVariable, variablesOf } from "./variables.ts";
 
 export interface ConfigInput {
   /** The values of the flags that were given, by setting name. A list setting also takes an array. */
@@ -61,7 +62,8 @@ export function readSettings(input: ConfigInput): StartupSettings {
   const redis = written.filter(({ dialect }) => dialect === "redis");
   translateEtcd(etcd, given);
   translateRedis(redis, given);
-  implyEtcdPorts(etcd, given);
+  implyEtcdDefaults(etcd, given);
+  applyDefaultVariables(environment, given);
   const values: StartupValues = { ...defaults, ...(file && { hasConfigFile: true }) };
   for (const setting of allSettings) {
     const entry = given.get(setting.name);
@@ -73,7 +75,8 @@ export function readSettings(input: ConfigInput): StartupSettings {
   readUsers(redis, values, given);
   if (given.problems.length > 0) throw new ConfigError(given.problems);
   applyListenDirectives(redis, values, given);
-  const variables = settings.flatMap(({ variable }) => [variable, fileVariableOf(variable)]);
+  if (etcd.length > 0) completeDefaultAddresses(values, given);
+  const variables = settings.flatMap(({ variable }) => variablesOf(variable));
   const ignored = ignoredVariables(environment, [...variables, configFileVariable, dataDirectoryVariable]);
   return {
     values,

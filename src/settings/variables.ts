@@ -9,6 +9,16 @@ export function fileVariableOf(variable: string): string {
   return `${variable}_FILE`;
 }
 
+/** Returns the name of the variable that replaces the default of the setting with `variable`. */
+export function defaultVariableOf(variable: string): string {
+  return variable.replace("KVORUM_", "KVORUM_DEFAULT_");
+}
+
+/** Returns all variables that affect the setting with `variable`. */
+export function variablesOf(variable: string): string[] {
+  return [variable, fileVariableOf(variable), defaultVariableOf(variable)];
+}
+
 /**
  * Returns the value of a variable or, if it is unset or empty, the contents of the file that its `…_FILE`
  * variable names, without trailing line ends. Throws KvorumError if that file is unreadable or has no value.

@@ -64,6 +64,7 @@ test("flags, variables and YAML give the same settings", async () => {
 test("etcd's options open its default port, and members on one machine do not share a Redis port", async () => {
   assert.deepEqual((await configure({ foreign: "--name a" })).changed, {
     id: "a",
+    "history-age": 0,
     "etcd-listen": "127.0.0.1:2379",
   });
   assert.deepEqual((await configure({ foreign: "--data-dir /d" })).changed, { data: "/d" });
@@ -71,6 +72,7 @@ test("etcd's options open its default port, and members on one machine do not sh
   assert.deepEqual((await configure({ foreign })).changed, {
     "etcd-listen": "127.0.0.1:12379",
     listen: "127.0.0.1:0",
+    "history-age": 0,
   });
   assert.equal(
     (await configure({ foreign, files: { main: "bind 127.0.0.2" } })).changed.listen,
@@ -78,17 +80,54 @@ test("etcd's options open its default port, and members on one machine do not sh
   );
 });
 
+test("a list of URLs begins with its widest address, and omits those that a wildcard covers", async () => {
+  for (const [urls, expected] of [
+    ["http://localhost:1,http://10.0.0.1:1,http://127.0.0.1:1", "10.0.0.1:1,127.0.0.1:1"],
+    [
+      "http://127.0.0.1:1,http://0.0.0.0:1,http://[::1]:1,http://127.0.0.1:2",
+      "0.0.0.0:1,[::1]:1,127.0.0.1:2",
+    ],
+    ["http://0.0.0.0:1,http://[::]:1", "[::]:1"],
+    ["http://127.0.0.1:1 --listen-client-http-urls http://10.0.0.1:2", "10.0.0.1:2,127.0.0.1:1"],
+  ]) {
+    const { changed, errors } = await configure({ foreign: `--listen-client-urls ${urls}` });
+    assert.equal(changed["etcd-listen"], expected);
+    assert.match(errors, /can be reached from other machines/);
+  }
+});
+
+test("client certificates do not protect an http URL", async () => {
+  const foreign = "--cert-file /c --key-file /k --trusted-ca-file /a --listen-client-urls https://10.0.0.1:1";
+  assert.equal((await configure({ foreign: `${foreign},http://127.0.0.1:1` })).errors, "");
+  assert.match(
+    (await configure({ foreign: `${foreign},http://10.0.0.2:1` })).errors,
+    /10.0.0.2 can be reached/,
+  );
+});
+
+test("etcd's YAML has socket options, durations in nanoseconds, and a negative quota for none", async () => {
+  const main =
+    "socket-options: { reuse-port: true }\nwatch-progress-notify-interval: 5000000000\nquota-backend-bytes: -1";
+  const { changed, errors, warnings } = await configure({ files: { main } });
+  assert.deepEqual(
+    [errors, warnings, changed["etcd-progress-interval"], changed["etcd-quota"]],
+    ["", "", 5000, 0],
+  );
+});
+
 test("an option that is not applied is reported with its counterpart", async () => {
   for (const [foreign, kind, text] of [
     [
-      "--listen-client-urls http://127.0.0.1:1,http://10.0.0.1:1",
+      "--advertise-client-urls http://10.0.0.1:1,http://10.0.0.2:1",
       "warnings",
-      /10.0.0.1:1 is used without 127.0.0.1:1; --etcd-listen 0.0.0.0:1/,
+      /10.0.0.1:1 is used without 10.0.0.2:1/,
     ],
     ["--quota-backend-bytes 1000", "warnings", /--etcd-database/],
     ["--auto-compaction-mode revision --auto-compaction-retention 5", "warnings", /--history-age/],
-    ["--max-txn-ops 129", "warnings", /fixed at 128/],
-    ["--cert-file /c --key-file /k --peer-cert-file /p", "warnings", /one certificate/],
+    ["--max-txn-ops 1000000", "warnings", /lowered to 65536/],
+    ["--auth-token-ttl 60", "warnings", /password changes/],
+    ["--log-outputs /var/log/etcd", "warnings", /redirect/],
+    ["--cert-file /c --key-file /k --peer-cert-file /p", "errors", /set both or neither/],
     ["--experimental-initial-corrupt-check", "notes", /--state-check-interval/],
     ["--force-new-cluster=false", "notes", /not needed/],
     ["--force-new-cluster", "errors", /kvorum recover/],
@@ -98,7 +137,6 @@ test("an option that is not applied is reported with its counterpart", async () 
     ["--client-crl-file /r", "errors", /revocation/],
     ["--listen-client-urls https://127.0.0.1:1", "errors", /https needs a certificate/],
     ["--listen-client-urls unix://a:1", "errors", /expected URLs .* --etcd-listen/],
-    ["--trusted-ca-file /a --peer-trusted-ca-file /b", "errors", /concatenate/],
     ["--initial-cluster a=http://127.0.0.1:2380", "notes", /^id: set to a/m],
     ["--initial-cluster a=http://127.0.0.1:1,b=http://127.0.0.1:2", "errors", /--name/],
     ["--name", "errors", /its value is missing/],

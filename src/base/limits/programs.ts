@@ -37,27 +37,33 @@ export const programLimits = {
    */
   http2UnsentBytesMax: 8_388_608, // 8 MiB
 
-  /**
-   * Maximum size of an etcd write request (--max-request-bytes in etcd), and of any gRPC message. Both are
-   * the same as in etcd.
-   */
+  /** The default of `etcd-max-request-bytes`, as in etcd, and the size of the fragments of a watch response. */
   etcdRequestBytesMax: 1_572_864, // 1.5 MiB
-  etcdMessageBytesMax: 2_097_152, // 2 MiB
-  /**
-   * Maximum number of operations in each list of an etcd transaction, like --max-txn-ops in etcd. A nested
-   * transaction shares this limit with its parent.
-   */
+  /** The highest `etcd-max-request-bytes`. A request is one argument of a command, so it equals `valueBytesMax`. */
+  etcdRaisedRequestBytesMax: 67_108_864, // 64 MiB
+  /** A gRPC message may exceed `etcd-max-request-bytes` by this much, as in etcd. */
+  etcdMessageOverheadBytes: 524_288, // 512 KiB
+  /** The default of `etcd-max-txn-ops`, as in etcd, and the maximum nesting depth of transactions. */
   etcdOperationsMax: 128,
+  /** The highest `etcd-max-txn-ops`. A transaction is decoded and validated without yielding. */
+  etcdRaisedOperationsMax: 65_536,
+  /**
+   * Maximum number of operations and comparisons at all levels of one transaction, which bounds the memory of
+   * the decoded request. No valid request of the default size has more.
+   */
+  etcdTotalOperationsMax: 393_216,
+  /** The shortest `etcd-progress-interval`, as in etcd. */
+  etcdProgressMsMin: 100,
   /**
    * Minimum work budget for one etcd transaction or delete, in steps (deterministic CPU cost units of about
    * 1 ns), however low `busy-reply-threshold` is set for scripts. It covers reading about two million keys.
    */
   etcdWorkMin: 1_000_000_000,
   /**
-   * Maximum size of a request to the etcd JSON gateway. It holds the largest message in base64, which is a
-   * third longer, plus field names and whitespace.
+   * Maximum number of brackets and numbers in a request to the etcd JSON gateway, which bounds the memory of the
+   * parsed request. No request of the default size has more.
    */
-  etcdJsonBytesMax: 4_194_304, // 4 MiB
+  etcdJsonTokensMax: 4_194_304,
   /**
    * Maximum total size of the partially received requests on one etcd connection. It allows the 200
    * concurrent writes of a Kubernetes API server to have the maximum size.

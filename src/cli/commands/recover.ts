@@ -19,6 +19,7 @@ export function addRecoverCommand(program: Command): void {
     .addOption(
       new Option("--data <DIR>", "the data directory of the survivor, which must be stopped")
         .env("KVORUM_DATA")
+        .default(process.env.KVORUM_DEFAULT_DATA || undefined)
         .argParser((path) => expandPath(path))
         .makeOptionMandatory(),
     )

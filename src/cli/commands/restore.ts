@@ -32,6 +32,7 @@ export function addRestoreCommand(program: Command): void {
     .addOption(
       new Option("--data <DIR>", "the data directory, which must be empty or not exist")
         .env("KVORUM_DATA")
+        .default(process.env.KVORUM_DEFAULT_DATA || undefined)
         .argParser((path) => expandPath(path))
         .makeOptionMandatory(),
     )

@@ -22,6 +22,7 @@ export function addSkipCommand(program: Command): void {
     .addOption(
       new Option("--data <DIR>", "the data directory of the member, which must be stopped")
         .env("KVORUM_DATA")
+        .default(process.env.KVORUM_DEFAULT_DATA || undefined)
         .argParser((path) => expandPath(path))
         .makeOptionMandatory(),
     )

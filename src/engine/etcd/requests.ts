@@ -160,24 +160,22 @@ export function readDelete(reader: ProtobufReader): DeleteRequest {
 }
 
 /**
- * Decodes a TxnRequest. `depthLeft` is the maximum nesting depth; etcd's operation limit allows one level per
- * operation.
+ * Decodes a TxnRequest. `depthLeft` is the maximum nesting depth, and `lengthMax` the maximum length of
+ * each list.
  */
 export function readTransaction(
   reader: ProtobufReader,
   depthLeft: number = limits.etcdOperationsMax,
+  lengthMax: number = limits.etcdRaisedOperationsMax,
 ): TransactionRequest {
   if (depthLeft < 0) throw tooManyOperations();
   const request: TransactionRequest = { compares: [], success: [], failure: [] };
   while (reader.next()) {
     if (reader.field === 1) request.compares.push(readCompare(inner(reader)));
-    else if (reader.field === 2) request.success.push(readOperation(inner(reader), depthLeft));
-    else if (reader.field === 3) request.failure.push(readOperation(inner(reader), depthLeft));
+    else if (reader.field === 2) request.success.push(readOperation(inner(reader), depthLeft, lengthMax));
+    else if (reader.field === 3) request.failure.push(readOperation(inner(reader), depthLeft, lengthMax));
     else reader.skip();
-    if (
-      Math.max(request.compares.length, request.success.length, request.failure.length) >
-      limits.etcdOperationsMax
-    )
+    if (Math.max(request.compares.length, request.success.length, request.failure.length) > lengthMax)
       throw tooManyOperations();
   }
   return request;
@@ -202,13 +200,13 @@ function isOrHasPut(operation: ProtobufReader, depth: number): boolean {
   return false;
 }
 
-function readOperation(reader: ProtobufReader, depthLeft: number): Operation {
+function readOperation(reader: ProtobufReader, depthLeft: number, lengthMax: number): Operation {
   while (reader.next()) {
     if (reader.field === 1) return { kind: "range", request: readRange(inner(reader)) };
     if (reader.field === 2) return { kind: "put", request: readPut(inner(reader)) };
     if (reader.field === 3) return { kind: "delete", request: readDelete(inner(reader)) };
     if (reader.field === 4)
-      return { kind: "transaction", request: readTransaction(inner(reader), depthLeft - 1) };
+      return { kind: "transaction", request: readTransaction(inner(reader), depthLeft - 1, lengthMax) };
     reader.skip();
   }
   throw noKey();
@@ -246,7 +244,7 @@ function rangeEndOf(reader: ProtobufReader): Buffer | undefined {
 }
 
 /** A reader for the message in the current field. */
-function inner(reader: ProtobufReader): ProtobufReader {
+export function inner(reader: ProtobufReader): ProtobufReader {
   reader.range();
   return new ProtobufReader().open(reader.buffer, reader.from, reader.to);
 }

@@ -28,7 +28,7 @@ export function etcdRefusalWhileUpgrading(state: State, command: Command, args: 
       const reader = new ProtobufReader().open(bytes, start[2]!, end[2]!);
       if (fullName === "etcd|put") checkKey(readPut(reader));
       else {
-        const request = readTransaction(reader);
+        const request = readTransaction(reader, limits.etcdOperationsMax, limits.etcdOperationsMax);
         checkTransaction(request);
         measure(state, request, true, new WorkMeter(limits.etcdWorkMin).spend);
       }

@@ -50,6 +50,8 @@ export interface CallHost {
   /** Rechecks a call's permissions, and ends the call if its user has lost any since it was admitted. */
   review(call: Call): void;
   readonly clock: Clock;
+  /** The maximum size of a gRPC message. */
+  readonly messageBytesMax: number;
   /** Records a finished call and its status code in the metrics. `method` is undefined if the call was not admitted. */
   answered(pass: CallCredentials, method: Method | undefined, startMs: number, code: number): void;
   readonly stats: { receivedBytes: number; sentBytes: number };
@@ -72,6 +74,8 @@ export interface Method {
   readonly isLong?: true;
   /** Whether any user may call the method, regardless of role. */
   readonly isForAllUsers?: true;
+  /** Throws if the request in bytes[from, to) exceeds a limit. `answer` checks this too. */
+  readonly checkLimits?: (call: Call, bytes: Buffer, from: number, to: number) => void;
   /**
    * Handles the request in bytes[from, to), which are valid only until this returns. Absent for
    * client-streaming methods, which have `open`.

@@ -61,6 +61,7 @@ export class Client {
   verifiedUsers: unknown;
   /** Bytes of partially received requests. */
   partBytes = 0;
+  readonly settings: Store["settings"];
   readonly memory: ConnectionMemory;
   readonly #writes: RequestLane;
   /** The queue for lease keep-alives, which must not wait behind writes delayed by CLIENT PAUSE. */
@@ -70,6 +71,7 @@ export class Client {
 
   constructor(store: Store, pool: OutputPool, stream?: Stream) {
     this.stream = stream;
+    this.settings = store.settings;
     this.memory = new ConnectionMemory(store, stream);
     this.#writes = new RequestLane(store, "linearizable", pool, this.memory);
     this.#keepAlives = new RequestLane(store, "linearizable", pool, this.memory);

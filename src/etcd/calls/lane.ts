@@ -46,7 +46,10 @@ class LaneWriter extends ReplyWriter {
 }
 
 /** The parts of the node that handle requests. */
-export type Store = Pick<ServerContext, "replica" | "admission" | "pause" | "clientMemory" | "parts"> & {
+export type Store = Pick<
+  ServerContext,
+  "replica" | "admission" | "pause" | "clientMemory" | "parts" | "settings"
+> & {
   readonly gate: Pick<StartupGate, "isOpen" | "whenOpen" | "cancel">;
 };
 

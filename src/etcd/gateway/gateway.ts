@@ -92,9 +92,10 @@ export class Gateway {
       JsonCall.refuse(response, refusal);
       return;
     }
+    // JSON has the message in base64, which is a third longer, plus field names and whitespace.
     const bytesMax = client.isUnauthenticated
       ? limits.unauthenticatedRequestBytesMax
-      : limits.etcdJsonBytesMax;
+      : 2 * this.#host.messageBytesMax;
     const body = new ByteCollector();
     let bytes = 0;
     request.on("data", (part: Buffer) => {

@@ -1,4 +1,3 @@
-import { limits } from "../../base/limits.ts";
 import type { Call, CallHost, Method, RequestStream } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { CallCredentials } from "../calls/credentials.ts";
@@ -75,8 +74,8 @@ export class GrpcCall implements StreamHandler, Call {
       else if (isWanted) {
         const whole = this.#parts.take();
         this.#read(whole, 0, whole.length);
-      } else if (this.#parts.bytes > limits.etcdMessageBytesMax + prefixBytes)
-        this.refused(tooLarge(this.#parts.bytes));
+      } else if (this.#parts.bytes > this.#host.messageBytesMax + prefixBytes)
+        this.refused(tooLarge(this.#parts.bytes, this.#host.messageBytesMax));
     } else this.#read(bytes, from, to);
     if (isLast && !this.isOver) this.#requestStream?.ended();
   }
@@ -151,7 +150,8 @@ export class GrpcCall implements StreamHandler, Call {
   #read(bytes: Buffer, from: number, to: number): void {
     try {
       if (this.#requestStream !== undefined) this.#readMany(this.#requestStream, bytes, from, to);
-      else if (sizeAt(bytes, from, to) !== to - from - prefixBytes) throw notOneMessage;
+      else if (sizeAt(bytes, from, to, this.#host.messageBytesMax) !== to - from - prefixBytes)
+        throw notOneMessage;
       else this.#method!.answer!(this, bytes, from + prefixBytes, to);
     } catch (error) {
       this.refused(errorOf(error));
@@ -161,7 +161,7 @@ export class GrpcCall implements StreamHandler, Call {
   #readMany(inbox: RequestStream, bytes: Buffer, from: number, to: number): void {
     let at = from;
     for (let size = 0; at < to && !this.isOver; at += prefixBytes + size) {
-      size = to - at < prefixBytes ? 0 : sizeAt(bytes, at, to);
+      size = to - at < prefixBytes ? 0 : sizeAt(bytes, at, to, this.#host.messageBytesMax);
       if (to - at < prefixBytes + size) {
         this.#wantedBytes = prefixBytes + size;
         if (!this.#parts.add(bytes, at, to)) throw tooManyBytes;
@@ -174,16 +174,16 @@ export class GrpcCall implements StreamHandler, Call {
 }
 
 /** Returns the size of the message whose prefix starts at bytes[at]. */
-function sizeAt(bytes: Buffer, at: number, to: number): number {
+function sizeAt(bytes: Buffer, at: number, to: number, max: number): number {
   if (to - at < prefixBytes) throw notOneMessage;
   if (bytes[at] !== 0) throw compressed;
   const size = bytes.readUInt32BE(at + 1);
-  if (size > limits.etcdMessageBytesMax) throw tooLarge(size);
+  if (size > max) throw tooLarge(size, max);
   return size;
 }
 
-function tooLarge(size: number): EtcdError {
-  const text = `grpc: received message larger than max (${size} vs. ${limits.etcdMessageBytesMax})`;
+function tooLarge(size: number, max: number): EtcdError {
+  const text = `grpc: received message larger than max (${size} vs. ${max})`;
   return new EtcdError(codes.resourceExhausted, text);
 }
 

@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { ProtobufReader } from "../../base/protobuf.ts";
 import { depthMax, isDefault, readValue as readEncoded } from "./codec.ts";
 import { forEachToken } from "./json-tokens.ts";
@@ -77,7 +78,9 @@ function parse(text: string): unknown {
   // JSON.parse rounds integers above 53 bits, such as lease IDs. Quote them first to keep them exact.
   let quoted = "";
   let copied = 0;
+  let tokens = 0;
   forEachToken(text, (token, index) => {
+    if (++tokens > limits.etcdJsonTokensMax) throw new JsonError("etcdserver: request is too large");
     if (token.length <= 15 || !/^-?\d+$/.test(token)) return;
     quoted += `${text.slice(copied, index)}"${token}"`;
     copied = index + token.length;

@@ -1,7 +1,9 @@
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { rulesAt } from "../../engine/version.ts";
 import { encodeAbout } from "../../peers/about.ts";
 import { isEncrypted } from "../../platform/net/tls-port.ts";
+import type { Random } from "../../platform/random.ts";
 import type { Change } from "../../raft/configuration.ts";
 import type { MemberChanges } from "../../replica/contract.ts";
 import { type MemberInfo, topologyOf } from "../../server/cluster/topology.ts";
@@ -9,7 +11,7 @@ import type { ServerContext } from "../../server/context.ts";
 import type { Call, Method } from "../calls/call.ts";
 import { noPermissions } from "../calls/permissions.ts";
 import { codes, EtcdError } from "../calls/status.ts";
-import { numberOf } from "../identity.ts";
+import { memberIdOf } from "../identity.ts";
 import type { Draft } from "../messages/schema.ts";
 import { type Answering, forAllUsers, unary } from "./unary.ts";
 
@@ -23,6 +25,7 @@ export function clusterService(
   host: Changing,
   server: ServerContext,
   ownAddress: () => Address | undefined,
+  random: Random,
 ): Readonly<Record<string, Method>> {
   const hasPeerTls = (): boolean => server.settings.tlsCluster === "yes";
   const members = (): readonly MemberInfo[] => {
@@ -34,7 +37,7 @@ export function clusterService(
   const list = (call: Call): Draft<"Member">[] =>
     members().map((member) => memberOf(member, call, hasPeerTls()));
   const named = (id: bigint): MemberInfo => {
-    const member = members().find(({ name }) => numberOf(name) === id);
+    const member = members().find((each) => memberIdOf(each) === id);
     if (member === undefined) throw new EtcdError(codes.notFound, "etcdserver: member not found");
     return member;
   };
@@ -45,11 +48,15 @@ export function clusterService(
     })),
     MemberAdd: unary(host, "MemberAddRequest", "MemberAddResponse", async ({ peerURLs, isLearner }, call) => {
       const peer = addressIn(peerURLs[0] ?? "");
+      if (members().some((member) => member.peer?.host === peer.host && member.peer.port === peer.port))
+        throw peerExists;
+      const { assignedEtcdIds } = rulesAt(server.replica.store.version);
       const id = freeId(members().map((member) => member.id));
       const about = encodeAbout({
         peer: formatAddress(peer),
         client: formatAddress(clientOf(peer)),
         incarnation: "",
+        ...(assignedEtcdIds && { etcdId: random.bytes(8).toString("hex") }),
         ...(isLearner ? {} : { wantsVote: true as const }),
       });
       await change(host, { type: "addLearner", id, about });
@@ -83,15 +90,12 @@ export function clusterService(
  * Builds an etcd Member message. Its client URLs use https if the caller's connection uses TLS. An
  * unauthenticated caller gets only the client URLs.
  */
-function memberOf(
-  { id, name, isVoter, etcd, peer }: MemberInfo,
-  { client, pass }: Call,
-  hasPeerTls: boolean,
-): Draft<"Member"> {
+function memberOf(member: MemberInfo, { client, pass }: Call, hasPeerTls: boolean): Draft<"Member"> {
+  const { id, isVoter, etcd, peer } = member;
   const clientURLs = urlsOf(etcd, isEncrypted(client.stream!));
   if (pass.permissions === noPermissions) return { clientURLs };
   return {
-    ID: numberOf(name),
+    ID: memberIdOf(member),
     name: id,
     isLearner: !isVoter,
     peerURLs: urlsOf(peer, hasPeerTls),
@@ -146,6 +150,7 @@ const cannotUpdateUrls = new EtcdError(
   codes.failedPrecondition,
   "etcdserver: members advertise their own addresses: start this one with --peer-announce",
 );
+const peerExists = new EtcdError(codes.failedPrecondition, "etcdserver: Peer URLs already exists");
 const notLearner = new EtcdError(codes.failedPrecondition, "etcdserver: can only promote a learner member");
 const notReady = new EtcdError(
   codes.failedPrecondition,

@@ -56,14 +56,20 @@ export class Services implements Answering, WaitQueueHost {
     this.#parts = parts;
     this.auth = new Auth(this, server, random, parts.secret);
     this.health = new HealthService(server.replica);
-    this.#watch = new WatchService(answers, watches, server.clock, () => this.revision);
+    this.#watch = new WatchService(
+      answers,
+      watches,
+      server.clock,
+      () => this.revision,
+      server.settings.etcdProgressIntervalMs,
+    );
     const services: Readonly<Record<string, Readonly<Record<string, Method>>>> = {
       "etcdserverpb.KV": kvService,
       "etcdserverpb.Watch": this.#watch.methods,
       "etcdserverpb.Lease": leaseService(this, server.leaseHolders),
       "v3lockpb.Lock": lockService(this),
       "v3electionpb.Election": electionService(this),
-      "etcdserverpb.Cluster": clusterService(this, server, parts.address),
+      "etcdserverpb.Cluster": clusterService(this, server, parts.address, random),
       "etcdserverpb.Maintenance": maintenanceService(this, server),
       "etcdserverpb.Auth": this.auth.methods,
       "grpc.health.v1.Health": this.health.methods,

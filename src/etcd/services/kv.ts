@@ -1,7 +1,7 @@
-import { limits } from "../../base/limits.ts";
 import { ProtobufReader } from "../../base/protobuf.ts";
+import { exceedsOperationLimits } from "../../engine/etcd/request-limits.ts";
 import { putsKeys } from "../../engine/etcd/requests.ts";
-import type { Method } from "../calls/call.ts";
+import type { Call, Method } from "../calls/call.ts";
 import type { Subcommand } from "../calls/client.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import type { MessageName } from "../messages/schema.ts";
@@ -12,7 +12,7 @@ export function stored(subcommand: Subcommand, request: MessageName, response: M
     request,
     response,
     answer(call, bytes, from, to) {
-      if (to - from > limits.etcdRequestBytesMax) throw tooLarge;
+      if (to - from > call.client.settings.etcdRequestBytesMax) throw tooLarge;
       call.client.submit(subcommand, bytes, from, to, call);
     },
   };
@@ -35,10 +35,17 @@ const deleting = stored("txndelete", "TxnRequest", "TxnResponse");
  */
 const transaction: Method = {
   ...growing,
+  checkLimits: checkOperations,
   answer(call, bytes, from, to) {
+    checkOperations(call, bytes, from, to);
     (putsKeys(reader.open(bytes, from, to)) ? growing : deleting).answer!(call, bytes, from, to);
   },
 };
+
+function checkOperations({ client }: Call, bytes: Buffer, from: number, to: number): void {
+  if (exceedsOperationLimits(reader.open(bytes, from, to), client.settings.etcdOperationsMax))
+    throw tooManyOperations;
+}
 
 export const kvService: Readonly<Record<string, Method>> = {
   Range: range,
@@ -61,3 +68,7 @@ function isSerializable(bytes: Buffer, from: number, to: number): boolean {
 const reader = new ProtobufReader();
 const serializableField = 7;
 const tooLarge = new EtcdError(codes.invalidArgument, "etcdserver: request is too large");
+const tooManyOperations = new EtcdError(
+  codes.invalidArgument,
+  "etcdserver: too many operations in txn request",
+);

@@ -4,7 +4,7 @@ import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { codes, EtcdError } from "../calls/status.ts";
-import { numberOf } from "../identity.ts";
+import { memberIdOf } from "../identity.ts";
 import type { Draft } from "../messages/schema.ts";
 import { etcdVersion } from "../version.ts";
 import { type Changing, changesOf } from "./cluster.ts";
@@ -44,7 +44,7 @@ export function maintenanceService(
       return { revision: host.revision, response: { hash, hash_revision: BigInt(revision) } };
     }),
     MoveLeader: unary(host, "MoveLeaderRequest", "HeaderOnly", async ({ targetID }) => {
-      const target = topologyOf(server)?.members.find(({ name }) => numberOf(name) === targetID);
+      const target = topologyOf(server)?.members.find((each) => memberIdOf(each) === targetID);
       if (target?.isVoter !== true) throw badTransferee;
       await changesOf(host).transferLeadership(target.id);
       return { revision: host.revision, response: {} };
@@ -78,7 +78,7 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
     version: etcdVersion,
     dbSize: BigInt(bytes),
     dbSizeInUse: BigInt(usedBytes),
-    leader: topology?.leader === undefined ? 0n : numberOf(topology.leader.name),
+    leader: topology?.leader === undefined ? 0n : memberIdOf(topology.leader),
     raftIndex: status === undefined ? applied : BigInt(status.commitIndex),
     raftTerm: BigInt(topology?.term ?? 0),
     raftAppliedIndex: applied,
@@ -98,7 +98,7 @@ function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
   if (self === undefined) return [];
   const alarms = isFull || isOverLimit(server) || unavailability?.growth !== undefined ? [noSpace] : [];
   if ((persistence?.stateCheck.alarm ?? "none") !== "none") alarms.push(corrupt);
-  return alarms.map((alarm) => ({ memberID: numberOf(self.name), alarm }));
+  return alarms.map((alarm) => ({ memberID: memberIdOf(self), alarm }));
 }
 
 /** Whether the memory limit that applies to etcd clients has been reached. */

@@ -18,6 +18,8 @@ const rules: { readonly [Name in MessageName]?: Rule<Name> } = {
   DeleteRangeRequest: mayDelete,
   TxnRequest: mayRun,
   CompactionRequest: () => true,
+  // The action GET, which `etcdctl endpoint health` sends.
+  AlarmRequest: ({ action }) => action === 0,
   WatchRequest: () => true,
   LeaseGrantRequest: () => true,
   LeaseRevokeRequest: () => true,
@@ -44,6 +46,7 @@ export function withPermissionCheck(method: Method, permissions: KeyPermissions)
   return {
     ...method,
     answer(call, bytes, from, to) {
+      method.checkLimits?.(call, bytes, from, to);
       const message = decode(request, bytes, from, to);
       if (!rule(message, permissions)) throw denied;
       // Submit the re-encoded request. If a client repeats a field, the store might otherwise read the

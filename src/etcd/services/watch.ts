@@ -5,9 +5,6 @@ import type { DatabaseWatches } from "../watch/database-watches.ts";
 import { WatchEvents } from "../watch/events.ts";
 import { type WatchHost, WatchStream } from "../watch/watch-stream.ts";
 
-/** The interval of progress notifications for an idle watch that requested them, as in etcd. */
-const progressIntervalMs = 600_000;
-
 /** The Watch service: streams key changes to clients. */
 export class WatchService implements WatchHost {
   readonly answers: ResponseEncoder;
@@ -27,7 +24,13 @@ export class WatchService implements WatchHost {
   readonly #progressTimer: Timer;
 
   /** `revision` returns the revision of this member's state. */
-  constructor(answers: ResponseEncoder, watches: DatabaseWatches, clock: Clock, revision: () => number) {
+  constructor(
+    answers: ResponseEncoder,
+    watches: DatabaseWatches,
+    clock: Clock,
+    revision: () => number,
+    progressIntervalMs: number,
+  ) {
     this.answers = answers;
     this.events = new WatchEvents(answers);
     this.watches = watches;

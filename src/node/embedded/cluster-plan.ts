@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { formatAddress } from "../../base/address.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { ConfigError } from "../../settings/config-error.ts";
+import { formatListenAddress } from "../../settings/listen-addresses.ts";
 import { nodeListens, singleNodeSettings } from "../../settings/member-settings.ts";
 import type { Ports } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
@@ -79,7 +79,7 @@ async function listensOf(shared: NodeConfig, index: number, platform: Platform):
     if (typeof value === "string") listens[name] = value;
     else {
       const port = value.port || (await reservePort(platform, value.host, `--${name}`));
-      listens[name] = formatAddress({ ...value, port });
+      listens[name] = formatListenAddress({ ...value, port });
     }
   return listens;
 }

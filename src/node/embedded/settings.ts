@@ -20,10 +20,10 @@ export interface NodeSettings {
    */
   readonly unixsocketperm?: OptionValue<"unixSocketMode">;
   /**
-   * `peer-listen HOST:PORT`: address for other members; empty: the client port + 10000, lowered in steps of
-   * 19000 until it is under 32768
+   * `peer-listen HOST:PORT,…`: addresses for other members; empty: the client port + 10000, lowered in steps
+   * of 19000 until it is under 32768
    */
-  readonly peerListen?: OptionValue<"peerListen">;
+  readonly peerListen?: OptionValue<"peerListen"> | readonly (string | number)[];
   /**
    * `announce HOST:PORT`: address to advertise for --listen, if others reach it at a different one; its host
    * is also advertised to members
@@ -45,9 +45,9 @@ export interface NodeSettings {
    */
   readonly clusterClientAnnounce?: OptionValue<"clusterClientAnnounce">;
   /**
-   * `etcd-listen HOST:PORT`: address for etcd clients, such as 127.0.0.1:2379; empty: disabled
+   * `etcd-listen HOST:PORT,…`: addresses for etcd clients, such as 127.0.0.1:2379; empty: disabled
    */
-  readonly etcdListen?: OptionValue<"etcdListen">;
+  readonly etcdListen?: OptionValue<"etcdListen"> | readonly (string | number)[];
   /**
    * `etcd-announce HOST:PORT`: address to advertise for --etcd-listen; some etcd clients connect to the
    * advertised address
@@ -64,10 +64,10 @@ export interface NodeSettings {
    */
   readonly httpAnnounce?: OptionValue<"httpAnnounce">;
   /**
-   * `metrics-listen HOST:PORT`: address for /metrics, including etcd's, and the health checks, without access
-   * to keys; empty: disabled
+   * `metrics-listen HOST:PORT,…`: addresses for /metrics, including etcd's, and the health checks, without
+   * access to keys; empty: disabled
    */
-  readonly metricsListen?: OptionValue<"metricsListen">;
+  readonly metricsListen?: OptionValue<"metricsListen"> | readonly (string | number)[];
   /**
    * `metrics-plain`: accept connections without TLS on --metrics-listen, regardless of --tls-plain
    */
@@ -242,8 +242,20 @@ export interface NodeSettings {
    */
   readonly tlsCluster?: OptionValue<"tlsCluster">;
   /**
-   * `tls-member-names NAMES`: comma-separated names (CN or DNS) in members' certificates, where * matches any
-   * text; empty: the CN of this node's certificate
+   * `tls-peer-cert-file FILE`: certificate for connections between members; empty: tls-cert-file
+   */
+  readonly tlsPeerCertFile?: OptionValue<"tlsPeerCertFile">;
+  /**
+   * `tls-peer-key-file FILE`: private key of that certificate; empty: tls-key-file
+   */
+  readonly tlsPeerKeyFile?: OptionValue<"tlsPeerKeyFile">;
+  /**
+   * `tls-peer-ca-cert-file FILE`: CA certificates for verifying members; empty: tls-ca-cert-file
+   */
+  readonly tlsPeerCaCertFile?: OptionValue<"tlsPeerCaCertFile">;
+  /**
+   * `tls-member-names NAMES`: comma-separated names (CN, DNS or IP) in members' certificates, where * matches
+   * any text and @servers any server certificate; empty: the CN of this node's certificate
    */
   readonly tlsMemberNames?: OptionValue<"tlsMemberNames"> | readonly (string | number)[];
   /**
@@ -364,6 +376,19 @@ export interface NodeSettings {
    * unless etcd-database is 0; 0: no limit
    */
   readonly etcdQuota?: OptionValue<"etcdQuotaBytes">;
+  /**
+   * `etcd-max-request-bytes BYTES`: maximum size of a write request of an etcd client
+   */
+  readonly etcdMaxRequestBytes?: OptionValue<"etcdRequestBytesMax">;
+  /**
+   * `etcd-max-txn-ops COUNT`: maximum number of operations in each list of an etcd transaction
+   */
+  readonly etcdMaxTxnOps?: OptionValue<"etcdOperationsMax">;
+  /**
+   * `etcd-progress-interval MILLISECONDS`: interval of progress notifications for idle etcd watches that
+   * request them
+   */
+  readonly etcdProgressInterval?: OptionValue<"etcdProgressIntervalMs">;
   /**
    * `slowlog-log-slower-than MICROSECONDS`: record commands that take at least this long in SLOWLOG; -1: none
    */

@@ -21,13 +21,15 @@ export class Certificates {
   /** The loaded PEM data, as options for tls.createServer and tls.connect. */
   options: Required<Pick<SecureContextOptions, "cert" | "key">> & Pick<SecureContextOptions, "ca">;
   /**
-   * Maps a setting name (tls-cert-file or tls-ca-cert-file) to its file's expiry as a Unix time in ms. The
+   * Maps a setting name (such as tls-cert-file) to its file's expiry as a Unix time in ms. The
    * node's certificate file expires with its leaf or that leaf's issuer, and the CA file with its
    * longest-lived certificate.
    */
   expiryMs: Readonly<Record<string, number>> = {};
   /** Whether the CA file can verify this node's own certificate. */
   isTrustedByOwnCa = false;
+  /** The prefix of the settings that name the files. */
+  readonly prefix: "tls" | "tls-peer";
   #chain: readonly X509Certificate[] = [];
   #files: CertificateFiles;
   readonly #listeners: Set<() => void> = new Set();
@@ -37,7 +39,8 @@ export class Certificates {
    * Throws KvorumError if a file cannot be read, a certificate is expired or not yet valid, or the key does
    * not match.
    */
-  constructor(files: CertificateFiles) {
+  constructor(files: CertificateFiles, prefix: Certificates["prefix"] = "tls") {
+    this.prefix = prefix;
     this.#files = files;
     this.#version = this.#versionNow();
     this.options = this.#read();
@@ -47,7 +50,7 @@ export class Certificates {
     if (Date.parse(validFrom) > realWallMs())
       throw new KvorumError(
         "ERR",
-        `tls-cert-file: ${files.cert} is not valid before ${validFrom}; check this machine's clock`,
+        `${this.prefix}-cert-file: ${files.cert} is not valid before ${validFrom}; check this machine's clock`,
       );
   }
 
@@ -98,12 +101,12 @@ export class Certificates {
   #read(): Certificates["options"] {
     const { cert, key, ca } = this.#files;
     const options = {
-      cert: readPem(cert, "tls-cert-file"),
-      key: readPem(key, "tls-key-file"),
-      ...(ca !== "" && { ca: readPem(ca, "tls-ca-cert-file") }),
+      cert: readPem(cert, `${this.prefix}-cert-file`),
+      key: readPem(key, `${this.prefix}-key-file`),
+      ...(ca !== "" && { ca: readPem(ca, `${this.prefix}-ca-cert-file`) }),
     };
-    const chain = parseCertificates(options.cert, `tls-cert-file: ${cert}`);
-    const authorities = options.ca ? parseCertificates(options.ca, `tls-ca-cert-file: ${ca}`) : [];
+    const chain = parseCertificates(options.cert, `${this.prefix}-cert-file: ${cert}`);
+    const authorities = options.ca ? parseCertificates(options.ca, `${this.prefix}-ca-cert-file: ${ca}`) : [];
     try {
       createSecureContext(options);
       if (!isKeyOf(chain[0]!, options.key)) throw new Error("the key belongs to another certificate");
@@ -112,12 +115,12 @@ export class Certificates {
       throw new KvorumError("ERR", `the certificate ${cert} cannot be used with the key ${key}: ${why}`);
     }
     const expiryMs = {
-      "tls-cert-file": chainExpiryMs(chain),
-      ...(authorities.length > 0 && { "tls-ca-cert-file": lastExpiryMs(authorities) }),
+      [`${this.prefix}-cert-file`]: chainExpiryMs(chain),
+      ...(authorities.length > 0 && { [`${this.prefix}-ca-cert-file`]: lastExpiryMs(authorities) }),
     };
     for (const [setting, atMs] of Object.entries(expiryMs)) {
       if (atMs >= realWallMs()) continue;
-      const path = setting === "tls-cert-file" ? cert : ca;
+      const path = setting === `${this.prefix}-cert-file` ? cert : ca;
       throw new KvorumError(
         "ERR",
         `${setting}: ${path} expired on ${new Date(atMs).toISOString()}; renew it`,

@@ -7,14 +7,24 @@ import type { Certificates } from "./certificates.ts";
 /** Error for a correctly signed certificate whose name is not that of a cluster member. */
 export class NotAMemberError extends Error {}
 
+/**
+ * The pattern for every certificate that names a host and is valid for a TLS server, as those of etcd's members
+ * must be. It also matches the common name of this node's certificate.
+ */
+const anyServer = "@servers";
+/** The extended key usage of a TLS server. */
+const serverAuth = "1.3.6.1.5.5.7.3.1";
+
 /** Distinguishes member certificates from client certificates, which may be signed by the same CA. */
 export class MemberNames {
   readonly #certificates: Pick<Certificates, "options">;
   readonly #patterns: readonly Glob[];
+  readonly #acceptsServers: boolean;
 
   /** If `patterns` is empty, members must have the same common name as this node's certificate. */
   constructor(certificates: Pick<Certificates, "options">, patterns: readonly string[]) {
     this.#certificates = certificates;
+    this.#acceptsServers = patterns.includes(anyServer);
     this.#patterns = patterns.map((pattern) => new Glob(Buffer.from(pattern)));
   }
 
@@ -38,11 +48,14 @@ export class MemberNames {
 
   #isMember(certificate: PeerCertificate): boolean {
     const name = nameOf(certificate);
-    if (this.#patterns.length === 0) return name !== "" && name === this.#ownName;
+    const acceptsOwnName = this.#patterns.length === 0 || this.#acceptsServers;
+    if (acceptsOwnName && name !== "" && name === this.#ownName) return true;
     // Splitting at ", " is safe, because Node.js escapes commas inside a name.
     const hosts = (certificate.subjectaltname ?? "")
       .split(", ")
-      .flatMap((entry) => /^DNS:(.+)$/.exec(entry)?.[1] ?? []);
+      .flatMap((entry) => /^(?:DNS|IP Address):(.+)$/.exec(entry)?.[1] ?? []);
+    const isServer = hosts.length > 0 && (certificate.ext_key_usage?.includes(serverAuth) ?? true);
+    if (this.#acceptsServers && isServer) return true;
     return [name, ...hosts]
       .map((text) => Buffer.from(text))
       .some((bytes) => this.#patterns.some((pattern) => pattern.matches(bytes, 0, bytes.length)));

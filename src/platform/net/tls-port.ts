@@ -53,7 +53,10 @@ export interface MemberVerification {
 export type TlsRefusals = Record<"handshake" | "plain" | "address", number>;
 
 /** The TLS state that a node exposes to monitoring. */
-export type TlsInfo = Pick<TlsPortOptions, "certificates" | "refusals">;
+export type TlsInfo = Pick<TlsPortOptions, "certificates" | "refusals"> & {
+  /** Like `Certificates.expiryMs`, including the files for members. */
+  expiryMs(): Certificates["expiryMs"];
+};
 
 /** The first byte of a TLS connection. No Redis command, text line or HTTP request starts with it. */
 const handshakeByte = 0x16;

@@ -31,6 +31,8 @@ export interface MemberInfo {
   readonly id: string;
   /** The Redis Cluster node ID: 40 hexadecimal digits, derived from the cluster ID and the member ID. */
   readonly name: string;
+  /** See `MemberMetadata.etcdId`. */
+  readonly etcdId?: string | undefined;
   readonly isVoter: boolean;
   /** Address for clients; undefined if this node does not know it. */
   readonly client: Address | undefined;
@@ -133,6 +135,7 @@ function memberInfo(server: ServerContext, status: NodeStatus, member: Member): 
     client: addresses.client ?? (isSelf ? ownAddress(server) : undefined),
     clusterClient: isSelf ? ownAddress(server.clusterClients.address) : addresses.clusterClient,
     etcd: addresses.etcd,
+    etcdId: addresses.etcdId,
     sentinel: addresses.sentinel,
     http: addresses.http,
     peer: addresses.peer,
@@ -143,7 +146,10 @@ function memberInfo(server: ServerContext, status: NodeStatus, member: Member): 
   };
 }
 
-type Addresses = Pick<MemberInfo, "client" | "clusterClient" | "etcd" | "sentinel" | "http" | "peer"> & {
+type Addresses = Pick<
+  MemberInfo,
+  "client" | "clusterClient" | "etcd" | "etcdId" | "sentinel" | "http" | "peer"
+> & {
   readonly isSplitLearner: boolean;
 };
 
@@ -164,6 +170,7 @@ function addressesOf(member: Member): Addresses {
     sentinel: reachable(joined?.sentinel),
     http: reachable(joined?.http),
     peer: parseAddress(about?.peer ?? ""),
+    etcdId: about?.etcdId,
     isSplitLearner: about?.split !== undefined,
   };
   parsedAddresses.set(member, addresses);

@@ -1,6 +1,7 @@
-import type { Address } from "../../base/address.ts";
+import type { Address, ListenAddress } from "../../base/address.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
 import type { Definition } from "../definition.ts";
+import { httpAddresses, peerAddresses } from "../listen-addresses.ts";
 import * as types from "../types.ts";
 
 /** Settings for the node's ID and its listen and advertised addresses. */
@@ -40,13 +41,13 @@ export class NetworkSettings {
     isHidden: false,
     help: "permissions of that socket in octal, such as 770; 0: determined by the umask",
   };
-  readonly peerListen: Definition<Address | ""> = {
+  readonly peerListen: Definition<ListenAddress | ""> = {
     name: "peer-listen",
-    type: types.optionalAddress,
+    type: peerAddresses,
     default: "",
     scope: "start",
     perMember: "listen",
-    help: "address for other members; empty: the client port + 10000, lowered in steps of 19000 until it is under 32768",
+    help: "addresses for other members; empty: the client port + 10000, lowered in steps of 19000 until it is under 32768",
   };
   readonly announce: Definition<Address | ""> = {
     name: "announce",
@@ -80,14 +81,14 @@ export class NetworkSettings {
     perMember: "announce",
     help: "address to advertise for --cluster-client-listen, such as a published container port",
   };
-  readonly etcdListen: Definition<Address | ""> = {
+  readonly etcdListen: Definition<ListenAddress | ""> = {
     name: "etcd-listen",
-    type: types.optionalAddressOrPort,
+    type: httpAddresses,
     default: "",
     scope: "start",
     perMember: "listen",
     isHomeOnly: true,
-    help: "address for etcd clients, such as 127.0.0.1:2379; empty: disabled",
+    help: "addresses for etcd clients, such as 127.0.0.1:2379; empty: disabled",
   };
   readonly etcdAnnounce: Definition<Address | ""> = {
     name: "etcd-announce",
@@ -114,13 +115,13 @@ export class NetworkSettings {
     perMember: "announce",
     help: "address to advertise for --http-listen; the dashboard fails over to it when another member is down",
   };
-  readonly metricsListen: Definition<Address | ""> = {
+  readonly metricsListen: Definition<ListenAddress | ""> = {
     name: "metrics-listen",
-    type: types.optionalAddressOrPort,
+    type: httpAddresses,
     default: "",
     scope: "start",
     perMember: "listen",
-    help: "address for /metrics, including etcd's, and the health checks, without access to keys; empty: disabled",
+    help: "addresses for /metrics, including etcd's, and the health checks, without access to keys; empty: disabled",
   };
   readonly metricsPlain: Definition<boolean> = {
     name: "metrics-plain",

@@ -71,13 +71,34 @@ export class SecuritySettings {
     scope: "node",
     help: "whether members connect to each other with mutual TLS: no, optional (if the other member supports it) or yes",
   };
+  readonly tlsPeerCertFile: Definition<string> = {
+    name: "tls-peer-cert-file",
+    type: types.file,
+    default: "",
+    scope: "start",
+    help: "certificate for connections between members; empty: tls-cert-file",
+  };
+  readonly tlsPeerKeyFile: Definition<string> = {
+    name: "tls-peer-key-file",
+    type: types.file,
+    default: "",
+    scope: "start",
+    help: "private key of that certificate; empty: tls-key-file",
+  };
+  readonly tlsPeerCaCertFile: Definition<string> = {
+    name: "tls-peer-ca-cert-file",
+    type: types.file,
+    default: "",
+    scope: "start",
+    help: "CA certificates for verifying members; empty: tls-ca-cert-file",
+  };
   readonly tlsMemberNames: Definition<string> = {
     name: "tls-member-names",
     type: { ...types.text(/^[^\0]{0,4096}$/, "names, separated by commas"), separator: "," },
     default: "",
     scope: "start",
     placeholder: "NAMES",
-    help: "comma-separated names (CN or DNS) in members' certificates, where * matches any text; empty: the CN of this node's certificate",
+    help: "comma-separated names (CN, DNS or IP) in members' certificates, where * matches any text and @servers any server certificate; empty: the CN of this node's certificate",
   };
   readonly insecure: Definition<boolean> = {
     name: "insecure",

@@ -1,14 +1,6 @@
-import { limits } from "../../base/limits.ts";
-import { type Rules, refused, unapplied, unless, unneeded, type Verdict } from "./directive.ts";
+import { type Rules, refused, unapplied, unless, unneeded } from "./directive.ts";
 
 const off = /^(?:false|0|off|)$/;
-
-function fixedAt(limit: number): (value: string) => Verdict {
-  return (value) =>
-    Number(value) <= limit
-      ? unneeded("kvorum has etcd's default limit")
-      : unapplied(`the limit is fixed at ${limit}, which is etcd's default`);
-}
 
 /** The options of etcd 3.4 to 3.6 that are not translated to a setting, without the prefix "experimental-". */
 export const etcdRules: Rules = [
@@ -60,7 +52,9 @@ export const etcdRules: Rules = [
   ],
   [
     "client-cert-file client-key-file peer-client-cert-file peer-client-key-file",
-    unapplied("members connect to each other with --tls-cert-file and --tls-key-file"),
+    unapplied(
+      "members connect to each other with their peer certificate, which must allow client authentication",
+    ),
   ],
   ["cipher-suites", unless(off, unapplied("select the ciphers with NODE_OPTIONS=--tls-cipher-list=…"))],
   ["tls-min-version", unless(/^(?:tls1\.2|)$/, unapplied("set NODE_OPTIONS=--tls-min-v1.3"))],
@@ -72,7 +66,6 @@ export const etcdRules: Rules = [
       unapplied("kvorum has no list of allowed origins or hosts; protect it with --requirepass"),
     ),
   ],
-  ["listen-client-http-urls", unless(off, unapplied("gRPC and the JSON gateway share --etcd-listen"))],
   ["enable-v2 enable-v2v3", unless(off, unapplied("kvorum serves only the v3 API"))],
   ["wal-dir", unless(off, unapplied("the log is always in the directory of --data"))],
   ["unsafe-no-fsync", unless(off, unapplied("use --fsync interval or --memory"))],
@@ -80,8 +73,26 @@ export const etcdRules: Rules = [
     "enable-distributed-tracing",
     unless(off, unapplied("set --otlp-endpoint to the HTTP address of the collector")),
   ],
-  ["max-request-bytes", fixedAt(limits.etcdRequestBytesMax)],
-  ["max-txn-ops", fixedAt(limits.etcdOperationsMax)],
+  [
+    "enable-grpc-gateway",
+    unless(
+      /^(?:true|1)$/,
+      unapplied("the JSON gateway is always enabled, with the same authentication as gRPC"),
+    ),
+  ],
+  ["enable-pprof", unless(off, unapplied("there is no /debug/pprof; profile the node with node --cpu-prof"))],
+  [
+    "auth-token",
+    unless(/^simple$/, unapplied("kvorum signs its own tokens, which are valid until the password changes")),
+  ],
+  ["auth-token-ttl", unapplied("a token is valid until its user's password changes")],
+  [
+    "log-output log-outputs",
+    unless(
+      /^(?:(?:default|stderr|stdout|systemd\/journal),?)*$/,
+      unapplied("kvorum logs to standard error; redirect it to the file"),
+    ),
+  ],
   [
     "initial-cluster-token",
     unneeded("a new cluster gets a random ID, and --cluster-secret keeps other nodes out"),
@@ -97,22 +108,22 @@ export const etcdRules: Rules = [
     unneeded("members compare their data automatically (see --state-check-interval)"),
   ],
   [
-    "logger log-format log-output log-outputs log-package-levels enable-log-rotation log-rotation-config-json warning-*",
+    "logger log-format log-package-levels enable-log-rotation log-rotation-config-json warning-*",
     unneeded("kvorum logs to standard error (see --loglevel and --slowlog-log-slower-than)"),
   ],
   [
-    "metrics enable-pprof distributed-tracing-*",
+    "metrics distributed-tracing-*",
     unneeded("metrics are always at /metrics (see --http-listen and --otlp-endpoint)"),
   ],
   [
-    `auth-token auth-token-ttl bcrypt-cost self-signed-cert-validity peer-skip-client-san-verification
+    `bcrypt-cost self-signed-cert-validity peer-skip-client-san-verification
     skip-client-san-verification`,
     unneeded("kvorum has its own tokens, password hashes and member verification"),
   ],
   [
     `pre-vote strict-reconfig-check initial-election-tick-advance max-learners max-concurrent-streams grpc-keepalive-*
-    enable-grpc-gateway socket-reuse-* raft-read-timeout raft-write-timeout enable-lease-checkpoint*
-    watch-progress-notify-interval downgrade-check-time wait-cluster-ready-timeout set-member-localaddr feature-gates`,
+    socket-reuse-* raft-read-timeout raft-write-timeout enable-lease-checkpoint*
+    downgrade-check-time wait-cluster-ready-timeout set-member-localaddr feature-gates`,
     unneeded("kvorum does not make this configurable"),
   ],
 ];

@@ -48,7 +48,9 @@ function whyIgnored(
   const own = ownNames.find((name) => given.has(name));
   if (own !== undefined) return `${own} is set by ${given.get(own)!.source}`;
   if (others.length > 0) return undefined;
-  if (!environment.ETCD_LISTEN_CLIENT_URLS) return "ETCD_LISTEN_CLIENT_URLS is not set";
+  // A container has no other etcd, and images of etcd may supply the listen URLs themselves.
+  const isContainerMember = environment.KVORUM_DEFAULT_ETCD_LISTEN && environment.ETCD_INITIAL_CLUSTER;
+  if (!environment.ETCD_LISTEN_CLIENT_URLS && !isContainerMember) return "ETCD_LISTEN_CLIENT_URLS is not set";
   const directory = environment.ETCD_DATA_DIR || `kvorum-data/${environment.ETCD_NAME || "n1"}`;
   // Another member of a local cluster may be the node in the default directory.
   if (hasNodeData(directory) || /(?:^|,)n1=/.test(environment.ETCD_INITIAL_CLUSTER ?? "")) return undefined;

@@ -8,6 +8,7 @@ import { isEtcdOption } from "./etcd.ts";
 const sections: ReadonlyMap<string, string> = new Map([
   ["client-transport-security", ""],
   ["peer-transport-security", "peer-"],
+  ["socket-options", "socket-"],
   ["discovery-config", ""],
 ]);
 

@@ -1,6 +1,8 @@
-import { type Address, formatAddress, isLoopback, isWildcardHost, parseAddress } from "../../base/address.ts";
+import { type Address, formatAddress, isLoopback, parseAddress, widestAddress } from "../../base/address.ts";
+import { limits } from "../../base/limits.ts";
 import { parseDuration } from "../durations.ts";
 import type { GivenValues } from "../given-values.ts";
+import { formatListenAddress } from "../listen-addresses.ts";
 import {
   type Directive,
   emptyValue,
@@ -19,6 +21,7 @@ export const etcdCounterparts: ReadonlyMap<string, string> = new Map([
   ["name", "id"],
   ["data-dir", "data"],
   ["listen-client-urls", "etcd-listen"],
+  ["listen-client-http-urls", "etcd-listen"],
   ["advertise-client-urls", "etcd-announce"],
   ["listen-peer-urls", "peer-listen"],
   ["initial-advertise-peer-urls", "peer-announce"],
@@ -29,22 +32,25 @@ export const etcdCounterparts: ReadonlyMap<string, string> = new Map([
   ["quota-backend-bytes", "etcd-quota"],
   ["auto-compaction-mode", "history-age"],
   ["auto-compaction-retention", "history-age"],
+  ["max-request-bytes", "etcd-max-request-bytes"],
+  ["max-txn-ops", "etcd-max-txn-ops"],
+  ["watch-progress-notify-interval", "etcd-progress-interval"],
   ["log-level", "loglevel"],
   ["debug", "loglevel"],
   ["cert-file", "tls-cert-file"],
   ["key-file", "tls-key-file"],
   ["trusted-ca-file", "tls-ca-cert-file"],
   ["client-cert-auth", "tls-auth-clients"],
-  ["peer-cert-file", "tls-cert-file"],
-  ["peer-key-file", "tls-key-file"],
-  ["peer-trusted-ca-file", "tls-ca-cert-file"],
+  ["peer-cert-file", "tls-peer-cert-file"],
+  ["peer-key-file", "tls-peer-key-file"],
+  ["peer-trusted-ca-file", "tls-peer-ca-cert-file"],
   ["peer-client-cert-auth", "tls-cluster"],
   ["peer-cert-allowed-cn", "tls-member-names"],
   ["peer-cert-allowed-hostname", "tls-member-names"],
 ]);
 
 export function isEtcdOption(name: string): boolean {
-  return etcdCounterparts.has(name) || ruleFor(etcdRules, stableName(name)) !== undefined;
+  return etcdCounterparts.has(stableName(name)) || ruleFor(etcdRules, stableName(name)) !== undefined;
 }
 
 /** etcd 3.6 has dropped the prefix "experimental-" from many options. */
@@ -68,15 +74,20 @@ export function translateEtcd(directives: readonly Directive[], given: GivenValu
       ["member"],
       "copy the keys from a running etcd with `kvorum import etcd://HOST:PORT`",
     );
-  const [client, peer] = ["listen-client-urls", "listen-peer-urls"].map((name) => applyUrls(t, name));
-  for (const name of ["advertise-client-urls", "initial-advertise-peer-urls"]) applyUrls(t, name);
-  const metrics = applyUrls(t, "listen-metrics-urls");
+  const client = takeClientUrls(t);
+  const [peer, metrics] = ["listen-peer-urls", "listen-metrics-urls"].map(take);
+  for (const urls of [client, peer, metrics]) if (urls !== undefined) applyListenUrls(t, urls);
+  for (const name of ["advertise-client-urls", "initial-advertise-peer-urls"]) {
+    const urls = take(name);
+    const address = urls && advertisedAddress(t, urls, urls.value.split(","));
+    if (address !== undefined) t.apply(urls, etcdCounterparts.get(name)!, formatAddress(address));
+  }
   const members = translateCluster(t);
   translateTls(t, client, peer ?? members);
-  // Only one of several URLs is used, so a single https among them requires TLS.
-  if (metrics !== undefined && !/https:/i.test(metrics.value))
+  if (metrics !== undefined && !isHttps(metrics.value))
     given.imply(metrics, "metrics-plain", "true", "according to the metrics URLs");
   translateStorage(t);
+  translateLimits(t);
   translateLogging(t);
   for (const name of t.finish(etcdRules))
     t.reject(t.takeAll(name)[0]!, "there is no such option in etcd or kvorum");
@@ -90,47 +101,58 @@ function takeSet(t: Translation, name: string): Option | undefined {
   return undefined;
 }
 
-/** Applies a list of URLs to the setting for its one address, and returns the option. */
-function applyUrls(t: Translation, name: string): Option | undefined {
-  const option = takeSet(t, name);
-  if (option === undefined) return undefined;
-  const setting = etcdCounterparts.get(name)!;
-  const address = selectAddress(t, option, option.value.split(","));
-  if (address === undefined) return undefined;
-  // etcd listens on the IPv4 address of localhost, while Node.js may choose the IPv6 one.
-  const host = setting.endsWith("-listen") && address.host === "localhost" ? "127.0.0.1" : address.host;
-  t.apply(option, setting, formatAddress({ host, port: address.port }));
-  return option;
+/** Takes the URLs for gRPC and for HTTP as one list, because every address of the etcd port serves both. */
+function takeClientUrls(t: Translation): Option | undefined {
+  const [grpc, http] = [takeSet(t, "listen-client-urls"), takeSet(t, "listen-client-http-urls")];
+  if (http === undefined) return grpc;
+  return { ...(grpc ?? http), value: `${grpc?.value ?? "http://localhost:2379"},${http.value}` };
 }
 
-/**
- * Returns the one address that replaces a list of URLs, or reports a problem. etcd's usual pair of a public and
- * a loopback URL becomes the public address.
- */
-function selectAddress(t: Translation, option: Option, urls: readonly string[]): Address | undefined {
-  const flag = `--${etcdCounterparts.get(option.name)}`;
-  const parsed = urls.map((url) => parseAddress(/^\s*https?:\/\/([^/\s]*)\/?\s*$/i.exec(url)?.[1] ?? ""));
-  const addresses = parsed.filter((address) => address !== undefined);
-  if (addresses.length < urls.length) {
-    t.reject(
-      option,
-      `expected URLs such as http://10.0.0.1:2379, got ${JSON.stringify(option.value)}; or use ${flag}`,
+function isHttps(urls: string): boolean {
+  return /https:/i.test(urls);
+}
+
+function applyListenUrls(t: Translation, option: Option): void {
+  const setting = etcdCounterparts.get(option.name)!;
+  const urls = option.value.split(",");
+  const isMixed = urls.some(isHttps) && !urls.every(isHttps);
+  const isPeer = setting === "peer-listen";
+  if (isMixed && isPeer)
+    t.given.warnings.push(
+      `${option.name} (${option.source}): members must use TLS at the http URLs too; --tls-cluster optional allows both`,
     );
-    return undefined;
-  }
-  const main =
-    addresses.find(({ host }) => isWildcardHost(host)) ??
-    addresses.find(({ host }) => !isLoopback(host)) ??
-    addresses[0]!;
-  const missing = addresses.filter(
-    ({ host, port }) => port !== main.port || (host !== main.host && !isWildcardHost(main.host)),
+  const addresses = parseUrls(t, option, urls)?.map(({ host, port }, i) =>
+    formatListenAddress({
+      // etcd listens on the IPv4 address of localhost, while Node.js may choose the IPv6 one.
+      host: host === "localhost" ? "127.0.0.1" : host,
+      port,
+      ...(isMixed && !isPeer && !isHttps(urls[i]!) && { allowsPlain: true }),
+    }),
   );
-  if (missing.length === 0) return main;
-  const others = missing.map(formatAddress).join(", ");
-  const advice = flag.endsWith("-listen") ? `; ${flag} 0.0.0.0:${main.port} listens on all addresses` : "";
-  t.given.warnings.push(
-    `${option.name} (${option.source}): ${flag} takes one address, so ${formatAddress(main)} is used without ${others}${advice}`,
+  if (addresses !== undefined) t.apply(option, setting, addresses.join(","));
+}
+
+/** Returns the addresses of URLs, or reports a problem. */
+function parseUrls(t: Translation, option: Option, urls: readonly string[]): Address[] | undefined {
+  const addresses = urls.map((url) => parseAddress(/^\s*https?:\/\/([^/\s]*)\/?\s*$/i.exec(url)?.[1] ?? ""));
+  if (addresses.every((address) => address !== undefined)) return addresses;
+  t.reject(
+    option,
+    `expected URLs such as http://10.0.0.1:2379, got ${JSON.stringify(option.value)}; or use --${etcdCounterparts.get(option.name)}`,
   );
+  return undefined;
+}
+
+/** Returns the one address that a member advertises for a list of URLs. Warns if other machines could have used another. */
+function advertisedAddress(t: Translation, option: Option, urls: readonly string[]): Address | undefined {
+  const addresses = parseUrls(t, option, urls);
+  if (addresses === undefined) return undefined;
+  const main = widestAddress(addresses);
+  const others = addresses.filter((address) => formatAddress(address) !== formatAddress(main));
+  const label = `${option.name} (${option.source})`;
+  const text = `a member advertises one address, so ${formatAddress(main)} is used without ${others.map(formatAddress).join(", ")}`;
+  if (others.some(({ host }) => !isLoopback(host))) t.given.warnings.push(`${label}: ${text}`);
+  else if (others.length > 0) t.given.note(label, text);
   return main;
 }
 
@@ -157,7 +179,7 @@ function translateCluster(t: Translation): Option | undefined {
   }
   const members: string[] = [];
   for (const [name, urls] of urlsByName) {
-    const address = selectAddress(t, list, urls);
+    const address = advertisedAddress(t, list, urls);
     if (address === undefined) return list;
     members.push(`${name}=${formatAddress(address)}`);
   }
@@ -185,21 +207,16 @@ function translateTls(t: Translation, client: Option | undefined, peer: Option |
   t.apply(cert ?? peerCert, "tls-cert-file");
   t.apply(cert === undefined ? peerKey : key, "tls-key-file");
   t.apply(ca ?? peerCa, "tls-ca-cert-file");
-  const shared = "a node has one certificate for clients and members";
+  const shared = unneeded("clients and members use the same file");
   if (cert === undefined) t.report(key, refused("its certificate is missing; set --cert-file"));
-  else if (peerCert?.value === cert.value)
-    for (const same of [peerCert, peerKey]) t.report(same, unneeded(shared));
-  else
-    for (const other of [peerCert, peerKey]) t.report(other, unapplied(`${shared}, so --cert-file is used`));
-  if (ca !== undefined && peerCa !== undefined)
-    t.report(
-      peerCa,
-      ca.value === peerCa.value
-        ? unneeded(shared)
-        : refused(
-            "one file has the CAs of clients and members; concatenate both, and name the members with --tls-member-names",
-          ),
-    );
+  else if (peerCert === undefined || peerCert.value === cert.value)
+    for (const same of [peerCert, peerKey]) t.report(same, shared);
+  else {
+    t.apply(peerCert, "tls-peer-cert-file");
+    t.apply(peerKey, "tls-peer-key-file");
+  }
+  if (ca?.value === peerCa?.value) t.report(peerCa, shared);
+  else if (ca !== undefined) t.apply(peerCa, "tls-peer-ca-cert-file");
   // As in etcd, a CA file alone also makes client certificates mandatory.
   const verifies = auth?.value === "yes" ? auth : ca;
   t.apply(verifies, "tls-auth-clients", "yes");
@@ -212,33 +229,60 @@ function translateTls(t: Translation, client: Option | undefined, peer: Option |
   );
   t.apply(names[0], "tls-member-names", names.map(({ value }) => value).join(","));
 
-  const usesTls = (option: Option | undefined): option is Option => /https:/i.test(option?.value ?? "");
+  const usesTls = (option: Option | undefined): option is Option => isHttps(option?.value ?? "");
   if (!t.given.isOn("tls-cert-file")) {
     for (const urls of [client, peer].filter(usesTls))
       t.reject(urls, "https needs a certificate; set --cert-file and --key-file");
     return;
   }
   if (client !== undefined) {
-    const plain = client.value.split(",").filter((url) => !/https:/i.test(url));
+    const plain = client.value.split(",").filter((url) => !isHttps(url));
     const isLocal = plain.every((url) => /\/\/(?:localhost|127\.[\d.]+|\[::1\]):/i.test(url));
     t.given.imply(
       client,
       "tls-plain",
-      plain.length === 0 ? "no" : isLocal ? "local" : "yes",
+      plain.length === 0 ? "no" : isLocal || isHttps(client.value) ? "local" : "yes",
       "according to the client URLs",
     );
   }
   if (!usesTls(peer)) return;
   t.given.imply(peer, "tls-cluster", "yes", "according to the peer URLs");
-  if (!t.given.has("tls-member-names"))
-    t.given.note("tls-member-names", "not set, so the certificates of all members must have the same CN");
+  if (peerCa !== undefined)
+    t.given.imply(
+      peerCa,
+      "tls-member-names",
+      "@servers",
+      "so every server certificate from the peer CA is a member's",
+    );
+}
+
+function translateLimits(t: Translation): void {
+  for (const name of ["max-request-bytes", "max-txn-ops"]) {
+    const option = takeSet(t, name);
+    if (option?.value === "0") t.report(option, unneeded("kvorum has etcd's default limit"));
+    else t.apply(option, etcdCounterparts.get(name)!);
+  }
+  const interval = takeSet(t, "watch-progress-notify-interval");
+  if (interval === undefined) return;
+  // etcd's YAML has durations in nanoseconds.
+  const ms = /^\d+$/.test(interval.value)
+    ? Number(interval.value) / 1e6
+    : parseDuration(interval.value, "milliseconds");
+  if (ms === 0) t.report(interval, sameBehavior);
+  else
+    t.apply(
+      interval,
+      "etcd-progress-interval",
+      ms === undefined ? interval.value : String(Math.max(Math.ceil(ms), limits.etcdProgressMsMin)),
+    );
 }
 
 function translateStorage(t: Translation): void {
   const quota = takeSet(t, "quota-backend-bytes");
   if (quota?.value === "0") t.report(quota, unneeded("--etcd-quota has its own default"));
-  else t.apply(quota, "etcd-quota");
-  if (quota !== undefined && quota.value !== "0" && !t.given.isOn("etcd-database"))
+  // A negative value disables etcd's quota.
+  else t.apply(quota, "etcd-quota", quota?.value.replace(/^-\d+$/, "0"));
+  if (quota !== undefined && /^[1-9]/.test(quota.value) && !t.given.isOn("etcd-database"))
     t.given.warnings.push(
       `${quota.name} (${quota.source}) limits only a database that is reserved for etcd clients; add --etcd-database 15, or set --maxmemory`,
     );
@@ -263,14 +307,15 @@ function translateLogging(t: Translation): void {
   t.apply(level, "loglevel", level?.value.replace(/^(?:d?panic|fatal)$/i, "error"));
 }
 
-/** Opens the etcd port of a node that is configured with etcd's options. Call it after all other translations. */
-export function implyEtcdPorts(directives: readonly Directive[], given: GivenValues): void {
+/** Applies etcd's defaults to a node that is configured with its options. Call it after all other translations. */
+export function implyEtcdDefaults(directives: readonly Directive[], given: GivenValues): void {
   // These two names are also common in other programs, so they do not indicate that etcd clients are expected.
   const cause = directives.find(({ name }) => name !== "data-dir" && name !== "log-level");
   if (cause === undefined) return;
   given.imply(cause, "etcd-listen", "127.0.0.1:2379", asInEtcd);
+  given.imply(cause, "history-age", "0", "because etcd does not compact by age unless it is configured to");
   // Members on one machine differ in their etcd ports or loopback hosts, and would all compete for the default Redis port.
-  const address = String(given.get("etcd-listen")!.value).trim();
+  const address = String(given.get("etcd-listen")!.value).split(",")[0]!.trim().replace("http://", "");
   const { host, port } = parseAddress(address) ?? { host: "", port: Number(address || 2379) };
   const isOwnHost = /^127\./.test(host) && host !== "127.0.0.1";
   if ((port !== 2379 || isOwnHost) && !given.has("port", "bind"))

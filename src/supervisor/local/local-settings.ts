@@ -6,9 +6,10 @@ import { systemFiles } from "../../platform/disk/files.ts";
 import { systemProcess } from "../../platform/process.ts";
 import { systemRandom } from "../../platform/random.ts";
 import type { FileReading } from "../../settings/file-entries.ts";
+import { formatListenAddress } from "../../settings/listen-addresses.ts";
 import { nodeListens, singleNodeSettings } from "../../settings/member-settings.ts";
 import { settingWithKey } from "../../settings/table.ts";
-import { fileVariableOf, readVariable } from "../../settings/variables.ts";
+import { readVariable, variablesOf } from "../../settings/variables.ts";
 import { type ClusterPlan, listOf, type PlannedNode } from "./plan.ts";
 
 /** Settings by name, as on the command line. */
@@ -94,7 +95,7 @@ export class LocalSettings {
     flags.cluster = listOf(this.plan);
     const { server, sources } = this.#read(flags).config;
     for (const [name, value] of nodeListens(server, id, index))
-      flags[name] ??= typeof value === "string" ? value : formatAddress(value);
+      flags[name] ??= typeof value === "string" ? value : formatListenAddress(value);
     // Only a flag overrides the configuration file.
     for (const { name, default: initial } of singleNodeSettings)
       if (sources[name] !== "default" && this.plan.nodes.length > 1) flags[name] ??= initial;
@@ -124,7 +125,7 @@ function sharedEnvironment({ plan, environment }: LocalOptions): NodeJS.ProcessE
     ...singleNodeSettings,
     ...services.map((service) => settingWithKey(`${service}Listen`)),
     settingWithKey("shards"),
-  ].flatMap(({ variable }) => [variable, fileVariableOf(variable)]);
+  ].flatMap(({ variable }) => variablesOf(variable));
   const shared = Object.fromEntries(
     Object.entries(environment).filter(([name]) => !planned.includes(name) && !name.startsWith("ETCD_")),
   );

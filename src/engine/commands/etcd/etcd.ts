@@ -4,11 +4,11 @@ import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerRevokedKey } from "../../costs.ts";
 import { refuseDuplicates } from "../../etcd/duplicate-keys.ts";
-import { compacted, EtcdFault, futureRevision, noLease } from "../../etcd/fault.ts";
+import { compacted, EtcdFault, futureRevision, noLease, tooManyOperations } from "../../etcd/fault.ts";
 import { partlyWriting } from "../../etcd/partly-writing.ts";
 import { countingOf, isLongRange, writeRange } from "../../etcd/range.ts";
 import { ReadOvertaken, sliceBudget } from "../../etcd/range-reader.ts";
-import { checkKey, checkTransaction } from "../../etcd/request-limits.ts";
+import { checkKey, checkTransaction, exceedsOperationLimits } from "../../etcd/request-limits.ts";
 import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } from "../../etcd/requests.ts";
 import type { ResponseWriter } from "../../etcd/response.ts";
 import { EtcdTransaction } from "../../etcd/transaction.ts";
@@ -111,12 +111,17 @@ function* deleteRange(x: Execution, request: ProtobufReader, response: ResponseW
 function transaction(x: Execution, request: ProtobufReader, response: ResponseWriter): Steps {
   const writes = new EtcdWrites(x.state, response);
   const { isLimited } = writes.meter;
-  // The etcd API limits request sizes itself, so only a Redis client that sends ETCD TXN directly can exceed
-  // this size.
-  if (isLimited && x.args.lengthOf(2) > limits.etcdJsonBytesMax)
-    throw new EtcdFault("invalidArgument", "request is too large");
-  const wanted = readTransaction(request, isLimited ? limits.etcdOperationsMax : oldDepthMax);
-  if (isLimited) checkTransaction(wanted);
+  // Members may have different settings, so only the highest limits apply here.
+  const { raisedEtcdLimits } = x.state.rules;
+  const operationsMax = raisedEtcdLimits ? limits.etcdRaisedOperationsMax : limits.etcdOperationsMax;
+  const { bytes, start, end } = x.args;
+  if (isLimited && x.args.lengthOf(2) > uncountedBytesMax) {
+    if (!raisedEtcdLimits) throw new EtcdFault("invalidArgument", "request is too large");
+    if (exceedsOperationLimits(new ProtobufReader().open(bytes, start[2]!, end[2]!), operationsMax))
+      throw tooManyOperations();
+  }
+  const wanted = readTransaction(request, isLimited ? limits.etcdOperationsMax : oldDepthMax, operationsMax);
+  if (isLimited) checkTransaction(wanted, operationsMax);
   refuseDuplicates(wanted, writes.meter);
   return finishing(x, writes, new EtcdTransaction(x.state, response, writes, wanted).execute(x.out.muted));
 }
@@ -309,6 +314,8 @@ function writeLease(response: ProtobufWriter, id: Buffer): void {
   response.int64(2, view.getInt32(0), view.getInt32(4));
 }
 
+/** A transaction up to this size is decoded without counting its operations first. Old log entries reject a larger one. */
+const uncountedBytesMax = 4_194_304;
 /** Maximum nesting depth of transactions in old log entries, which have no limit on their CPU cost. */
 const oldDepthMax = 16;
 /**

@@ -19,7 +19,7 @@ export interface KeyChange {
   readonly isValueOmitted: boolean;
   /**
    * Whether the large value of `previous` has been compacted. False for a value over
-   * `limits.historyValueBytesMax`, which is never saved and always reads as empty.
+   * `limits.historyValueBytesMax` that was not saved, which reads as empty.
    */
   readonly isPreviousOmitted: boolean;
 }

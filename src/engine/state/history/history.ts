@@ -221,7 +221,7 @@ export class History {
   }
 
   /**
-   * Appends the version in a record to the journal. A value over `limits.historyValueBytesMax` is omitted.
+   * Appends the version in a record to the journal. A value over `limits.historyValueBytesMax` is usually omitted.
    * Engine versions (rules for applying log entries) before 8 cannot mark it as omitted, and compact the
    * history before this revision instead.
    */
@@ -229,7 +229,7 @@ export class History {
     const { arena, db } = keyspace;
     const { revision } = this.#context;
     before.readRecord(keyspace, handle);
-    if (before.value.length > limits.historyValueBytesMax) {
+    if (before.value.length > limits.historyValueBytesMax && !this.#keepsLarge(keyspace, handle)) {
       before.value.clear();
       if (this.#parts.rules.historyJournal) before.isValueOmitted = true;
       else this.forget(db, revision);
@@ -253,6 +253,12 @@ export class History {
   #mayOmit({ arena }: Keyspace, handle: number): boolean {
     const isLarge = before.value.length > smallValueBytesMax;
     return isLarge && this.#parts.rules.historyJournal && !isEtcdKey(arena, handle);
+  }
+
+  /** etcd clients can write values over `limits.historyValueBytesMax`, and expect to read their earlier versions. */
+  #keepsLarge({ arena }: Keyspace, handle: number): boolean {
+    const hasRoom = this.#entryBytes <= this.#parts.limits.historyEntryBytesMax;
+    return hasRoom && this.#parts.rules.raisedEtcdLimits && isEtcdKey(arena, handle);
   }
 
   #savedValue(bytes: number): void {

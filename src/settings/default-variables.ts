@@ -1,0 +1,61 @@
+import { formatAddress, isWildcardHost } from "../base/address.ts";
+import { hasNodeData } from "./foreign/directive.ts";
+import { type GivenValues, ranks } from "./given-values.ts";
+import { type SettingValues, settings } from "./table.ts";
+import { parseNodeList } from "./types.ts";
+import { defaultVariableOf, type Environment } from "./variables.ts";
+
+/**
+ * Applies the KVORUM_DEFAULT_… variables, with which a container image replaces the built-in defaults. Call it
+ * after all other sources have been read, because they take precedence.
+ */
+export function applyDefaultVariables(environment: Environment, given: GivenValues): void {
+  for (const { name, variable } of settings) {
+    const source = defaultVariableOf(variable);
+    const value = environment[source];
+    // An empty variable selects the built-in default, which disables an optional port.
+    if (!value || environment[variable] === "") continue;
+    if (name === "data") applyDirectory(value, source, given);
+    else given.setDefault(name, value, source);
+  }
+}
+
+/**
+ * The images of earlier releases overrode the directory of a configuration file or of ETCD_DATA_DIR. A node that
+ * was started that way keeps its data instead of starting empty.
+ */
+function applyDirectory(directory: string, source: string, given: GivenValues): void {
+  // A redis.conf without persistence implies `memory`, but not for a node that has data.
+  if (given.has("memory") && hasNodeData(directory)) given.setDefault("memory", "false", source);
+  if (given.isOn("memory", "cache")) return;
+  given.setDefault("data", directory, source);
+  const data = given.get("data")!;
+  const wasOverridden =
+    data.rank === ranks.file || ["ETCD_DATA_DIR", "KVORUM_DATA_DIR"].includes(data.source);
+  if (!wasOverridden || !hasNodeData(directory) || hasNodeData(String(data.value))) return;
+  given.warnings.push(
+    `data (${data.source}) is not applied: the node has its data in ${directory}; stop it and move the files to ${data.value}`,
+  );
+  given.set("data", { value: directory, source, rank: ranks.implied });
+}
+
+/**
+ * Completes the addresses of a member that is configured with etcd's options, and whose default addresses are
+ * wildcards. It listens on the peer port at which it is listed, and advertises its Redis port at the same host.
+ */
+export function completeDefaultAddresses(values: SettingValues, given: GivenValues): void {
+  const { id, listen, peerListen, peerAnnounce, cluster } = values;
+  const own = peerAnnounce || parseNodeList(cluster)!.get(id);
+  if (own === undefined || given.has("announce") || isWildcardHost(own.host)) return;
+  if (peerListen && isWildcardHost(peerListen.host) && given.get("peer-listen")?.rank === ranks.implied)
+    values.peerListen = { ...peerListen, port: own.port };
+  if (!isWildcardHost(listen.host) || listen.port === 0 || given.get("listen")?.rank !== ranks.implied)
+    return;
+  values.announce = { host: own.host, port: listen.port };
+  given.imply(
+    given.get(peerAnnounce ? "peer-announce" : "cluster")!,
+    "announce",
+    formatAddress(values.announce),
+    "the host of the peer URL",
+  );
+}
