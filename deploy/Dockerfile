@@ -1,22 +1,24 @@
 # docker build -f deploy/Dockerfile -t kvorum .
-FROM node:22-alpine AS build
+FROM node:24-alpine AS build
 WORKDIR /source
 COPY . .
-RUN npm ci && npm pack --pack-destination /package \
+RUN npm ci --no-audit --no-fund && mkdir /package && npm pack --ignore-scripts --pack-destination /package \
   && mkdir /app && npm install --prefix /app --omit=dev --no-audit --no-fund /package/*.tgz
 
-FROM node:22-alpine
+FROM node:24-alpine
 COPY --from=build /app /app
-RUN ln -s /app/node_modules/.bin/kvorum /usr/local/bin/kvorum && mkdir /data && chown node:node /data
-USER node
+RUN ln -s /app/node_modules/.bin/kvorum /usr/local/bin/kvorum && mkdir /data && chown 1000:1000 /data
+# The user "node". Kubernetes can verify runAsNonRoot only for a numeric ID.
+USER 1000:1000
 WORKDIR /data
 VOLUME /data
+# Flags, other variables and configuration files take precedence over these defaults.
 ENV NODE_ENV=production \
-  KVORUM_DATA=/data \
-  KVORUM_LISTEN=0.0.0.0:6379 \
-  KVORUM_PEER_LISTEN=0.0.0.0:16379 \
-  KVORUM_ETCD_LISTEN=0.0.0.0:2379 \
-  KVORUM_HTTP_LISTEN=0.0.0.0:8379
+  KVORUM_DEFAULT_DATA=/data \
+  KVORUM_DEFAULT_LISTEN=0.0.0.0:6379 \
+  KVORUM_DEFAULT_PEER_LISTEN=0.0.0.0:16379 \
+  KVORUM_DEFAULT_ETCD_LISTEN=0.0.0.0:2379 \
+  KVORUM_DEFAULT_HTTP_LISTEN=0.0.0.0:8379
 EXPOSE 6379 16379 2379 8379
 HEALTHCHECK --start-period=30s CMD wget -qO /dev/null http://127.0.0.1:8379/healthz
 ENTRYPOINT ["kvorum"]

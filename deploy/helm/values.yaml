@@ -63,7 +63,13 @@ serviceAccount:
 # An alias of serviceAccount.name.
 serviceAccountName: ""
 
-podSecurityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+# These defaults satisfy the Pod Security level "restricted".
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  seccompProfile: { type: RuntimeDefault }
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

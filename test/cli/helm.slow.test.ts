@@ -161,59 +161,85 @@ settings: { maxmemory: 1500000000, backup-interval: 1209600, tls-plain: no, tls-
     assert.equal((await render("", "--is-upgrade")).Secret!.immutable, true);
   });
 
-  test("is installed, upgraded and installed again on an API server", apiServer, async () => {
-    const host = `${reserveSubnet()}.1`;
-    await using _store = await SpawnedNode.start(...memberFlags, "--etcd-listen", `${host}:2379`);
-    await using server = await ApiServer.start(host, [`${host}:2379`]);
-    const members = "/apis/apps/v1/namespaces/default/statefulsets/store";
-    const access = ["--kubeconfig", server.writeKubeconfig()];
-    /** Runs a Helm command on the release, and returns its secrets and pod template. */
-    const apply = async (command: string, values: string, ...args: readonly string[]) => {
-      const { code, stderr } = await helm([command, "store", "deploy/helm", ...access, ...args], values);
-      assert.equal(code, 0, stderr);
-      const { data } = await server.call("GET", "/api/v1/namespaces/default/secrets/store");
-      const { spec } = (await server.call("GET", members)) as unknown as Manifest;
-      return { secrets: decoded(data), ...spec.template };
-    };
+  test(
+    "passes the restricted level, and is installed, upgraded and installed again on an API server",
+    apiServer,
+    async () => {
+      const host = `${reserveSubnet()}.1`;
+      await using _store = await SpawnedNode.start(...memberFlags, "--etcd-listen", `${host}:2379`);
+      await using server = await ApiServer.start(host, [`${host}:2379`]);
+      const members = "/apis/apps/v1/namespaces/default/statefulsets/store";
+      const access = ["--kubeconfig", server.writeKubeconfig()];
+      /** Runs a Helm command on the release, and returns its secrets and pod template. */
+      const apply = async (command: string, values: string, ...args: readonly string[]) => {
+        const { code, stderr } = await helm([command, "store", "deploy/helm", ...access, ...args], values);
+        assert.equal(code, 0, stderr);
+        const { data } = await server.call("GET", "/api/v1/namespaces/default/secrets/store");
+        const { spec } = (await server.call("GET", members)) as unknown as Manifest;
+        return { secrets: decoded(data), ...spec.template };
+      };
 
-    const installed = await apply("install", usualValues);
-    assert.deepEqual(installed.spec.imagePullSecrets, [{ name: "first" }, { name: "second" }]);
-    assert.deepEqual(installed.spec.nodeSelector, { disk: "ssd", generation: "20260101", fast: "true" });
-    assert.deepEqual(installed.spec.tolerations, [
-      { key: "dedicated", operator: "Exists", effect: "NoSchedule" },
-    ]);
-    assert.deepEqual(Object.keys(installed.spec.affinity!), ["nodeAffinity", "podAntiAffinity"]);
-    assert.deepEqual([installed.metadata.labels.team, installed.metadata.labels.tier], ["7", "data"]);
-    assert.deepEqual(
-      await apply("upgrade", usualValues),
-      installed,
-      "an upgrade without changes restarts no member",
-    );
+      const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
+      await server.call("POST", "/api/v1/namespaces", { metadata: { name: "restricted", labels } });
+      const createPod = async (name: string, values: string) => {
+        const { spec } = (await render(values)).StatefulSet!.spec.template;
+        const volumes = [
+          ...(spec.volumes as object[]),
+          { name: "data", persistentVolumeClaim: { claimName: name } },
+        ];
+        return server.call("POST", "/api/v1/namespaces/restricted/pods", {
+          metadata: { name },
+          spec: { ...spec, volumes },
+        });
+      };
+      assert.equal((await createPod("defaults", "")).code, 201);
+      const ownTmp =
+        "{ volumes: [{ name: own, emptyDir: {} }], volumeMounts: [{ name: own, mountPath: /tmp }] }";
+      assert.equal((await createPod("own-tmp", ownTmp)).code, 201);
+      assert.equal(
+        (await createPod("unconfined", "podSecurityContext: { seccompProfile: { type: Unconfined } }")).code,
+        403,
+      );
 
-    const rotating = await apply("upgrade", "clusterSecret: new", "--reuse-values");
-    const rotated = { ...installed.secrets, "cluster-secret": "new" };
-    assert.deepEqual(rotating.secrets, {
-      ...rotated,
-      "cluster-secret-previous": installed.secrets["cluster-secret"],
-    });
-    assert.notDeepEqual(rotating.metadata, installed.metadata);
-    await server.call("PATCH", `${members}/status`, { status: { replicas: 3, updatedReplicas: 1 } });
-    assert.deepEqual(
-      await apply("upgrade", "", "--reuse-values"),
-      rotating,
-      "two members still have the old secret",
-    );
-    await server.call("PATCH", `${members}/status`, { status: { updatedReplicas: 3 } });
-    const finished = await apply("upgrade", "", "--reuse-values");
-    assert.deepEqual(finished.secrets, rotated);
-    assert.notDeepEqual(finished.metadata, rotating.metadata);
+      const installed = await apply("install", usualValues);
+      assert.deepEqual(installed.spec.imagePullSecrets, [{ name: "first" }, { name: "second" }]);
+      assert.deepEqual(installed.spec.nodeSelector, { disk: "ssd", generation: "20260101", fast: "true" });
+      assert.deepEqual(installed.spec.tolerations, [
+        { key: "dedicated", operator: "Exists", effect: "NoSchedule" },
+      ]);
+      assert.deepEqual(Object.keys(installed.spec.affinity!), ["nodeAffinity", "podAntiAffinity"]);
+      assert.deepEqual([installed.metadata.labels.team, installed.metadata.labels.tier], ["7", "data"]);
+      assert.deepEqual(
+        await apply("upgrade", usualValues),
+        installed,
+        "an upgrade without changes restarts no member",
+      );
 
-    assert.equal((await helm(["uninstall", "store", ...access])).code, 0);
-    assert.deepEqual((await apply("install", "")).secrets, rotated);
+      const rotating = await apply("upgrade", "clusterSecret: new", "--reuse-values");
+      const rotated = { ...installed.secrets, "cluster-secret": "new" };
+      assert.deepEqual(rotating.secrets, {
+        ...rotated,
+        "cluster-secret-previous": installed.secrets["cluster-secret"],
+      });
+      assert.notDeepEqual(rotating.metadata, installed.metadata);
+      await server.call("PATCH", `${members}/status`, { status: { replicas: 3, updatedReplicas: 1 } });
+      assert.deepEqual(
+        await apply("upgrade", "", "--reuse-values"),
+        rotating,
+        "two members still have the old secret",
+      );
+      await server.call("PATCH", `${members}/status`, { status: { updatedReplicas: 3 } });
+      const finished = await apply("upgrade", "", "--reuse-values");
+      assert.deepEqual(finished.secrets, rotated);
+      assert.notDeepEqual(finished.metadata, rotating.metadata);
 
-    await server.call("DELETE", "/api/v1/namespaces/default/secrets/store");
-    const { code, stderr } = await helm(["upgrade", "store", "deploy/helm", ...access]);
-    assert.equal(code, 1);
-    assert.match(stderr, /cannot read the Secret store/);
-  });
+      assert.equal((await helm(["uninstall", "store", ...access])).code, 0);
+      assert.deepEqual((await apply("install", "")).secrets, rotated);
+
+      await server.call("DELETE", "/api/v1/namespaces/default/secrets/store");
+      const { code, stderr } = await helm(["upgrade", "store", "deploy/helm", ...access]);
+      assert.equal(code, 1);
+      assert.match(stderr, /cannot read the Secret store/);
+    },
+  );
 });

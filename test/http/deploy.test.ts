@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { settings } from "../../src/settings/table.ts";
+import { variablesOf } from "../../src/settings/variables.ts";
 import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -15,7 +16,8 @@ const files = readdirSync("deploy", { recursive: true, withFileTypes: true })
 
 test("files for containers and services name settings that exist", () => {
   const known = new Set([
-    ...settings.map(({ variable }) => variable),
+    ...settings.flatMap(({ variable }) => variablesOf(variable)),
+    "KVORUM_PASSWORD",
     "KVORUM_READY_FILE",
     "KVORUM_REJOIN_MARKER",
     "KVORUM_REMOVED_EXIT_CODE",

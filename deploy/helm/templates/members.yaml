@@ -25,7 +25,7 @@ spec:
     spec:
       {{- /* An upgrade with --reuse-values lacks the values that its release did not have, so these have defaults here too. */}}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 30 | int }}
-      securityContext: {{- .Values.podSecurityContext | default (dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000) | toYaml | nindent 8 }}
+      securityContext: {{- .Values.podSecurityContext | default (dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 "seccompProfile" (dict "type" "RuntimeDefault")) | toYaml | nindent 8 }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
         {{- range . }}
@@ -73,6 +73,8 @@ spec:
             - { name: KVORUM_CLUSTER, value: "{{ include "kvorum.cluster" . }}" }
             - { name: KVORUM_ANNOUNCE, value: "$(KVORUM_ID).{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc:6379" }
             - { name: KVORUM_REQUIREPASS, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: password } } }
+            # For commands that `kubectl exec` runs in the pod.
+            - { name: KVORUM_PASSWORD, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: password } } }
             - { name: KVORUM_CLUSTER_SECRET, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: cluster-secret } } }
             - { name: KVORUM_CLUSTER_SECRET_PREVIOUS, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: cluster-secret-previous, optional: true } } }
             # After a scale-up, a new pod can get the volume of a removed member. It then erases it and joins again.
@@ -119,6 +121,12 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: kvorum-pod, mountPath: /run/kvorum }
+            {{- /* `kvorum import` needs temporary files. A path cannot be mounted twice. */}}
+            {{- $hasTmp := false }}
+            {{- range .Values.volumeMounts }}{{ if eq (clean .mountPath) "/tmp" }}{{ $hasTmp = true }}{{ end }}{{ end }}
+            {{- if not $hasTmp }}
+            - { name: kvorum-tmp, mountPath: /tmp }
+            {{- end }}
             {{- if .Values.tls.secret }}
             - { name: tls, mountPath: /tls, readOnly: true }
             {{- end }}
@@ -130,6 +138,7 @@ spec:
         {{- end }}
       volumes:
         - { name: kvorum-pod, emptyDir: {} }
+        - { name: kvorum-tmp, emptyDir: {} }
         {{- with .Values.tls.secret }}
         - { name: tls, secret: { secretName: {{ include "kvorum.text" . | quote }}, defaultMode: 0440 } }
         {{- end }}
