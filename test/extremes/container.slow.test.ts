@@ -24,10 +24,11 @@ const names = new Set([
   "long-elements",
   "pipelined-groups",
   "gateway-watches",
+  "bitmaps",
   ...Object.keys(memoryLoads),
 ]);
 
-for (const name of [...names].slice(0, testSize(7, names.size)))
+for (const name of [...names].slice(0, testSize(8, names.size)))
   test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
     assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
   });

@@ -99,6 +99,7 @@ function anyWrite(chance: Chance, wallMs: number): Word[] {
   const frequent: (() => Word[])[] = [
     () => ["SET", `{a}v${chance.below(300)}`, text(), "PX", ttl],
     () => [chance.pick(["LPUSH", "RPUSH"]), key("l"), ...many(() => [text()])],
+    () => ["BITFIELD", key("b"), "INCRBY", "u8", chance.below(1_000_000), 1],
     () => ["LPOP", key("l"), chance.below(30)],
     () => ["LSET", key("l"), chance.below(100), text()],
     () => [chance.pick(["SADD", "SADD", "SREM"]), key("s"), ...many(() => [text()])],

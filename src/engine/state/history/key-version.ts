@@ -1,5 +1,4 @@
 import { limits } from "../../../base/limits.ts";
-import { copyRange } from "../../../base/words.ts";
 import type { KeyState } from "../../../protocol/key-state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
@@ -82,7 +81,7 @@ export class KeyVersion {
     const form = this.kind | (lease === undefined ? 0 : leaseBit) | (this.isValueOmitted ? omittedBit : 0);
     writeMetadata(view, from, form, this.created, this.modified, this.version);
     const at = from + metadataBytes + (lease?.copy(bytes, from + metadataBytes) ?? 0);
-    copyRange(value.bytes, value.view, value.from, value.to, bytes, view, at);
+    value.copyTo(bytes, view, at);
   }
 
   /** Reads a version that `write` has serialized. */

@@ -1,3 +1,4 @@
+import { copyRange } from "../../../base/words.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { stringLength } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -53,6 +54,12 @@ export class VersionValue {
   /** Returns a copy, which stays valid after later writes. */
   copy(): Buffer {
     return this.#keyspace === undefined ? this.#span.copy() : this.bytes;
+  }
+
+  copyTo(target: Buffer, targetView: DataView, at: number): void {
+    const { bytes, view, from, to } = this.#span;
+    if (this.#keyspace === undefined) copyRange(bytes, view, from, to, target, targetView, at);
+    else openString(this.#keyspace, this.#handle).copyTo(target, at, from, to);
   }
 
   /** Returns enough of the value to compare it with any operand of up to `operandBytes`. */

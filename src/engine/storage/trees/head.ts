@@ -244,6 +244,8 @@ export function dropNodes(keyspace: Keyspace, handle: number): void {
   const kind = form & 7;
   const height = start + savedTreeBytes(kind);
   nodes.drop(view.getUint32(height + 1, true), view.getUint8(height), treeShapes[kind]!);
+  // Like any string, a chunked one returns its memory at once. It has few nodes for its size, and most are leaves.
+  if (kind === kinds.chunked) nodes.expedite(2 * countOf(arena, handle));
   const second = secondShapes[kind];
   if (second !== undefined) nodes.drop(view.getUint32(start + 11, true), view.getUint8(start + 10), second);
 }

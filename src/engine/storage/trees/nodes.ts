@@ -159,6 +159,7 @@ export class Nodes {
   readonly #held = new HeldNodes();
   /** Nodes waiting to be freed, as triples: handle, number of levels below it, and item prefix size. */
   #garbage: number[] = [];
+  #expedited = 0;
 
   constructor(pages: PagePool, readers: Readers) {
     this.#arena = new Arena(pages);
@@ -271,9 +272,16 @@ export class Nodes {
     return this.#garbage.length > 0;
   }
 
+  /** Raises the limit of the next `collectGarbage` by `count` nodes. */
+  expedite(count: number): void {
+    this.#expedited += count;
+  }
+
   /** Frees up to `limit` nodes of dropped trees. */
   collectGarbage(limit: number): void {
-    for (let freed = 0; freed < limit && this.#garbage.length > 0; freed++) {
+    const count = limit + this.#expedited;
+    this.#expedited = 0;
+    for (let freed = 0; freed < count && this.#garbage.length > 0; freed++) {
       const prefixBytes = this.#garbage.pop()!;
       const levels = this.#garbage.pop()!;
       const handle = this.#garbage.pop()!;

@@ -83,8 +83,6 @@ export class ChunkWriter {
   }
 
   #insertBlank(): void {
-    // Free more nodes than are allocated, so that replacing a string repeatedly does not accumulate old trees.
-    this.#x.keyspace.nodes.collectGarbage(2);
     this.#x.work += chunkNodeBytes;
     blank.value.set(zeros, 0, chunkBytes);
     this.#tree.insert(blank);

@@ -152,3 +152,24 @@ test("DUMP compresses gaps if that makes the payload shorter", () => {
     assert.equal(c.reply("DELEX", "k", "IFNE", c.reply("GET", "copy") as Buffer), 0);
   }
 });
+
+test("deleting or replacing a chunked string frees its memory at once", () => {
+  const c = newestClient();
+  const { nodes } = c.engine.keyspaces[0]!;
+  withOnes(c).run("DEL", "k");
+  assert.equal(nodes.usedBytes, 0);
+  withOnes(c).transaction(["SET", "k", "v"]);
+  assert.equal(nodes.usedBytes, 0);
+});
+
+test("the history and conditions see the value of a chunked string", () => {
+  const c = newestClient();
+  c.run("ETCD", "KEEP", "");
+  c.run("SETBIT", "k", 800_000, 1);
+  const [before, { revision }] = [c.reply("RANGE", "PREFIX", "k"), c.engine];
+  const value = c.reply("GET", "k") as Buffer;
+  assert.deepEqual(c.transaction(["IF", "k", "VALUE", "=", value]), ["1"]);
+  assert.deepEqual(c.transaction(["IF", "k", "VALUE", ">", value.subarray(0, 9)]), ["1"]);
+  c.run("DEL", "k");
+  assert.deepEqual(c.reply("RANGE", "PREFIX", "k", "AT", revision), before);
+});
