@@ -14,16 +14,24 @@ const count = 48;
 const fill = "return redis.call('SETRANGE', KEYS[1], ARGV[1], 'x')";
 const copy = "return redis.call('COPY', KEYS[1], KEYS[2])";
 const source: Line = ["SETRANGE", "source", `${size}`, "x"];
+/** Unlike `source`, this does not become sparse when it is repeated. */
+const denseSource: Line = ["SET", "source", "v".repeat(size)];
+/** One bit in each chunk of a bitmap of `size` bytes. */
+const bitOffsets = Array.from({ length: size / 4_000 }, (_, i) => `${8 * (size - i * 4_000)}`);
 const members: Line = ["SADD", "source", ...Array.from({ length: 900 }, (_, i) => `${i}`.padEnd(1_000, "m"))];
 
 /** Commands that store about `size` bytes at a key, and a command that precedes them. */
 const loads: Readonly<Record<string, readonly [store: (key: string) => Line[], first?: Line]>> = {
   SET: [(key) => [["SET", key, "v".repeat(size)]]],
-  SETBIT: [(key) => [["SETBIT", key, `${8 * size}`, "1"]]],
-  BITFIELD: [(key) => [["BITFIELD", key, "SET", "u8", `#${size}`, "1"]]],
+  SETBIT: [(key) => bitOffsets.map((offset) => ["SETBIT", key, offset, "1"])],
+  BITFIELD: [(key) => [["BITFIELD", key, ...bitOffsets.flatMap((offset) => ["SET", "u8", offset, "1"])]]],
   "SETRANGE and RENAME": [(key) => [source, ["RENAME", "source", key]], source],
-  COPY: [(key) => [["COPY", "source", key]], source],
+  COPY: [(key) => [["COPY", "source", key]], denseSource],
   BITOP: [(key) => [["BITOP", "NOT", key, "source"]], source],
+  "BITOP of a sparse bitmap": [
+    (key) => [["BITOP", "NOT", key, "source"]],
+    ["SETBIT", "source", `${8 * size}`, "1"],
+  ],
   SUNIONSTORE: [(key) => [["SUNIONSTORE", key, "source"]], members],
   SORT: [(key) => [["SORT", "source", "BY", "nosort", "STORE", key]], members],
   MULTI: [(key) => [["MULTI"], ["SETRANGE", key, `${size}`, "x"], ["EXEC"]]],
@@ -36,7 +44,7 @@ const loads: Readonly<Record<string, readonly [store: (key: string) => Line[], f
       ["EVAL", copy, "2", "no", key],
       ["EVAL", copy, "2", "source", key],
     ],
-    source,
+    denseSource,
   ],
 };
 
@@ -151,7 +159,7 @@ test("copies of a value that a script made larger than predicted exceed maxmemor
 
 test("many connections exceed maxmemory by at most one command", async () => {
   const clients = await Promise.all(Array.from({ length: count }, () => cluster.client(followerId)));
-  for (const name of ["SET", "SETBIT", "MULTI"]) await check(name, clients, 1);
+  for (const name of ["SET", "BITFIELD", "MULTI"]) await check(name, clients, 1);
 });
 
 test("far from the limit, pipelined commands share log entries", async () => {
@@ -175,12 +183,9 @@ test("with an eviction policy, a pipeline waits for eviction and gets no error",
   await until(async () => String(await follower.call("CONFIG", "GET", "maxmemory-policy")).endsWith("lru"));
   for (const client of [leader, follower]) {
     await client.call("FLUSHALL");
-    const lines = Array.from({ length: count }, (_, i) => [
-      ["SETBIT", `${i}`, `${8 * size}`, "1"],
-      ["DBSIZE"],
-    ]);
+    const lines = Array.from({ length: count }, (_, i) => [["SETRANGE", `${i}`, `${size}`, "x"], ["DBSIZE"]]);
     for (const reply of await client.pipeline(lines.flat()))
-      assert.ok(Number(reply) <= freeBytes / size + 1, String(reply));
+      assert.ok(reply === size + 1 || Number(reply) <= freeBytes / size + 1, String(reply));
   }
 });
 

@@ -150,7 +150,7 @@ for (const { cause, lowered, write, error } of [
   {
     cause: "a large value keeps changing",
     lowered: { mergeLastRoundMsMax: 50 },
-    write: ["SETRANGE", "{a}0", 300_000, "new"],
+    write: ["SET", "{a}0", "new".padStart(300_003)],
     error: /^keys change faster .* such as "{a}0" \(300\d+ bytes\)/,
   },
 ])
