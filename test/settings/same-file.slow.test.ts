@@ -71,7 +71,8 @@ test("rename-command disables, renames and swaps commands", redis, async () => {
     renames.map((pair) => `rename-command ${pair}`).join("\n"),
     repliesTo(`EVAL redis.pcall('flushall') 0; SET a 5; FlushAll; GET a; READ a; READ; t a; INCR a; DECR a;
       CONFIG GET timeout; Größe GET timeout; Größe GET rename*; MULTI; INCR a; READ a; RUN; MULTI; FLUSHALL; EXEC; RUN;
-      EVAL redis.call('INCR','a') 0; EVAL_RO redis.call('read','a') 0; EVAL_RO redis.pcall('get','a') 0; DBSIZE`),
+      EVAL redis.call('INCR','a') 0; EVAL_RO redis.call('read','a') 0; EVAL_RO redis.pcall('get','a') 0; DBSIZE;
+      COMMAND INFO flushall config; COMMAND LIST FILTERBY PATTERN flush*; COMMAND LIST FILTERBY PATTERN get`),
   );
 });
 

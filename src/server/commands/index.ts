@@ -1,3 +1,4 @@
+import { decodeRenames } from "../../protocol/commands/renames.ts";
 import { topLevelCommands } from "../../protocol/commands/table.ts";
 import { discard, multi, refuseExec, unwatch, watch } from "../connection/transactions.ts";
 import type { LocalHandler } from "../context.ts";
@@ -88,7 +89,7 @@ function wrapped(handlers: typeof commandHandlers): LocalHandlers {
   return Object.fromEntries(
     Object.entries(handlers).map(([name, handler]): [string, LocalHandler] => [
       name,
-      ({ out }, args) => handler(out, args),
+      ({ out, server: { settings: { renamedCommands } } }, args) => handler(out, args, renamedCommands === "" ? undefined : decodeRenames(renamedCommands)),
     ]),
   );
 }

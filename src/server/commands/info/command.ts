@@ -1,3 +1,4 @@
+import { originalName, type Renames } from "../../../protocol/commands/renames.ts";
 import { Glob, patternTooLong } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
@@ -9,12 +10,12 @@ import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { syntaxError } from "../parsing.ts";
 import { writeDocs, writeInfo, writeWords } from "./command-reply.ts";
 
-type Handler = (out: ReplyWriter, args: Arguments) => void;
+type Handler = (out: ReplyWriter, args: Arguments, renames?: Renames) => void;
 
 /** COMMAND and its subcommands, which need only the command table. */
 export const commandHandlers: Readonly<Record<string, Handler>> = {
-  command: (out) => writeInfos(out, topLevelCommands),
-  "command|count": (out) => out.integer(topLevelCommands.length),
+  command: (out, _args, renames) => writeInfos(out, enabled(topLevelCommands, renames)),
+  "command|count": (out, _args, renames) => out.integer(enabled(topLevelCommands, renames).length),
   "command|docs": commandDocs,
   "command|getkeys": commandGetKeys,
   "command|getkeysandflags": commandGetKeysAndFlags,
@@ -52,9 +53,9 @@ function draftReply(protocol: number, write: (draft: ReplyWriter) => void): Buff
 /** The index of the first argument after the subcommand. */
 const firstName = 2;
 
-function commandInfo(out: ReplyWriter, args: Arguments): void {
+function commandInfo(out: ReplyWriter, args: Arguments, renames?: Renames): void {
   if (hasTooManyNames(out, args)) return;
-  writeInfos(out, args.count === firstName ? topLevelCommands : namedCommands(args));
+  writeInfos(out, args.count === firstName ? enabled(topLevelCommands, renames) : namedCommands(args, renames));
 }
 
 function writeInfos(out: ReplyWriter, list: readonly (Command | undefined)[]): void {
@@ -65,17 +66,27 @@ function writeInfos(out: ReplyWriter, list: readonly (Command | undefined)[]): v
   }
 }
 
-function commandDocs(out: ReplyWriter, args: Arguments): void {
+function commandDocs(out: ReplyWriter, args: Arguments, renames?: Renames): void {
   if (hasTooManyNames(out, args)) return;
   const found =
-    args.count === firstName ? topLevelCommands : namedCommands(args).filter((c) => c !== undefined);
+    args.count === firstName ? enabled(topLevelCommands, renames) : namedCommands(args, renames).filter((c) => c !== undefined);
   out.map(found.length);
   for (const command of found) writeDocsCached(out, command);
 }
 
-function namedCommands(args: Arguments): (Command | undefined)[] {
+/** Omits the commands that `rename-command` has disabled. As in Redis, renamed ones are listed by their original names. */
+function enabled(list: readonly Command[], renames: Renames | undefined): readonly Command[] {
+  if (renames === undefined) return list;
+  const renamed = new Set(renames.values());
+  return list.filter(({ fullName }) => {
+    const name = fullName.split("|")[0]!;
+    return !renames.has(name) || renamed.has(name);
+  });
+}
+
+function namedCommands(args: Arguments, renames: Renames = new Map()): (Command | undefined)[] {
   const found: (Command | undefined)[] = [];
-  for (let i = firstName; i < args.count; i++) found.push(commandNamed(args.text(i).toLowerCase()));
+  for (let i = firstName; i < args.count; i++) found.push(commandNamed(args.text(i).toLowerCase().replace(/^[^|]*/, (name) => originalName(renames, name))));
   return found;
 }
 
@@ -86,14 +97,15 @@ function hasTooManyNames(out: ReplyWriter, args: Arguments): boolean {
 }
 
 /** COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]: lists subcommands too. */
-function commandList(out: ReplyWriter, args: Arguments): void {
+function commandList(out: ReplyWriter, args: Arguments, renames?: Renames): void {
   const found = args.count === firstName ? commands : filteredCommands(args);
   if (typeof found === "string") {
     out.error(found);
     return;
   }
-  out.array(found.length);
-  for (const { fullName } of found) out.bulkText(fullName);
+  const listed = enabled(found, renames);
+  out.array(listed.length);
+  for (const { fullName } of listed) out.bulkText(fullName);
 }
 
 /** The commands that match the filter of COMMAND LIST, or an error. */
