@@ -2,6 +2,7 @@ import { type Command, Option } from "commander";
 import { nearestName } from "../base/nearest-name.ts";
 import { type ConfigReading, readConfig } from "../node/config.ts";
 import { readForeignFlags } from "../settings/foreign/flags.ts";
+import { withIncludes } from "../settings/foreign/redis-conf.ts";
 import { loadConfigFile } from "../settings/load-file.ts";
 import { configFileVariable } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
@@ -45,7 +46,13 @@ export async function readConfigOf(command: Command): Promise<ConfigReading> {
   const flags = Object.fromEntries(
     settings.map(({ name, flag }) => [name, options[new Option(flag).attributeName()]]),
   );
-  return readConfig({ flags, foreignFlags, environment: process.env, file });
+  const includes = foreignFlags.filter(({ name }) => name === "include");
+  return readConfig({
+    flags,
+    foreignFlags: foreignFlags.filter((flag) => !includes.includes(flag)),
+    environment: process.env,
+    file: withIncludes(file, includes),
+  });
 }
 
 /**

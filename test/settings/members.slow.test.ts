@@ -1,10 +1,10 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
+import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -68,25 +68,29 @@ test("keys in high databases are imported and exported", redis, async (t) => {
   assert.equal(await client.call("INFO", "keyspace"), digest);
 });
 
-test("more databases become usable when the last member is upgraded", requireRelease(thirdRelease, "new clusters are tested"), async () => {
-  await using cluster = new Cluster(ids);
-  cluster.program = oldRelease(thirdRelease);
-  for (const id of ids) cluster.start(id);
-  for (const id of ids) assert.equal(await cluster.call(id, "SET", "a", "1"), "OK");
-  cluster.program = undefined;
-  const upgrade = async (id: string): Promise<void> => {
-    await cluster.stop(id);
-    cluster.start(id, "--cluster", cluster.list, "--databases", "64", "--rename-command", "KEYS", "");
-    assert.equal(await cluster.call(id, "EVAL", "return redis.call('get', 'a')", "0"), "1");
-  };
-  await upgrade("n1");
-  await cluster.logs("n1", /until all members are upgraded/);
-  await using client = await cluster.client("n1");
-  assert.match(String(await client.call("KEYS", "*")), /unknown command/);
-  assert.match(String(await client.call("MOVE", "a", 63)), /out of range/);
-  assert.equal(await client.call("SELECT", 63), "OK");
-  assert.match(String(await client.call("SET", "b", "2")), /needs a newer release/);
-  for (const id of ["n2", "n3"]) await upgrade(id);
-  while (/newer release|CLUSTERDOWN/.test(String(await client.call("SET", "b", "2")))) await sleep(20);
-  assert.deepEqual(await client.call("MGET", "a", "b"), [null, "2"]);
-});
+test(
+  "more databases become usable when the last member is upgraded",
+  requireRelease(thirdRelease, "new clusters are tested"),
+  async () => {
+    await using cluster = new Cluster(ids);
+    cluster.program = oldRelease(thirdRelease);
+    for (const id of ids) cluster.start(id);
+    for (const id of ids) assert.equal(await cluster.call(id, "SET", "a", "1"), "OK");
+    cluster.program = undefined;
+    const upgrade = async (id: string): Promise<void> => {
+      await cluster.stop(id);
+      cluster.start(id, "--cluster", cluster.list, "--databases", "64", "--rename-command", "KEYS", "");
+      assert.equal(await cluster.call(id, "EVAL", "return redis.call('get', 'a')", "0"), "1");
+    };
+    await upgrade("n1");
+    await cluster.logs("n1", /until all members are upgraded/);
+    await using client = await cluster.client("n1");
+    assert.match(String(await client.call("KEYS", "*")), /unknown command/);
+    assert.match(String(await client.call("MOVE", "a", 63)), /out of range/);
+    assert.equal(await client.call("SELECT", 63), "OK");
+    assert.match(String(await client.call("SET", "b", "2")), /needs a newer release/);
+    for (const id of ["n2", "n3"]) await upgrade(id);
+    while (/newer release|CLUSTERDOWN/.test(String(await client.call("SET", "b", "2")))) await sleep(20);
+    assert.deepEqual(await client.call("MGET", "a", "b"), [null, "2"]);
+  },
+);

@@ -146,3 +146,15 @@ test("kvorum's own maxmemory and the text protocol keep their meaning, with a wa
     "--inline-protocol redis",
   ]);
 });
+
+test("--include reads files in order, and other flags take precedence", async () => {
+  using folder = new TemporaryFolder();
+  writeFileSync(join(folder.path, "a.conf"), "port 1\nid a");
+  writeFileSync(join(folder.path, "b.conf"), 'id b\nrename-command FLUSHDB ""');
+  const words = "config check --port 7000 --include a.conf --include b.conf".split(" ");
+  assert.match(
+    (await runKvorum(words, { directory: folder.path })).stdout,
+    /node b would listen on 127.0.0.1:7000/,
+  );
+  assert.match((await runKvorum(words)).stderr, /there is no file a.conf/);
+});

@@ -89,7 +89,15 @@ function wrapped(handlers: typeof commandHandlers): LocalHandlers {
   return Object.fromEntries(
     Object.entries(handlers).map(([name, handler]): [string, LocalHandler] => [
       name,
-      ({ out, server: { settings: { renamedCommands } } }, args) => handler(out, args, renamedCommands === "" ? undefined : decodeRenames(renamedCommands)),
+      (
+        {
+          out,
+          server: {
+            settings: { renamedCommands },
+          },
+        },
+        args,
+      ) => handler(out, args, renamedCommands === "" ? undefined : decodeRenames(renamedCommands)),
     ]),
   );
 }

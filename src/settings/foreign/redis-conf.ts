@@ -25,6 +25,22 @@ export function readRedisConf(file: ConfigFile): FileReading {
   return { entries: [], directives: reader.directives, problems: reader.problems, warnings: reader.warnings };
 }
 
+/** Appends the files of redis-server's `--include` flags to the configuration file, if there is one. */
+export function withIncludes(
+  file: FileReading | undefined,
+  includes: readonly Directive[],
+): FileReading | undefined {
+  if (includes.length === 0) return file;
+  const reader = new RedisConfReader();
+  for (const { args, source } of includes) reader.include(args, source, []);
+  return {
+    entries: file?.entries ?? [],
+    directives: [...(file?.directives ?? []), ...reader.directives],
+    problems: [...(file?.problems ?? []), ...reader.problems],
+    warnings: [...(file?.warnings ?? []), ...reader.warnings],
+  };
+}
+
 class RedisConfReader {
   readonly problems: string[] = [];
   readonly warnings: string[] = [];
@@ -56,16 +72,16 @@ class RedisConfReader {
         this.#directory = this.#resolve(args[0]!);
         args = [this.#directory];
       }
-      if (name === "include") this.#include(args, source, [...parents, resolve(file.path)]);
+      if (name === "include") this.include(args, source, [...parents, resolve(file.path)]);
       else this.#directives.push({ dialect: "redis", name, args, source, rank: ranks.file });
     }
   }
 
-  #include(args: readonly string[], source: string, parents: readonly string[]): void {
+  include(args: readonly string[], source: string, parents: readonly string[]): void {
     try {
       if (args.length !== 1) throw new Error("expected one path; put a path with spaces in quotes");
       // Redis looks only in its working directory, which need not be that of this process.
-      const paths = [this.#resolve(args[0]!), resolve(dirname(parents.at(-1)!), args[0]!)]
+      const paths = [this.#resolve(args[0]!), resolve(dirname(parents.at(-1) ?? "."), args[0]!)]
         .map(filesMatching)
         .find((found) => found.length > 0);
       if (paths === undefined && !hasWildcard(args[0]!)) throw new Error(`there is no file ${args[0]}`);

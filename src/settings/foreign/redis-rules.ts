@@ -20,7 +20,6 @@ export const redisRules: Rules = [
     "sentinel",
     refused("kvorum needs no Sentinel processes; set sentinel-listen and sentinel-name on its members"),
   ],
-  ["include", refused("it works only in a file; name that file with --config")],
   [
     "min-replicas-to-write min-slaves-to-write",
     (value) =>

@@ -42,7 +42,7 @@ const translated: readonly string[] = [
     "rename-command",
     "cluster-databases",
   ],
-  ...["dir", "appendonly", "appendfsync", "cluster-enabled", ...announcedHosts, ...announcedPorts],
+  ...["include", "dir", "appendonly", "appendfsync", "cluster-enabled", ...announcedHosts, ...announcedPorts],
 ];
 
 /** Whether a redis.conf may contain a directive of this name. That includes kvorum's own settings. */

@@ -1,10 +1,10 @@
-import { originalName, type Renames } from "../../../protocol/commands/renames.ts";
 import { Glob, patternTooLong } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { categoriesOf } from "../../../protocol/commands/categories.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { type KeySpec, keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
+import { originalName, type Renames } from "../../../protocol/commands/renames.ts";
 import { arityFits, commandNamed, commands, topLevelCommands } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { syntaxError } from "../parsing.ts";
@@ -55,7 +55,10 @@ const firstName = 2;
 
 function commandInfo(out: ReplyWriter, args: Arguments, renames?: Renames): void {
   if (hasTooManyNames(out, args)) return;
-  writeInfos(out, args.count === firstName ? enabled(topLevelCommands, renames) : namedCommands(args, renames));
+  writeInfos(
+    out,
+    args.count === firstName ? enabled(topLevelCommands, renames) : namedCommands(args, renames),
+  );
 }
 
 function writeInfos(out: ReplyWriter, list: readonly (Command | undefined)[]): void {
@@ -69,7 +72,9 @@ function writeInfos(out: ReplyWriter, list: readonly (Command | undefined)[]): v
 function commandDocs(out: ReplyWriter, args: Arguments, renames?: Renames): void {
   if (hasTooManyNames(out, args)) return;
   const found =
-    args.count === firstName ? enabled(topLevelCommands, renames) : namedCommands(args, renames).filter((c) => c !== undefined);
+    args.count === firstName
+      ? enabled(topLevelCommands, renames)
+      : namedCommands(args, renames).filter((c) => c !== undefined);
   out.map(found.length);
   for (const command of found) writeDocsCached(out, command);
 }
@@ -86,7 +91,15 @@ function enabled(list: readonly Command[], renames: Renames | undefined): readon
 
 function namedCommands(args: Arguments, renames: Renames = new Map()): (Command | undefined)[] {
   const found: (Command | undefined)[] = [];
-  for (let i = firstName; i < args.count; i++) found.push(commandNamed(args.text(i).toLowerCase().replace(/^[^|]*/, (name) => originalName(renames, name))));
+  for (let i = firstName; i < args.count; i++)
+    found.push(
+      commandNamed(
+        args
+          .text(i)
+          .toLowerCase()
+          .replace(/^[^|]*/, (name) => originalName(renames, name)),
+      ),
+    );
   return found;
 }
 
