@@ -12,6 +12,7 @@ const debianPackages = {
   nc: "netcat-openbsd",
   etcd: "etcd-server",
   etcdctl: "etcd-client",
+  wget: "wget",
   ip: "iproute2",
   unshare: "util-linux",
   setsid: "util-linux",
