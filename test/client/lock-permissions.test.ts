@@ -7,9 +7,9 @@ test("LOCK requires permission for the queue's keys, and its help lists only wha
   await using node = await SpawnedNode.start("--loglevel", "error");
   using admin = await RawClient.connect(node.port);
   for (const [patterns, command, verdict] of [
-    ["~nm", "RELEASE nm 1", /no permissions/],
-    ["~nm", "HOLDER nm", /no permissions/],
-    ["~nm %R~nm/*", "RELEASE nm 1", /no permissions/],
+    ["~nm", "RELEASE nm 1", /no permissions/i],
+    ["~nm", "HOLDER nm", /no permissions/i],
+    ["~nm %R~nm/*", "RELEASE nm 1", /no permissions/i],
     ["~nm %R~nm/*", "HOLDER nm", /^OK$/],
     ["~nm ~nm/*", "RELEASE nm 1", /^OK$/],
   ] as const) {

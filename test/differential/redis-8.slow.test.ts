@@ -105,3 +105,20 @@ test("overwritten and type_changed are published as in Redis", redis8, async () 
   );
   assert.deepEqual(actual, expected);
 });
+
+test("a blocked XREADGROUP gets the error of Redis when its stream or group is removed", redis8, async () => {
+  await using theirs = await startRedis8();
+  await using ours = await LiveServer.start();
+  for (const removal of ["del s", "set s text", "xgroup destroy s g", "flushall"]) {
+    const [expected, actual] = await Promise.all(
+      [theirs, ours].map(async ({ port }) => {
+        await converse(port, ["del s", "xgroup create s g $ mkstream"]);
+        const read = converse(port, ["xreadgroup group g c block 0 streams s >"]);
+        while (!(await converse(port, ["info clients"])).includes("blocked_clients:1"));
+        await converse(port, [removal]);
+        return read;
+      }),
+    );
+    assert.equal(actual, expected, removal);
+  }
+});

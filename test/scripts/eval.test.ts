@@ -141,7 +141,7 @@ test("a script of a user does the same on every member, whatever the member know
     return [first, client.run("KVORUM", "AS", "joe", "EVAL", script, "0")].join("\n");
   });
   assert.equal(replies[0], replies[1]);
-  assert.match(replies[0]!, /can't access .*OK.*\n.*can't run .*can't run /);
+  assert.match(replies[0]!, /to access .*OK.*\n.*to run .*to run /);
   assert.match(members[0]!.run("KVORUM", "AS", "joe", "GET", "a", "0"), /^-ERR KVORUM AS runs scripts/);
 });
 

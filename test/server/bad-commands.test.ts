@@ -98,24 +98,24 @@ test("INCR on text or past 64 bits changes nothing", async () => {
   await neighbour.answeredAgain(2);
 });
 
-test("an expiry of 0, below it or past 2^53 is refused, or deletes, as in Redis, and nothing else happens", async () => {
+test("an expiry of 0, below it or past 2^63 ms is refused, or deletes, as in Redis, and nothing else happens", async () => {
   const invalid = (name: string): string => `-ERR invalid expire time in '${name}' command`;
-  const past53 = "9007199254740993";
+  const int64Max = String(2n ** 63n - 1n);
   const past64 = "9223372036854775808";
   const cases: readonly (readonly [words: readonly string[], reply: Reply, remains: Reply])[] = [
     [["SET", "k", "new", "EX", "0"], invalid("set"), "old"],
     [["SET", "k", "new", "PX", "-1"], invalid("set"), "old"],
-    [["SET", "k", "new", "EX", past53], invalid("set"), "old"],
-    [["SET", "k", "new", "PXAT", past53], invalid("set"), "old"],
+    [["SET", "k", "new", "EX", int64Max], invalid("set"), "old"],
+    [["SET", "k", "new", "EXAT", int64Max], invalid("set"), "old"],
     [["SET", "k", "new", "PX", past64], notInteger, "old"],
     [["SET", "k", "new", "EX", "soon"], notInteger, "old"],
     [["SET", "k", "new", "EX"], "-ERR syntax error", "old"],
     [["SETEX", "k", "0", "new"], invalid("setex"), "old"],
     [["PSETEX", "k", "-5", "new"], invalid("psetex"), "old"],
     [["GETEX", "k", "EX", "0"], invalid("getex"), "old"],
-    [["EXPIRE", "k", past53], invalid("expire"), "old"],
+    [["EXPIRE", "k", int64Max], invalid("expire"), "old"],
     [["PEXPIRE", "k", past64], notInteger, "old"],
-    [["PEXPIREAT", "k", past53], invalid("pexpireat"), "old"],
+    [["PEXPIRE", "k", int64Max], invalid("pexpire"), "old"],
     [
       ["EXPIRE", "k", "1", "NX", "XX"],
       "-ERR NX and XX, GT or LT options at the same time are not compatible",

@@ -77,7 +77,7 @@ test("ranges and leases of others are refused alone, in transactions and in scri
     assert.match(String(await joe.call(...words)), /^-NOPERM/);
     assert.match(
       String(await joe.call("EVAL", "return redis.pcall(unpack(ARGV))", "0", ...words)),
-      /can't access/,
+      /No permissions to access/,
     );
     await joe.call("MULTI");
     assert.match(String(await joe.call(...words)), /^-NOPERM/);
@@ -95,7 +95,7 @@ test("a user locks and watches within its prefix", async () => {
   while (!/ cmd=(changes|watchkeys) /.test(String(await admin.call("CLIENT", "LIST"))));
   await first[Symbol.asyncDispose]();
   await (await second)[Symbol.asyncDispose]();
-  await assert.rejects(client.watch("other/")[Symbol.asyncIterator]().next(), /no permissions/);
+  await assert.rejects(client.watch("other/")[Symbol.asyncIterator]().next(), /No permissions/);
 });
 
 test("watchers are disconnected when their user loses keys", async () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { redis, startRedis } from "../support/redis-server.ts";
+import { redis8, startRedis8 } from "../support/redis-server.ts";
 import {
   hold,
   holdDurably,
@@ -124,8 +124,8 @@ async function watchThrough(port: number): Promise<void> {
   }
 }
 
-test("Redis itself fails EXEC after WATCH in exactly these cases", redis, async () => {
-  await using server = await startRedis();
+test("Redis itself fails EXEC after WATCH in exactly these cases", redis8, async () => {
+  await using server = await startRedis8();
   await watchThrough(server.port);
 });
 

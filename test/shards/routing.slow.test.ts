@@ -365,7 +365,7 @@ test("a shard that has no users yet does not execute the commands of a restricte
   await call(cluster.nodes.get("n1")!.replica, ["KVORUM", "USER", "joe", "on", "nopass", `~${b}`, "+@all"]);
   assert.equal(await client.call("AUTH", "joe", "any"), "OK");
   const reply = await client.call("EVAL", `return redis.call('SET', '${b2}', 1)`, 1, b);
-  assert.match(String(reply), /^-NOPERM|^-ERR .*can't access/);
+  assert.match(String(reply), /^-NOPERM|^-ERR .*No permissions to access/);
 });
 
 test("a forwarded command has its user's permissions, and a guest session keeps its owner", async () => {
@@ -379,7 +379,7 @@ test("a forwarded command has its user's permissions, and a guest session keeps 
   assert.match(String(await ann.call("GET", b2)), /^-NOPERM/);
   assert.match(
     String(await ann.call("EVAL", `return redis.call('GET', '${b2}')`, 1, b)),
-    /^-ERR .*can't access/,
+    /^-ERR .*No permissions to access/,
   );
   const write = `SESSION ID ${await ann.call("SESSION", "OPEN", 60_000)} 1 1 INCR ${b}`;
   assert.match(String(await run(bob, write)), /^-NOSESSION/);

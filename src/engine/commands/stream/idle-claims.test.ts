@@ -82,7 +82,7 @@ test("XNACK, a new entry and the end of the group each unblock a CLAIM", () => {
   client.run("XNACK", "s", "g", "SILENT", "IDS", 1, 1);
   client.run("XADD", "s", 2, "f", "v");
   client.run("XGROUP", "DESTROY", "s", "g");
-  const gone = "-NOGROUP the consumer group this client was blocked on no longer exists";
+  const gone = "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option";
   assert.deepEqual([...replies.values()], [claimed(1, client.now, 0), claimed(2, 0, 0), gone]);
   assert.equal(client.engine.waiters.earliest, Number.POSITIVE_INFINITY);
 });

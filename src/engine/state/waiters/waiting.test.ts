@@ -155,7 +155,7 @@ test("consumers learn at once that their stream or group is gone", () => {
     clients.engine.run("XADD", "elsewhere", "1-0", "a", 1);
     assert.equal(clients.replies.get("a"), "waits");
     clients.engine.run(...end);
-    assert.match(clients.replies.get("a")!, /^-(NOGROUP No such key|WRONGTYPE)/, end.join(" "));
+    assert.match(clients.replies.get("a")!, /(NOGROUP|UNBLOCKED) the .* no longer exists/, end.join(" "));
     assert.equal(clients.engine.engine.waiters.count, 0);
   }
 });

@@ -64,7 +64,7 @@ testBesideRedis({
     "hello 2 auth default secret setname joe",
     "client getname",
     "reset",
-    "hello 3 setname jim auth default wrong",
+    "hello 3 auth default wrong setname jim",
     "hello 3 auth default secret",
     "client getname",
     "ping",
