@@ -101,3 +101,12 @@ test("the later read time of two members wins, also after the cells have wrapped
     assert.equal(accesses.lastReadMs(keys, 1, nowMs + 1_000), nowMs + 320);
   }
 });
+
+test("a read under heavy load is recorded, and leaves other keys idle", () => {
+  const accesses = new Accesses();
+  const keys = someKeys();
+  for (let i = 0; i < 100_000; i++) accesses.read(keys, 1, startMs);
+  accesses.read(keys, 2, startMs);
+  assert.equal(accesses.lastReadMs(keys, 2, startMs), startMs);
+  assert.equal(accesses.lastReadMs(keys, 3, startMs), Number.NEGATIVE_INFINITY);
+});

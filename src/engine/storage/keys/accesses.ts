@@ -27,7 +27,7 @@ interface Keys {
  * member and are not replicated.
  *
  * Under other policies only OBJECT IDLETIME needs access times, so they are kept in `RecentReads`, which takes no
- * memory per key. Cells are allocated only for TOUCH, or once OBJECT IDLETIME finds that table too small.
+ * memory per key. Cells are allocated only for TOUCH, or once OBJECT IDLETIME gets an approximate time.
  */
 export class Accesses {
   /** What is tracked; undefined if nothing is. */
@@ -104,7 +104,7 @@ export class Accesses {
 
   /** The latest time at which the key may have been accessed; -Infinity if it was not. Not for LFU. */
   lastReadMs({ uses, salt }: Keys, hash: number, nowMs: number): number {
-    if (this.#recent?.mayHaveDropped(hash ^ salt)) this.#hasReadCells = true;
+    if (this.#recent?.isApproximate(hash ^ salt)) this.#hasReadCells = true;
     const recent = this.#recent?.timeOf(hash ^ salt) ?? 0;
     return Math.max(this.#timeOf(uses.useOf(hash), nowMs), this.#timeOf(recent, nowMs));
   }
