@@ -4,13 +4,15 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { type BuildOptions, build } from "esbuild";
 import { PackageProject } from "../support/package-project.ts";
-import { requireProgram } from "../support/programs.ts";
+import { type Program, requireProgram } from "../support/programs.ts";
 import { withAnyTimers, withRealTimers } from "./scenarios.ts";
 
 /** Runs scenarios.ts against the packed tarball in each test runner and bundle format. */
 const root = join(import.meta.dirname, "../../..");
 const jest = requireProgram("jest");
 const bun = requireProgram("bun");
+const node: Program = { path: process.execPath, skip: false };
+const vitest = ["node_modules/vitest/vitest.mjs", "run"];
 const project = new PackageProject();
 const libraries = ["etcd3", "express-session", "ioredis", "keyv", "unstorage"];
 const testCount = 2 * Object.keys(withAnyTimers).length + Object.keys(withRealTimers).length;
@@ -25,6 +27,12 @@ function testFile(imports: string, timers: string): string {
         ${timers}.useFakeTimers();
         return run().finally(() => ${timers}.useRealTimers());
       }, 30_000);`;
+}
+
+function earlyImport(runner: string): string {
+  return `import { test, vi } from "${runner}";
+    vi.useFakeTimers();
+    const { advanceTime } = await import("./scenarios.mjs");`;
 }
 
 async function bundle(entry: string, outfile: string, options: BuildOptions): Promise<void> {
@@ -58,8 +66,10 @@ after(() => project[Symbol.dispose]());
 
 for (const environment of ["node", "jsdom"])
   test(`Jest with the ${environment} environment`, jest, async () => {
-    const output = await project.run(jest.path, [`--env=${environment}`, "jest.test"]);
-    assert.match(output, new RegExp(`Tests: +${testCount} passed`));
+    // etcd3 needs `setImmediate`, which jsdom lacks.
+    const exclusions = environment === "jsdom" ? ["--testNamePattern=^(?!.*etcd3)"] : [];
+    const output = await project.run(jest.path, [`--env=${environment}`, ...exclusions, "jest.test"]);
+    assert.match(output, new RegExp(`Tests:.* ${testCount - exclusions.length} passed`));
     assert.doesNotMatch(output, /did not exit|torn down/);
   });
 
@@ -71,12 +81,24 @@ for (const [name, runner, ...args] of [
     assert.match(await project.run(runner.path, [...args, "./guide.test.cjs"]), / 1 pass/);
   });
 
+for (const [name, runner, file, args, source] of [
+  [
+    "Jest",
+    jest,
+    "early.test.cjs",
+    [],
+    'jest.useFakeTimers(); const { advanceTime } = require("./scenarios.cjs");',
+  ],
+  ["Vitest", node, "early.test.mjs", vitest, earlyImport("vitest")],
+  ["Bun", bun, "early.test.mjs", ["test"], earlyImport("bun:test")],
+] as const)
+  test(`${name} with fake timers before the import`, runner, async () => {
+    project.write(file, `${source} test("advanceTime", advanceTime, 30_000);`);
+    assert.match(await project.run(runner.path, [...args, `./${file}`]), / 1 pass/);
+  });
+
 test("Vitest", async () => {
-  const output = await project.run(process.execPath, [
-    "node_modules/vitest/vitest.mjs",
-    "run",
-    "vitest.test",
-  ]);
+  const output = await project.run(process.execPath, [...vitest, "vitest.test"]);
   assert.match(output, new RegExp(`Tests +${testCount} passed`));
 });
 

@@ -21,8 +21,27 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 /** Uses of the installed package, which runtimes.slow.test.ts executes in each test runner and bundle. */
 type Scenarios = Readonly<Record<string, () => Promise<void>>>;
 
+export async function advanceTime(): Promise<void> {
+  await using node = await startNode({ memory: true });
+  await using cluster = await startCluster();
+  for (const [store, address] of [
+    [node, node.address],
+    [cluster, cluster.addresses[0]!],
+  ] as const) {
+    await using client = new KvClient(address);
+    await client.set("hour", "x", { ttl: 3_600_000 });
+    await client.set("day", "x", { ttl: 86_400_000 });
+    await store.advanceTime(3_600_000);
+    assert.deepEqual([await client.get("hour"), await client.get("day")], [null, "x"]);
+    using connection = await client.acquire();
+    assert.equal(await connection.call("BLPOP", "empty", "0.05"), null, "the clock keeps running");
+  }
+}
+
 /** These run with real timers, and again with the runner's fake timers. */
 export const withAnyTimers: Scenarios = {
+  "advanceTime expires keys": advanceTime,
+
   async "the client handles binary data, collections, errors, locks and configuration"() {
     await using node = await startNode({ memory: true, requirepass: "secret" });
     await using client = new KvClient(node.url);
