@@ -114,8 +114,8 @@ test("every invalid value is rejected with its source and what was expected", ()
     ["insecure", "2", "true or false"],
     ["maxclients", "0", "a whole number from 1 to 1000000"],
     ["maxclients", "1e3", "a whole number from 1 to 1000000"],
-    ["timeout", "-1", "a whole number from 0 to 2147483"],
-    ["tcp-keepalive", "1.5", "a whole number from 0 to 2147483"],
+    ["timeout", "-1", "a whole number from 0 to 2147483647"],
+    ["tcp-keepalive", "1.5", "a whole number from 0 to 2147483647"],
     ["maxmemory", "-1", "a number of bytes, such as 500mb or 2gb, or 0"],
     ["maxmemory", "1tb", "a number of bytes, such as 500mb or 2gb, or 0"],
     ["maxmemory", "9999999999gb", "a number of bytes, such as 500mb or 2gb, or 0"],
@@ -213,7 +213,7 @@ test("all problems are listed at once, each with its location", () => {
       "loglevel (my.yaml:4): expected one of error, info, debug, silent, got a map",
       "maxclients (my.yaml:3): expected a whole number from 1 to 1000000, got a list",
       'maxmemory (KVORUM_MAXMEMORY): expected a number of bytes, such as 500mb or 2gb, or 0, got "lots"',
-      "timeout (my.yaml:2): expected a whole number from 0 to 2147483, got nothing",
+      "timeout (my.yaml:2): expected a whole number from 0 to 2147483647, got nothing",
     ],
   );
 });

@@ -127,7 +127,7 @@ test("a configuration file that is wrong, or cannot be read, is named", async ()
       .sort(),
     [
       "  memroy (/wrong.yaml:1): there is no such setting; did you mean memory?",
-      '  timeout (/wrong.yaml:2): expected a whole number from 0 to 2147483, got "soon"',
+      '  timeout (/wrong.yaml:2): expected a whole number from 0 to 2147483647, got "soon"',
       "kvorum: the configuration has 2 problems",
     ],
   );
