@@ -1,10 +1,10 @@
-import { promisify } from "node:util";
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { promisify } from "node:util";
 import { Etcd3 } from "etcd3";
 import { Redis } from "ioredis";
 import { Keyv } from "keyv";
