@@ -35,3 +35,8 @@ export function checkDatabase(db: number, count: number = limits.databasesMax): 
       : `kvorum supports databases 0 to ${limits.databasesMax - 1}: move them with SWAPDB`;
   throw new KvorumError("ERR", `there are keys in database ${db}, and ${problem}`);
 }
+
+/** Rejects unless the destination has database `db`. An import into database 0 needs no permission for SELECT. */
+export async function requireDatabase(cluster: ClusterKeys, db: number): Promise<void> {
+  if (db > 0) checkDatabase(db, await cluster.databaseCount());
+}

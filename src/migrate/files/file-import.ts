@@ -4,7 +4,7 @@ import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { FileSink } from "../../rdb/file.ts";
 import { locateAof } from "../aof/locate.ts";
 import { onlyThere } from "../compare.ts";
-import { checkDatabase, mirroredDatabases, refusalToEmpty } from "../databases.ts";
+import { mirroredDatabases, refusalToEmpty, requireDatabase } from "../databases.ts";
 import { isBoltFile } from "../etcd/bolt-file.ts";
 import { EtcdImport } from "../etcd/etcd-import.ts";
 import { SnapshotSource } from "../etcd/snapshot-source.ts";
@@ -36,7 +36,7 @@ export class FileImport implements Source {
     const { cluster, report, isMirror, skipsFunctions } = this.#parts;
     const check = new FileCheck();
     await this.#read("checking", check, new InFlightWrites());
-    checkDatabase(check.highestDatabase, await cluster.databaseCount());
+    await requireDatabase(cluster, check.highestDatabase);
     if (isMirror && check.keys === 0) throw refusalToEmpty();
     const inFlight = new InFlightWrites();
     const copy = new FileCopy((db, words) => cluster.ask(db, words), report, inFlight);

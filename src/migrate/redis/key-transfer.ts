@@ -3,7 +3,7 @@ import { ReplyError } from "../../protocol/reply.ts";
 import { dialectOfDump, isRecentDump, isStreamDump } from "../../rdb/dump.ts";
 import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
-import { checkDatabase, mirroredDatabases, refusalToEmpty, totalOf } from "../databases.ts";
+import { mirroredDatabases, refusalToEmpty, requireDatabase, totalOf } from "../databases.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, groupsOf } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
@@ -185,7 +185,7 @@ export class KeyTransfer {
 
   async #databases(): Promise<Databases> {
     const databases = await this.#source.databases();
-    checkDatabase(Math.max(0, ...databases.keys()), await this.#parts.cluster.databaseCount());
+    await requireDatabase(this.#parts.cluster, Math.max(0, ...databases.keys()));
     return databases;
   }
 
@@ -316,9 +316,8 @@ export class KeyTransfer {
     const { cluster } = this.#parts;
     // List the databases again, so that one that has just received its first keys is not treated as empty.
     const databases = await this.#databases();
-    const filled = await cluster.databases();
     for (const db of await mirroredDatabases(cluster)) {
-      if (!(this.#source.isWhole || databases.has(db)) || !filled.has(db)) continue;
+      if (!(this.#source.isWhole || databases.has(db)) || (await cluster.size(db)) === 0) continue;
       const ask: SendCommand = databases.has(db) ? this.#source.open(db) : async () => 0;
       for await (const keys of cluster.keys(db)) {
         const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));
