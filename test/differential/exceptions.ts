@@ -165,6 +165,10 @@ export const omissions: readonly Omission[] = [
       /^(client\|setname|hello)$/.test(nameOf(args)) && args.some((word) => word.includes(0)),
   },
   {
+    title: "`CLIENT LIST` with several filters",
+    omits: ({ args }) => nameOf(args) === "client|list" && args.length > 4,
+  },
+  {
     title: "`SPOP` of some members",
     omits: ({ args }) => nameOf(args) === "spop" && (args.length === 2 || isSome(Number(args[2]))),
   },

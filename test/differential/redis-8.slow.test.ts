@@ -70,6 +70,9 @@ testBesideRedis(
       "hello 2 setname c nonsense",
       "client getname",
     ],
+    "WAIT and WAITAOF in a script": ["wait 1 0", "wait x 0", "wait 1 x", "wait 1 -1", "waitaof 0 1 0"].map(
+      (line) => `eval "return redis.pcall(unpack(ARGV))" 0 ${line}`,
+    ),
     "the array metatable of cjson": [
       `eval "local j = cjson.new() return {j.decode_array_with_array_mt(true), j.encode(j.decode('[[],{}]'))}" 0`,
       `eval "return cjson.encode(cjson.decode('[[],{}]'))" 0`,

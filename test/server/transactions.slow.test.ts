@@ -305,7 +305,7 @@ for (const [name, makeReplica] of replicas) {
     await say(one, [lowLimit]);
     const copies = Array.from({ length: 3 }, () => "COPY big copy REPLACE");
     for (const before of ["CLIENT REPLY OFF", "HELLO 3"]) {
-      await say(one, [longest, "MULTI", before, ...copies]);
+      await say(one, ["DEL big", longest, "MULTI", before, ...copies]);
       assert.match(String(await one.call("EXEC")), tooLong, before);
       assert.equal(await one.call("GET", "absent"), null);
       assert.equal(await one.call("EXISTS", "big"), 1);

@@ -92,6 +92,7 @@ test("old log entries keep the replies that have changed since", () => {
     ["GEOPOS z m", /0\.99999994039535522/],
     ["EVAL return(redis.call('echo',0.1)) 0", /0\.10000000000000001/],
     ["BITCOUNT missing a", /^0$/],
+    ["EVAL return(redis.call('wait',1,0)) 0", /not allowed/],
     ["ZSCAN z -1", /"m"/],
     ["XREAD STREAMS a b 0", /an ID or/],
     ["EVAL return(server.LOG_DEBUG) 0", /nonexistent global/],

@@ -19,6 +19,8 @@ const handlers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map<
   ["select", select],
   ["time", time],
   ["info", info],
+  ["wait", (client) => wait(client, 1)],
+  ["waitaof", (client) => wait(client, 2)],
   ...pubsubQueries,
   ["cluster|keyslot", ({ out, args }) => out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!))],
 ]);
@@ -26,6 +28,7 @@ const handlers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map<
 export function isOwn({ fullName, publishes, route }: Command, engineVersion: number): boolean {
   if (route !== "local") return false;
   if (fullName === "info") return rulesAt(engineVersion).infoInScripts;
+  if (fullName === "wait" || fullName === "waitaof") return rulesAt(engineVersion).redis8Replies;
   if (pubsubQueries.has(fullName)) return rulesAt(engineVersion).subscribersInScripts;
   return publishes !== undefined || handlers.has(fullName);
 }
@@ -39,6 +42,22 @@ export function answerOwn(client: ScriptClient, command: Command): void {
 function ping({ out, args }: ScriptClient): void {
   if (args.count === 1) out.simple("PONG");
   else out.bulk(args.bytes, args.start[1]!, args.end[1]!);
+}
+
+/**
+ * Implements WAIT and WAITAOF, which do not block in a script. Their `counts` numbers are 0, because members know of
+ * different acknowledgements.
+ */
+function wait({ out, args }: ScriptClient, counts: 1 | 2): void {
+  const timeout = args.integer(counts + 1);
+  if (args.integer(1) === undefined || args.integer(counts) === undefined)
+    out.error("ERR value is not an integer or out of range");
+  else if (timeout === undefined) out.error("ERR timeout is not an integer or out of range");
+  else if (timeout < 0) out.error("ERR timeout is negative");
+  else {
+    if (counts > 1) out.array(counts);
+    for (let i = 0; i < counts; i++) out.integer(0);
+  }
 }
 
 /** Implements SELECT for the rest of the script. The calling client's database is not affected. */

@@ -338,7 +338,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
   {
     name: "wait",
     arity: 3,
-    flags: ["noscript"],
+    flags: [],
     since: "3.0.0",
     blocksConnection: true,
     sharding: { request: "all_shards", response: "agg_min", scope: "written" },
@@ -350,7 +350,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
   {
     name: "waitaof",
     arity: 4,
-    flags: ["noscript"],
+    flags: [],
     since: "7.2.0",
     blocksConnection: true,
     sharding: { request: "all_shards", response: "agg_min", scope: "written" },
