@@ -49,6 +49,10 @@ test("users are created and changed as in etcd, and Redis clients see the same u
   await rejects(read(), { code: 16 });
   await logIn("ann", "secret");
   await rejects(read(), { code: 7 });
+  const alarm = (action: number) =>
+    client.call("Maintenance/Alarm", ["AlarmRequest", { action }], "AlarmResponse", { token });
+  deepEqual((await alarm(0)).alarms, []);
+  await rejects(alarm(2), { code: 7 });
   await logIn("root", "second");
   await call("UserGrantRole", "AuthUserGrantRoleRequest", { user: "ann", role: "root" });
   const { users } = await client.call("Auth/UserList", ["Nothing", {}], "AuthUserListResponse", { token });

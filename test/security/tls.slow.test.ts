@@ -15,7 +15,7 @@ import { systemFiles } from "../../src/platform/disk/files.ts";
 import { Certificates } from "../../src/platform/net/certificates.ts";
 import { systemNet } from "../../src/platform/net/net-system.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import type { SettingValues } from "../../src/settings/table.ts";
+import { defaults } from "../../src/settings/table.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
@@ -287,12 +287,11 @@ test("CONFIG SET rejects a tls-cluster that the node cannot use safely", async (
   using temporary = new TemporaryFolder();
   const made = await makeCertificates(temporary.path);
   const values = {
+    ...defaults,
     tlsCertFile: join(made, "node.crt"),
     tlsKeyFile: join(made, "node.key"),
     tlsCaCertFile: join(made, "ca.crt"),
-    tlsAuthClients: "no",
-    tlsMemberNames: "",
-  } as SettingValues;
+  };
   assert.equal(checkTlsSettings({ ...values, tlsCluster: "yes" }, true), undefined);
   assert.equal(checkTlsSettings({ ...values, tlsCluster: "optional" }, false), undefined);
   assert.match(checkTlsSettings({ ...values, tlsCluster: "optional" }, true)!, /no cluster secret/);
