@@ -169,6 +169,10 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }) => nameOf(args) === "client|list" && args.length > 4,
   },
   {
+    title: "`CONFIG GET *`",
+    omits: ({ args }) => nameOf(args) === "config|get" && args.some((word) => lower(word) === "*"),
+  },
+  {
     title: "`SPOP` of some members",
     omits: ({ args }) => nameOf(args) === "spop" && (args.length === 2 || isSome(Number(args[2]))),
   },
