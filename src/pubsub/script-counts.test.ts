@@ -26,7 +26,7 @@ test("the replicated counts converge despite lost updates, other proposers and s
   const inFlight: (readonly CountChange[])[] = [];
   const finish = (isApplied: boolean): void => {
     const update = inFlight.shift() ?? [];
-    if (isApplied) for (const change of update) subscribers.set(...change);
+    if (isApplied) for (const change of update) subscribers.own.set(...change);
     live.settle(update);
   };
   for (let round = 0; round < 60; round++) {
@@ -35,14 +35,14 @@ test("the replicated counts converge despite lost updates, other proposers and s
       client[chance.percent(50) ? "add" : "remove"](chance.pick(topicKinds), chance.pick(names));
       if (chance.percent(40)) inFlight.push(live.takeUpdate());
       if (chance.percent(20)) finish(chance.percent(50));
-      if (hasFaults) subscribers.set(chance.pick(topicKinds), chance.pick(names), chance.below(3));
+      if (hasFaults) subscribers.own.set(chance.pick(topicKinds), chance.pick(names), chance.below(3));
       if (hasFaults && chance.percent(3)) store.reset();
     }
     while (!live.isReplicated) inFlight.push(live.takeUpdate());
     while (inFlight.length > 0) finish(true);
     for (const kind of topicKinds) {
-      assert.deepEqual([...subscribers.names(kind)], [...live.names(kind)].sort());
-      for (const name of names) assert.equal(subscribers.countOf(kind, name), live.countOf(kind, name));
+      assert.deepEqual([...subscribers.own.names(kind)], [...live.names(kind)].sort());
+      for (const name of names) assert.equal(subscribers.own.countOf(kind, name), live.countOf(kind, name));
     }
   }
 });

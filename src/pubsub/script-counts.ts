@@ -1,6 +1,7 @@
 import { limits } from "../base/limits.ts";
 import {
   type CountChange,
+  type CountView,
   type LiveCounts,
   type ReplicatedCounts,
   type TopicKind,
@@ -25,8 +26,8 @@ export class ScriptCounts implements LiveCounts {
   readonly #inFlight = new NameMap<CountChange>();
   /** The comparison of all topics that is in progress. */
   #scan: Iterator<number> | undefined;
-  /** The value of `ReplicatedCounts.resets` when the last such comparison began; -1 before the first. */
-  #resets = -1;
+  /** The view of the last such comparison; undefined before the first. */
+  #scanned: CountView | undefined;
 
   constructor(topics: AllTopics, replicated: ReplicatedCounts) {
     this.patterns = topics.pattern.index;
@@ -42,15 +43,20 @@ export class ScriptCounts implements LiveCounts {
     for (const { name } of this.#topics[kind].all()) yield name.toString("latin1");
   }
 
+  get isEmpty(): boolean {
+    const { channel, pattern, shard } = this.#topics;
+    return channel.size + pattern.size + shard.size === 0;
+  }
+
   get isReplicated(): boolean {
     return this.#isScanStarted && this.#scan === undefined && this.#unsent.size === 0;
   }
 
   changed(kind: TopicKind, name: string): void {
-    if (this.#resets < 0 || name.length > limits.countedChannelBytesMax) return;
+    if (this.#scanned === undefined || name.length > limits.countedChannelBytesMax) return;
     const key = kind + name;
     const count = this.countOf(kind, name);
-    const expected = this.#inFlight.get(key)?.[2] ?? this.#replicated.countOf(kind, name);
+    const expected = this.#inFlight.get(key)?.[2] ?? this.#replicated.own.countOf(kind, name);
     if (count === expected) this.#unsent.delete(key);
     else this.#unsent.set(key, [kind, name, count]);
   }
@@ -79,12 +85,12 @@ export class ScriptCounts implements LiveCounts {
   }
 
   get #isScanStarted(): boolean {
-    return this.#resets === this.#replicated.resets;
+    return this.#scanned === this.#replicated.own;
   }
 
   #continueScan(): void {
     if (!this.#isScanStarted) {
-      this.#resets = this.#replicated.resets;
+      this.#scanned = this.#replicated.own;
       this.#scan = this.#compareAll();
     }
     for (let bytes = 0; this.#scan !== undefined && bytes < limits.countUpdateBytes; ) {
@@ -96,7 +102,7 @@ export class ScriptCounts implements LiveCounts {
 
   /** Yields the size of each topic after comparing it. */
   *#compareAll(): Iterator<number> {
-    for (const counts of [this.#replicated, this])
+    for (const counts of [this.#replicated.own, this])
       for (const kind of topicKinds)
         for (const name of counts.names(kind)) {
           this.changed(kind, name);

@@ -59,6 +59,28 @@ test("scripts count subscribers, with the same results on all members and after 
     assert.deepEqual(await cluster.call(id, "LRANGE", "counts", "0", "-1"), [..."2102102100"]);
 });
 
+test("a script sees a subscription at its member immediately, while other members run scripts", async () => {
+  await using cluster = await Cluster.start(...ids);
+  await cluster.leader("n1");
+  let isRunning = true;
+  const load = ids.map(async (id) => {
+    using other = await cluster.client(id);
+    while (isRunning) await other.call("EVAL", "return 1", "0");
+  });
+  using listener = await cluster.client("n1");
+  using client = await cluster.client("n1");
+  const count = "return redis.call('PUBSUB', 'NUMSUB', 'news')[2]";
+  for (let round = 0; round < 100; round++) {
+    await listener.call("SUBSCRIBE", "news");
+    // A large call is replicated in several entries.
+    assert.equal(await client.call("EVAL", count, "0", "x".repeat(round === 0 ? 5e6 : 0)), 1);
+    await listener.call("UNSUBSCRIBE");
+    if (round % 2 === 0) assert.equal(await client.call("EVAL", count, "0"), 0);
+  }
+  isRunning = false;
+  await Promise.all(load);
+});
+
 test("a script waits for counts that need many updates", async () => {
   await using cluster = await Cluster.start(...ids);
   const leader = await cluster.leader("n1");

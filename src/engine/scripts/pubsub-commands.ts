@@ -4,6 +4,7 @@ import { allocateString, budget, Exhausted, spend } from "../../lua/budget.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { stepsPerElement, stepsPerKey, stepsPerMessage, stepsPerPatternStep } from "../costs.ts";
+import { PatternIndex } from "../state/scripts/pattern-index.ts";
 import type { SubscriberCounts, TopicKind } from "../state/scripts/subscriber-counts.ts";
 import type { State } from "../state/state.ts";
 
@@ -34,8 +35,10 @@ export function publish({ state, args, out }: ScriptCall, kind: "channel" | "sha
 }
 
 function countsOf({ subscribers, isInTransaction }: State): SubscriberCounts {
-  return subscribers.hasLog && isInTransaction ? subscribers : (subscribers.live ?? subscribers);
+  return (subscribers.hasLog && isInTransaction ? subscribers.selected : subscribers.live) ?? noSubscribers;
 }
+
+const noSubscribers: SubscriberCounts = { patterns: new PatternIndex(), countOf: () => 0, names: () => [] };
 
 /** Members visit the patterns in different orders, so only the sums of counts and steps may have an effect. */
 function receiversOf(counts: SubscriberCounts, kind: "channel" | "shard", channel: Buffer): number {

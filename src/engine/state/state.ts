@@ -313,6 +313,7 @@ export class State {
     this.#scriptsRun = 0;
     this.budget.limitScriptPages(Number.POSITIVE_INFINITY);
     this.growthLimit.isOn = false;
+    this.subscribers.selected = undefined;
     this.history.beginEntry();
     const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
     if (removed > 0) this.revision++;

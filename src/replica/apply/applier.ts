@@ -250,7 +250,7 @@ export class Applier {
     const reader = this.#reader;
     if (reader.attempt !== attempt) return false;
     while (this.#position < position && this.#readNext()) {
-      if (reader.command.fullName !== "kvorum|scriptgrowth") this.#position++;
+      if (!entrySettings.includes(reader.command.fullName)) this.#position++;
       else this.#writeWithoutClient(reader.command, reader.args, reader.db);
     }
     this.#engine.budget.pageStepsLeft = pageStepsLeft;
@@ -463,6 +463,9 @@ function outsideCommands(step: () => void): void {
     throw error instanceof ApplyError ? error : new ApplyError(error);
   }
 }
+
+/** The idempotent commands whose effect lasts until the end of their log entry. */
+const entrySettings: readonly string[] = ["kvorum|scriptgrowth", "kvorum|subscribers"];
 
 const none: Buffer = Buffer.alloc(0);
 

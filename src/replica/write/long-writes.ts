@@ -12,6 +12,7 @@ import { outOfMemory, partLost } from "../errors.ts";
 import { maxPagesOf } from "./batch.ts";
 import { limitScripts } from "./script-limits.ts";
 import { joinCommand, type Split } from "./split.ts";
+import { selectCounts } from "./subscriber-updates.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface LongWritesParts {
@@ -192,6 +193,7 @@ class LongWrite implements Origin {
       return;
     }
     limitScripts(engine, queue, { command: this.#command, args: this.#args, origin: this.#origin }, quorum);
+    selectCounts(engine, queue, quorum);
     const join = joinCommand(id, this.#args, index);
     const pages = maxPagesOf(index === 0 ? this.#args : join);
     if (queue.addWrite(join, this.#db, this.#origin, quorum, pages) === FULL) {

@@ -4,11 +4,15 @@ import { type LiveCounts, topicKinds } from "../../engine/state/scripts/subscrib
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
+import { noOrigin } from "../apply/applier.ts";
+import type { ApplyProgress } from "../apply/progress.ts";
 import { Call, encodeCall } from "../caller.ts";
-import type { Request } from "../contract.ts";
+import { LATER, type Request } from "../contract.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
-interface SubscriberUpdatesParts {
+export interface SubscriberUpdatesParts {
+  readonly id: string;
+  readonly progress: ApplyProgress;
   readonly engine: Engine;
   readonly clock: Clock;
   readonly queue: WriteQueue;
@@ -29,7 +33,11 @@ export class SubscriberUpdates {
 
   /** Must be called before a write that may run a script is queued. Returns false if it must wait for `drain`. */
   precede({ command, args }: Request, quorum: number): boolean {
-    const { engine, queue } = this.#parts;
+    const { engine, queue, id, progress } = this.#parts;
+    const { members } = progress.placed.configuration;
+    // Views are numbered by position, so that a new member takes over the rows of a removed one.
+    if (members[engine.subscribers.ownNumber]?.id !== id)
+      engine.subscribers.ownNumber = members.findIndex((member) => member.id === id) & 0xff;
     const { live } = engine.subscribers;
     if (live === undefined || live.isReplicated || !engine.rules.subscribersInScripts) return true;
     if (!queue.accepts(quorum)) return false;
@@ -49,7 +57,7 @@ export class SubscriberUpdates {
     const update = live.takeUpdate();
     if (update.length > 0) {
       const fields = update.flatMap(([kind, name, count]) => [topicKinds.indexOf(kind), name, count]);
-      const args = encodeCall(["KVORUM", "SUBSCRIBERS", ...fields]);
+      const args = encodeCall(["KVORUM", "SUBSCRIBERS", engine.subscribers.ownNumber, ...fields]);
       if (!engine.executor.hasRoomFor(commandOf(args), args)) {
         live.settle(update);
         return false;
@@ -77,6 +85,13 @@ export class SubscriberUpdates {
     const code = library === undefined ? scripts.textOf(name) : functions.codeOf(library);
     return code === undefined || pubsubNames.test(code);
   }
+}
+
+/** Must be called directly before a write that may run a script is queued. Makes its entry use this member's counts. */
+export function selectCounts({ subscribers, rules }: Engine, queue: WriteQueue, quorum: number): void {
+  if (queue.open.selectsCounts || subscribers.live?.isEmpty !== false || !rules.subscribersInScripts) return;
+  const args = encodeCall(["KVORUM", "SUBSCRIBERS", subscribers.ownNumber]);
+  queue.open.selectsCounts = queue.addWrite(args, 0, noOrigin, quorum, 0) === LATER;
 }
 
 const pubsubNames = /publish|pubsub/i;

@@ -4,7 +4,6 @@ import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
 import { tooMuchWork } from "../../engine/executor/apply-transaction.ts";
 import { isCostly } from "../../engine/executor/work.ts";
 import { engineVersionMax } from "../../engine/version.ts";
-import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandNamed, mayWait } from "../../protocol/commands/table.ts";
@@ -19,14 +18,11 @@ import { workSignatureOf } from "./pending-work.ts";
 import { Prefixer } from "./prefixer.ts";
 import { limitScripts } from "./script-limits.ts";
 import { splitOf } from "./split.ts";
-import { SubscriberUpdates } from "./subscriber-updates.ts";
+import { SubscriberUpdates, type SubscriberUpdatesParts, selectCounts } from "./subscriber-updates.ts";
 import type { VersionGate } from "./version-gate.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
-export interface WritesParts {
-  readonly engine: Engine;
-  readonly clock: Clock;
-  readonly queue: WriteQueue;
+export interface WritesParts extends SubscriberUpdatesParts {
   readonly quorums: Quorums;
   readonly condition: Condition;
   readonly waiting: WaitingClients;
@@ -125,6 +121,7 @@ export class Writes {
         wanted,
       );
     if (mayBeSlow) limitScripts(this.#engine, this.#queue, request, wanted);
+    if (signature !== undefined) selectCounts(this.#engine, this.#queue, wanted);
     if (signature !== undefined) return this.#queue.addSlowWrite(logged, db, origin, wanted, signature);
     return this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
   }

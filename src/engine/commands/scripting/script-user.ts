@@ -27,11 +27,13 @@ export const scriptUserCommands: EngineCommands = {
   "kvorum|subscribers": { run: setSubscribers, since: 9, allocates: "elements", event: "none" },
 };
 
-/** KVORUM SUBSCRIBERS kind name count [...]: sets the Pub/Sub subscriber counts that later scripts see. */
+/** KVORUM SUBSCRIBERS view [kind name count ...]: updates subscriber counts, and selects them for the rest of this log entry. */
 function setSubscribers({ args, state, out }: Execution): void {
-  for (let i = 2; i + 2 < args.count; i += 3) {
+  const view = state.subscribers.view(Number(args.integer(2)) & 0xff);
+  state.subscribers.selected = view;
+  for (let i = 3; i + 2 < args.count; i += 3) {
     const kind = topicKinds[Number(args.integer(i))];
-    if (kind !== undefined) state.subscribers.set(kind, args.text(i + 1), Number(args.integer(i + 2)) >>> 0);
+    if (kind !== undefined) view.set(kind, args.text(i + 1), Number(args.integer(i + 2)) >>> 0);
   }
   out.ok();
 }

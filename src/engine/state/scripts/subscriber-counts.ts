@@ -33,6 +33,7 @@ export type CountChange = readonly [kind: TopicKind, name: string, count: number
 
 /** The current counts as one member knows them. src/pubsub implements this. */
 export interface LiveCounts extends SubscriberCounts {
+  readonly isEmpty: boolean;
   /** Whether the replicated counts will equal these once the updates in flight are applied. */
   readonly isReplicated: boolean;
   /** Returns a limited number of differences, possibly none. Call `settle` when they are applied or have failed. */
@@ -44,22 +45,55 @@ export interface LiveCounts extends SubscriberCounts {
 
 /**
  * The subscriber counts that logged scripts see. A script can store a count, so they are replicated state. A member
- * updates them before it proposes a script, and never within a transaction.
- *
- * Each topic is one system table row. Its key is the u8 kind and the name, and its value is the u48 count.
+ * updates them before it proposes a script, and never within a transaction. Each member has its own view, so that
+ * the delayed update of another cannot replace a newer count.
  */
-export class ReplicatedCounts implements SubscriberCounts {
+export class ReplicatedCounts {
+  /** The view for the scripts of the current log entry. Undefined if its proposer knows of no subscribers. */
+  selected: CountView | undefined;
   /** Local: the counts for scripts that only this member runs. Undefined without a server. */
   live: LiveCounts | undefined;
   /** Local: false on a node without a log, whose scripts all use `live`. */
   hasLog = true;
-  /** Local: how often a snapshot has replaced all counts. */
-  resets = 0;
+  /** Local: the number of the view that this member updates. */
+  ownNumber = 0;
+  readonly #tables: Tables;
+  #views: CountView[] = [];
+
+  constructor(store: Tables) {
+    this.#tables = store;
+  }
+
+  /** This member's view. It is a new object after a snapshot was loaded. */
+  get own(): CountView {
+    return this.view(this.ownNumber);
+  }
+
+  view(number: number): CountView {
+    this.#views[number] ??= new CountView(this.#tables, number, (kind, name) => {
+      if (number === this.ownNumber) this.live?.changed(kind, name);
+    });
+    return this.#views[number];
+  }
+
+  /** Called before a snapshot replaces the rows. */
+  reset(): void {
+    this.#views = [];
+    this.selected = undefined;
+  }
+}
+
+/** One member's counts. Each is a system table row, with the key u8 view, u8 kind, name, and a u48 value. */
+export class CountView implements SubscriberCounts {
+  readonly #number: number;
+  readonly #onChange: LiveCounts["changed"];
   readonly #tables: Tables;
   readonly #rows: Rows;
   #patterns: PatternIndex<CountedPattern> | undefined;
 
-  constructor(store: Tables) {
+  constructor(store: Tables, number: number, onChange: LiveCounts["changed"]) {
+    this.#number = number;
+    this.#onChange = onChange;
     this.#tables = store;
     this.#rows = new Rows(store);
   }
@@ -74,7 +108,7 @@ export class ReplicatedCounts implements SubscriberCounts {
 
   countOf(kind: TopicKind, name: string): number {
     if (name.length > limits.countedChannelBytesMax) return 0;
-    const exists = this.#rows.seek(tables.subscribers, keyOf(kind, name));
+    const exists = this.#rows.seek(tables.subscribers, this.#keyOf(kind, name));
     return exists ? readNumber(this.#rows.readValue(found), 0) : 0;
   }
 
@@ -84,34 +118,30 @@ export class ReplicatedCounts implements SubscriberCounts {
   }
 
   set(kind: TopicKind, name: string, count: number): void {
-    if (count === 0) this.#tables.delete(tables.subscribers, keyOf(kind, name));
-    else this.#tables.set(tables.subscribers, keyOf(kind, name), value.clear().number(count));
+    if (count === 0) this.#tables.delete(tables.subscribers, this.#keyOf(kind, name));
+    else this.#tables.set(tables.subscribers, this.#keyOf(kind, name), value.clear().number(count));
     if (kind === "pattern") this.#index(name, count);
-    this.live?.changed(kind, name);
+    this.#onChange(kind, name);
   }
 
-  /** Called before a snapshot replaces the rows. */
-  reset(): void {
-    this.#patterns = undefined;
-    this.resets++;
+  #keyOf(kind: TopicKind, name: string): RowKey {
+    row.clear().byte(this.#number).byte(topicKinds.indexOf(kind));
+    return row.rest(Buffer.from(name, "latin1"), 0, name.length);
   }
 
   /** Returns the first name that is not less than `start`. */
   #nameFrom(kind: TopicKind, start: string): string | undefined {
-    this.#rows.seek(tables.subscribers, keyOf(kind, start));
+    this.#rows.seek(tables.subscribers, this.#keyOf(kind, start));
     if (!this.#rows.isAt(tables.subscribers)) return undefined;
     const { bytes, from, to } = this.#rows.readKey(found);
-    return topicKinds[bytes[from]!] === kind ? bytes.toString("latin1", from + 1, to) : undefined;
+    const isMatch = bytes[from] === this.#number && topicKinds[bytes[from + 1]!] === kind;
+    return isMatch ? bytes.toString("latin1", from + 2, to) : undefined;
   }
 
   #index(pattern: string, count: number): void {
     if (count === 0) this.#patterns?.delete(pattern);
     else this.#patterns?.set(pattern, { glob: new Glob(Buffer.from(pattern, "latin1")), topic: { count } });
   }
-}
-
-function keyOf(kind: TopicKind, name: string): RowKey {
-  return row.clear().byte(topicKinds.indexOf(kind)).rest(Buffer.from(name, "latin1"), 0, name.length);
 }
 
 const row: RowKey = new RowKey();
