@@ -128,6 +128,8 @@ export const introducedIn = {
   commitOffers: 9,
   /** A test can advance the time of an embedded cluster. */
   advancedTime: 9,
+  /** Members report when they last read a key. */
+  readTimes: 9,
   /** Members answer requests for read leases. */
   readLeases: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. */

@@ -206,17 +206,21 @@ export class EngineStore implements Store {
   digestOf(db: number, key: Buffer): string {
     this.#removeExpired();
     const keyspace = this.#engine.keyspaces[db]!;
-    return valueDigest(keyspace, keyspace.find(key, 0, key.length));
+    return valueDigest(keyspace, keyspace.peek(key, 0, key.length));
   }
 
   describe(db: number, key: Buffer): ValueInfo | undefined {
     this.#removeExpired();
     const keyspace = this.#engine.keyspaces[db]!;
-    const place = keyspace.find(key, 0, key.length);
+    const place = keyspace.peek(key, 0, key.length);
     if (place === 0) return undefined;
     const encoding = encodingOf(keyspace, place, this.#engine.forms);
     const idleSeconds = Number(this.#firstReplyLine(db, "OBJECT", "IDLETIME", key).slice(1)) || 0;
+    const { accesses } = this.#engine;
+    const { isMuted } = accesses;
+    accesses.isMuted = true;
     const dumpedBytes = Number(this.#firstReplyLine(db, "DUMP", key).slice(1)) - dumpFrameBytes;
+    accesses.isMuted = isMuted;
     return { place, encoding, dumpedBytes: Math.max(0, dumpedBytes || 0), idleSeconds };
   }
 

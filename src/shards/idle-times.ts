@@ -52,7 +52,7 @@ export class IdleTimes {
     const lookup: Lookup = { db, hash };
     this.#merge(lookup, this.#report(lookup));
     const members = this.#otherMembers.filter(
-      (id) => network.isUp(id) && !this.#overdue.has(id) && rulesAt(network.engineVersionOf(id)).advancedTime,
+      (id) => network.isUp(id) && !this.#overdue.has(id) && rulesAt(network.engineVersionOf(id)).readTimes,
     );
     if (members.length === 0) return false;
     this.#lookups.set(waiter, lookup);

@@ -36,6 +36,7 @@ for (const maxmemoryPolicy of ["noeviction", "volatile-ttl", "allkeys-lru"])
       ["ttl", "idle"],
       ["type", "idle"],
       ["exists", "idle"],
+      ["debug", "object", "idle"],
     ]);
     await pipeline(first, [
       ["client", "no-touch", "on"],
