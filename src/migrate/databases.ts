@@ -15,11 +15,24 @@ export function refusalToEmpty(): KvorumError {
 
 /**
  * Returns the databases in which --delete removes, and --verify reports, the keys that a Redis source lacks.
- * As with FLUSHALL, these are all databases except one that is reserved for etcd clients.
+ * That excludes one that is reserved for etcd clients, and those above 15 that the source does not have, which may
+ * belong to another application. The default `candidates` are the non-empty databases of the destination.
  */
-export async function mirroredDatabases(cluster: ClusterKeys): Promise<number[]> {
+export async function mirroredDatabases(
+  cluster: ClusterKeys,
+  sourceHas: (db: number) => boolean | Promise<boolean>,
+  candidates?: Databases,
+): Promise<number[]> {
   const reserved = await cluster.etcdDatabase();
-  return [...Array(await cluster.databaseCount()).keys()].filter((db) => db === 0 || db !== reserved);
+  const mirrored: number[] = [];
+  for (const db of (candidates ?? (await cluster.databases())).keys())
+    if ((db === 0 || db !== reserved) && (db < limits.databases || (await sourceHas(db)))) mirrored.push(db);
+  return mirrored;
+}
+
+/** Whether a server has rejected SELECT because it lacks the database. */
+export function isMissingDatabase(error: unknown): boolean {
+  return /SELECT is not allowed|DB index is out of range/.test(String(error));
 }
 
 export function totalOf(databases: Databases): number {

@@ -36,7 +36,7 @@ export class FileImport implements Source {
     const { cluster, report, isMirror, skipsFunctions } = this.#parts;
     const check = new FileCheck();
     await this.#read("checking", check, new InFlightWrites());
-    await requireDatabase(cluster, check.highestDatabase);
+    await requireDatabase(cluster, Math.max(0, ...check.databases));
     if (isMirror && check.keys === 0) throw refusalToEmpty();
     const inFlight = new InFlightWrites();
     const copy = new FileCopy((db, words) => cluster.ask(db, words), report, inFlight);
@@ -102,8 +102,8 @@ export class FileImport implements Source {
     for (let pass = 0; pass < passes; pass++) {
       const names = new FileNames(pass, passes);
       await this.#read("comparing names", names, new InFlightWrites());
-      const filled = await cluster.databases();
-      for (const db of (await mirroredDatabases(cluster)).filter((each) => filled.has(each)))
+      const sourceHas = (db: number): boolean => cluster.isKvorum || names.databases.has(db);
+      for (const db of await mirroredDatabases(cluster, sourceHas))
         for await (const page of cluster.keys(db))
           await Promise.all(page.filter((key) => names.lacks(db, key)).map((key) => visit(db, key)));
     }

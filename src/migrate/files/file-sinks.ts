@@ -17,11 +17,12 @@ import type { SourceParts } from "../source.ts";
  */
 export class FileCheck implements FileSink {
   keys = 0;
-  highestDatabase = 0;
+  /** The databases that have keys. */
+  readonly databases: Set<number> = new Set();
 
   key({ db }: Readonly<KeyMetadata>, _bytes: Buffer, _from: number, _to: number): void {
     this.keys++;
-    this.highestDatabase = Math.max(this.highestDatabase, db);
+    this.databases.add(db);
     checkDatabase(db);
   }
 
@@ -154,6 +155,7 @@ export class FileNames extends FileCheck {
   }
 
   override key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
+    this.databases.add(db);
     const hash = hashOfName(db, bytes, from, to);
     if (hash % this.#parts === this.#part && !hasPassed(deadline)) this.#names.add(hash);
   }

@@ -32,7 +32,7 @@ export class KeyMirror {
   readonly #transfer: KeyTransfer;
   /** The selected databases that have had keys on either side. An invalidation may refer to any of them. */
   readonly #databases = new Set<number>();
-  #writableDatabases: readonly number[] = [];
+  #etcdDatabase = 0;
   /** The streams, and the errors of keys that could not be copied. Both are indexed by `idOf`. */
   readonly #streams = new KeyNames<true>();
   readonly #failures = new KeyNames<string>();
@@ -56,11 +56,10 @@ export class KeyMirror {
     const { cluster, bars } = this.#parts;
     const source = this.#source;
     this.#databaseCount = await cluster.databaseCount();
-    this.#writableDatabases = await mirroredDatabases(cluster);
+    this.#etcdDatabase = await cluster.etcdDatabase();
     const sizes = await source.databases();
-    const filled = [...(await cluster.databases()).keys()].filter(
-      (db) => source.includes(db) && this.#writableDatabases.includes(db),
-    );
+    const mirrored = await mirroredDatabases(cluster, (db) => source.hasDatabase(db));
+    const filled = mirrored.filter((db) => source.includes(db));
     this.#addDatabases([...sizes.keys(), ...filled]);
     await bars.begin("copying");
     for (const db of filled)
@@ -141,7 +140,7 @@ export class KeyMirror {
     for (const db of databases) {
       if (!this.#source.includes(db)) continue;
       checkDatabase(db, this.#databaseCount);
-      if (!this.#writableDatabases.includes(db))
+      if (db > 0 && db === this.#etcdDatabase)
         throw new KvorumError(
           "ERR",
           `the source has keys in database ${db}, which the destination reserves for etcd clients: change etcd-database, or name another database in the source URL`,

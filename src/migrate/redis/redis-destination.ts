@@ -4,6 +4,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { type RdbVersion, redis7Version, redis8Version, valkeyVersion } from "../../rdb/version.ts";
 import type { Target } from "../../remote/target.ts";
+import { isMissingDatabase } from "../databases.ts";
 import { valid } from "../pages.ts";
 import { databasesIn, infoField } from "./info.ts";
 import { RedisNodes } from "./redis-nodes.ts";
@@ -49,7 +50,7 @@ export class RedisDestination {
     try {
       return await this.nodes.link(db).ask(words);
     } catch (error) {
-      if (!/SELECT is not allowed|DB index is out of range/.test(String(error))) throw error;
+      if (!isMissingDatabase(error)) throw error;
       throw new KvorumError(
         "ERR",
         `the source has keys in database ${db}, which the destination lacks: to copy only database 0, add /0 to the source URL`,

@@ -8,6 +8,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { ClusterKeys, type Databases, type SendCommand } from "../cluster-keys.ts";
 import { isShardedIn, shardsOf } from "../cluster-shards.ts";
+import { isMissingDatabase } from "../databases.ts";
 import { databasesIn, infoField } from "./info.ts";
 import type { KeySource } from "./key-transfer.ts";
 import { RedisNodes, refusalOf } from "./redis-nodes.ts";
@@ -60,6 +61,17 @@ export class RedisSource implements KeySource {
   /** Whether a database is among those to copy. */
   includes(db: number): boolean {
     return this.isWhole || db === this.#db;
+  }
+
+  async hasDatabase(db: number): Promise<boolean> {
+    if (!this.includes(db)) return false;
+    try {
+      await this.call(db, ["DBSIZE"]);
+      return true;
+    } catch (error) {
+      if (isMissingDatabase(error)) return false;
+      throw error;
+    }
   }
 
   get isKvorum(): boolean {
