@@ -8,6 +8,7 @@ import { oldRelease, requireRelease, thirdRelease } from "../support/old-release
 import { redis, startRedis } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -66,6 +67,17 @@ test("keys in high databases are imported and exported", redis, async (t) => {
   await succeed("import", url(large), "-c", url(source));
   await succeed("import", file, "--verify", "-c", url(source));
   assert.equal(await client.call("INFO", "keyspace"), digest);
+
+  await using writer = await RawClient.connect(small.port);
+  await writer.call("SET", "a", "0");
+  const smallFile = join(folder.path, "small.rdb");
+  await succeed("export", smallFile, "-c", url(small));
+  for (const from of [url(small), smallFile]) await succeed("import", from, "--delete", "-c", url(source));
+  assert.equal(await client.call("INFO", "keyspace"), digest);
+  await client.call("SELECT", 40);
+  await client.call("SET", "stale", "1");
+  await succeed("import", url(large), "--delete", "-c", url(source));
+  assert.equal(await client.call("INFO", "keyspace"), digest);
 });
 
 test(
@@ -94,3 +106,32 @@ test(
     assert.deepEqual(await client.call("MGET", "a", "b"), [null, "2"]);
   },
 );
+
+test(
+  "keys above a lower databases stay reachable during and after an upgrade",
+  requireRelease(thirdRelease, "new clusters are tested"),
+  async () => {
+    await using cluster = new Cluster(ids);
+    cluster.program = oldRelease(thirdRelease);
+    for (const id of ids) cluster.start(id);
+    for (const id of ids) assert.equal(await cluster.call(id, "SET", "a", "1"), "OK");
+    assert.equal(await cluster.call("n1", "MOVE", "a", "9"), 1);
+    cluster.program = undefined;
+    for (const id of [...ids, "n1"]) {
+      await cluster.stop(id);
+      cluster.start(id, "--cluster", cluster.list, "--databases", "4");
+      await cluster.call(id, "DBSIZE");
+      await using client = await cluster.client(id);
+      assert.deepEqual([await client.call("SELECT", 9), await client.call("GET", "a")], ["OK", "1"]);
+    }
+  },
+);
+
+test("a split adds the databases that locks and leases need", async () => {
+  await using cluster = await ShardedCluster.start(1, { databases: "1" });
+  using before = await cluster.client("n1");
+  assert.match(String(await before.call("SELECT", 1)), /out of range/);
+  await cluster.split();
+  using client = await cluster.client("n1.1");
+  assert.deepEqual([await client.call("SELECT", 1), await client.call("SET", "a", "1")], ["OK", "OK"]);
+});

@@ -26,7 +26,7 @@ interface Parts {
  */
 export class EngineSettings {
   readonly #parts: Parts;
-  readonly #databases: number;
+  readonly #configuredDatabases: number;
   readonly #renames: string;
   readonly #held = new Set<Waiter>();
   /** The members whose settings are being written. */
@@ -38,16 +38,17 @@ export class EngineSettings {
 
   constructor(parts: Parts, { databases, etcdDatabase, renamedCommands }: Settings) {
     this.#parts = parts;
-    this.#databases = Math.max(databases, etcdDatabase + 1);
+    this.#configuredDatabases = Math.max(databases, etcdDatabase + 1);
     this.#renames = renamedCommands;
   }
 
   /**
    * The number of databases that SELECT accepts. It includes those that are not stored yet, because some client
-   * libraries continue in database 0 if SELECT fails.
+   * libraries continue in database 0 if SELECT fails. A number below 16 applies only once it is stored, because the
+   * other databases may have keys.
    */
   get databases(): number {
-    return Math.max(this.#databases, this.#parts.replica.store.settings.storedDatabases ?? 0);
+    return Math.max(this.#databases, this.#parts.replica.store.settings.databases);
   }
 
   /** Whether `decide` admits every command in this database. */
@@ -57,21 +58,20 @@ export class EngineSettings {
 
   /** Returns "" to admit a command, an error to refuse it, or undefined if it has to wait for `waiter.drain`. */
   decide(waiter: Waiter, state: ClientState, command: Command, args: Arguments): string | undefined {
-    const selected =
-      state.transaction && command.insideMulti === "select" && databaseAt(args, 1, this.databases);
+    const selected = command.insideMulti === "select" && databaseAt(args, 1, this.databases);
     const db = typeof selected === "number" ? selected : state.db;
     if (this.isSettled(db)) return "";
+    // The write decides whether a database above the configured number remains.
+    if (db === selected && db >= this.#databases && this.#error === "") return this.#hold(waiter);
     if (state.transaction === undefined && (command.group === "connection" || command.fullName === "info"))
       return "";
-    const { replica, nodeId } = this.#parts;
+    const { replica } = this.#parts;
     if (db < replica.store.settings.databases && !readsSettings(command, args)) return "";
     if (db >= this.databases) return databaseOutOfRange;
     if (!this.#isPending)
       return `ERR database ${db} needs a newer release on all members: finish the upgrade`;
     if (this.#error !== "") return this.#error;
-    this.#held.add(waiter);
-    void this.#write(nodeId, this.#renames);
-    return undefined;
+    return this.#hold(waiter);
   }
 
   /** Writes this member's settings unless they are stored. The leader also clears those of members that have left. */
@@ -82,6 +82,17 @@ export class EngineSettings {
     if (this.#isPending && isMember(nodeId)) void this.#write(nodeId, this.#renames);
     if (!replica.leads) return;
     for (const id of replica.store.settings.memberRenames.keys()) if (!isMember(id)) void this.#write(id, "");
+  }
+
+  /** The number that this member stores. With shards, locks and leases need a database other than 0. */
+  get #databases(): number {
+    const { isSharded } = this.#parts.replica.store.shard;
+    return Math.max(this.#configuredDatabases, isSharded ? limits.databases : 1);
+  }
+
+  #hold(waiter: Waiter): undefined {
+    this.#held.add(waiter);
+    void this.#write(this.#parts.nodeId, this.#renames);
   }
 
   get #isPending(): boolean {
