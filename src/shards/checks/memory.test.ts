@@ -30,6 +30,15 @@ test("memory must suffice for the copy, for each share, and for the maxmemory of
   assert.match(problemsOf(1, 1, 600), /^maxmemory applies to each shard.* 1200 MiB/);
 });
 
+test("a maxmemory that limits only the data needs memory for each process too", () => {
+  const member = { keptBytes: MiB, maxmemoryBytes: 450 * MiB, excludesProcess: true };
+  assert.equal(problemsOf(1, 1, 450), "");
+  assert.match(
+    memoryProblems("n1", memory, { during: [], after: [member, member], shares: 2 }).join(),
+    /could grow to 1060 MiB.* Lower maxmemory to 176 MiB/,
+  );
+});
+
 test("a split is undone if the data outgrows the memory during the copy", () => {
   const machines = { get: (id: string) => ({ id, peer: "", shards: 1, members: [], memory }) };
   const overrunAt = (size: number): string | undefined => {

@@ -18,7 +18,7 @@ export interface MemoryChange {
   /** The data of each process while the copy exists. */
   readonly during: readonly number[];
   /** The members that get more data or a smaller share, as they are afterwards. */
-  readonly after: readonly Pick<ShardMemory, "keptBytes" | "maxmemoryBytes">[];
+  readonly after: readonly Pick<ShardMemory, "keptBytes" | "maxmemoryBytes" | "excludesProcess">[];
   /** The number of shares into which the memory is then divided. */
   readonly shares: number;
 }
@@ -171,10 +171,11 @@ export function memoryProblems(
     problems.push(
       `Each member on ${id} would get a maxmemory of ${mib(defaultBytes)}, but one needs about ${mib(neededBytes)}, and would reject writes or evict keys. Raise the memory limit to ${mib((shares * neededBytes) / limits.containerDataShare)}, add machines, or delete keys`,
     );
-  const allowedBytes = after.reduce((sum, { maxmemoryBytes = 0 }) => sum + maxmemoryBytes, 0);
+  const processBytes = limits.programBytesMax * after.filter(({ excludesProcess }) => excludesProcess).length;
+  const allowedBytes = after.reduce((sum, { maxmemoryBytes = 0 }) => sum + maxmemoryBytes, processBytes);
   if (shares > memory.shares && allowedBytes > memory.bytes - limits.supervisorBytes)
     problems.push(
-      `maxmemory applies to each shard, so the members on ${id} could grow to ${mib(allowedBytes)}, too much for its ${mib(memory.bytes)} of memory. Lower maxmemory to ${mib(defaultBytes)}, or raise the memory limit`,
+      `maxmemory applies to each shard, so the members on ${id} could grow to ${mib(allowedBytes)}, too much for its ${mib(memory.bytes)} of memory. Lower maxmemory to ${mib(Math.max(1, defaultBytes - processBytes / after.length))}, or raise the memory limit`,
     );
   return problems;
 }

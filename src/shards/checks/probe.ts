@@ -26,6 +26,8 @@ export type ShardMemory = {
   readonly movedBytes: number;
   /** The explicit `maxmemory`, which is 0 for no limit; absent if it follows from the container's limit. */
   readonly maxmemoryBytes?: number | undefined;
+  /** Whether the memory of the process comes on top of that limit. */
+  readonly excludesProcess?: boolean;
   /** The data that can be added below that limit. */
   readonly freeBytes?: number;
 };
@@ -74,6 +76,8 @@ export class SplitProbe {
     const common = {
       freeBytes: settings.maxmemoryBytes - server.budget.countedBytes + gapBytes,
       residentBytes,
+      excludesProcess:
+        !settings.isMaxmemoryDefault && settings.maxmemoryBytes > 0 && settings.maxmemoryScope === "data",
       maxmemoryBytes: settings.isMaxmemoryDefault ? undefined : settings.maxmemoryBytes,
     };
     if (cut === undefined) return { ...common, keptBytes: bytes, movedBytes: 0 };
