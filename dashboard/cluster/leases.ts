@@ -1,7 +1,7 @@
 import type { Value } from "../../src/http/api.ts";
 import { type Bytes, bytesOf, compareNames, label, wire } from "../parts/bytes.ts";
 import { fields, items, shown } from "../parts/text.ts";
-import { call, callAll, Failure, isError } from "./ask.ts";
+import { call, callAll, Failure, isError, isForbidden } from "./ask.ts";
 import { cluster } from "./cluster.ts";
 import { fromEachMember } from "./each-member.ts";
 
@@ -136,7 +136,7 @@ async function readHolders(leases: readonly string[]): Promise<Holders> {
     const rank = ({ command }: Holder): number => (command === "lease|set" ? 0 : 1);
     return new Map(found.sort(([, a], [, b]) => rank(a) - rank(b) || b.idleMs - a.idleMs));
   } catch (error) {
-    if (error instanceof Failure && error.message.startsWith("NOPERM")) return undefined;
+    if (error instanceof Failure && isForbidden({ error: error.message })) return undefined;
     throw error;
   }
 }

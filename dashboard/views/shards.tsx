@@ -13,6 +13,8 @@ const slotCount = 16_384;
 /** Shows which shard owns which slots, the size, load and members of each, and the operation in progress. */
 export function Shards({ sharding }: { readonly sharding: Sharding }) {
   const { own, shards, split, merge, rebalance } = sharding;
+  // The progress is reported later than the slot map changes.
+  const isSwitching = shards.some(({ shard }) => shard === split?.shard);
   const total = (read: (shard: ShardDetails) => number): number =>
     shards.reduce((sum, shard) => sum + read(shard), 0);
   return (
@@ -30,7 +32,7 @@ export function Shards({ sharding }: { readonly sharding: Sharding }) {
       </div>
       <SlotMap {...sharding} />
       {split && (
-        <Progress kind="split" info={split}>
+        <Progress kind="split" info={isSwitching ? { ...split, phase: "switching", percent: 100 } : split}>
           <strong>Splitting shard {split.parent}.</strong> Its slots from {split.first} move to the new shard{" "}
           {split.shard}.
         </Progress>

@@ -103,6 +103,14 @@ test("the dashboard shows all shards, their operations and the keys", { skip: pr
     1,
   );
   await page.getByText("Splitting shard 1. Its slots from 12288 move to the new shard 2.").waitFor();
+  // A report can have the new shard before the progress of its split is updated.
+  await page.route("**/api/overview*", async (route) => {
+    const overview = (await (await route.fetch()).json()) as Overview;
+    const split = { ...overview.sharding!.split, parent: 0, shard: 1, first: 8_192 };
+    await route.fulfill({ json: { ...overview, sharding: { ...overview.sharding, split } } });
+  });
+  await page.getByText("Switching the slots: 100 %").waitFor();
+  await page.unrouteAll({ behavior: "wait" });
   // Likewise, this merge waits for a source that does not exist.
   const merge = JSON.stringify({
     canceled: [],
