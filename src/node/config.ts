@@ -125,7 +125,7 @@ function tlsOf(values: SettingValues): TlsConfig | undefined {
   const [cert, key, ca] = [values.tlsCertFile, values.tlsKeyFile, values.tlsCaCertFile];
   const peerFiles = peerFilesOf(values);
   return {
-    files: { cert, key, ca },
+    files: { cert, key, ca, ...(values.tlsKeyFilePass !== "" && { passphrase: values.tlsKeyFilePass }) },
     ...(peerFiles && { peerFiles }),
     clients: values.tlsAuthClients,
     plain: values.tlsPlain,

@@ -70,14 +70,20 @@ export function checkTlsSettings(values: SettingValues, needsMemberTls: boolean)
   }
 }
 
-function filesOf({ tlsCertFile, tlsKeyFile, tlsCaCertFile }: SettingValues): CertificateFiles {
-  return { cert: tlsCertFile, key: tlsKeyFile, ca: tlsCaCertFile };
+function filesOf({
+  tlsCertFile,
+  tlsKeyFile,
+  tlsKeyFilePass,
+  tlsCaCertFile,
+}: SettingValues): CertificateFiles {
+  return { cert: tlsCertFile, key: tlsKeyFile, passphrase: tlsKeyFilePass, ca: tlsCaCertFile };
 }
 
 type TlsFiles = Pick<TlsConfig, "files" | "peerFiles">;
 
 function effectivePeerFiles({ files, peerFiles = files }: TlsFiles): CertificateFiles {
   return {
+    ...files,
     cert: peerFiles.cert || files.cert,
     key: peerFiles.key || files.key,
     ca: peerFiles.ca || files.ca,

@@ -219,6 +219,10 @@ export interface NodeSettings {
    */
   readonly tlsKeyFile?: OptionValue<"tlsKeyFile">;
   /**
+   * `tls-key-file-pass PASSWORD`: passphrase of encrypted private keys; prefer the environment variable
+   */
+  readonly tlsKeyFilePass?: OptionValue<"tlsKeyFilePass">;
+  /**
    * `tls-ca-cert-file FILE`: CA certificates in PEM format for verifying clients and members
    */
   readonly tlsCaCertFile?: OptionValue<"tlsCaCertFile">;

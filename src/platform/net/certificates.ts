@@ -1,4 +1,4 @@
-import type { X509Certificate } from "node:crypto";
+import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { KvorumError } from "../../base/errors.ts";
@@ -9,6 +9,8 @@ import { chainExpiryMs, isKeyOf, isSignedBy, lastExpiryMs, parseCertificates } f
 export interface CertificateFiles {
   readonly cert: string;
   readonly key: string;
+  /** Decrypts the key if it is encrypted. */
+  readonly passphrase?: string;
   /** Path of the CA bundle for verifying clients and members; "" to use the default CAs of Node.js. */
   readonly ca: string;
 }
@@ -99,10 +101,10 @@ export class Certificates {
   }
 
   #read(): Certificates["options"] {
-    const { cert, key, ca } = this.#files;
+    const { cert, key, ca, passphrase = "" } = this.#files;
     const options = {
       cert: readPem(cert, `${this.prefix}-cert-file`),
-      key: readPem(key, `${this.prefix}-key-file`),
+      key: readKey(key, `${this.prefix}-key-file`, passphrase),
       ...(ca !== "" && { ca: readPem(ca, `${this.prefix}-ca-cert-file`) }),
     };
     const chain = parseCertificates(options.cert, `${this.prefix}-cert-file: ${cert}`);
@@ -130,6 +132,20 @@ export class Certificates {
     this.#chain = chain;
     this.isTrustedByOwnCa = chain.some((own) => authorities.some((issuer) => isSignedBy(own, issuer)));
     return options;
+  }
+}
+
+/** Returns a private key in unencrypted PEM. */
+function readKey(path: string, setting: string, passphrase: string): Buffer {
+  const key = readPem(path, setting);
+  if (!/^(?:-----BEGIN |Proc-Type: 4,)ENCRYPTED/m.test(key.toString("latin1"))) return key;
+  try {
+    return Buffer.from(createPrivateKey({ key, passphrase }).export({ type: "pkcs8", format: "pem" }));
+  } catch {
+    throw new KvorumError(
+      "ERR",
+      `${setting}: ${path} cannot be decrypted; set tls-key-file-pass to its passphrase`,
+    );
   }
 }
 

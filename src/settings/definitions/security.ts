@@ -36,6 +36,15 @@ export class SecuritySettings {
     scope: "node",
     help: "private key of the certificate in PEM format",
   };
+  readonly tlsKeyFilePass: Definition<string> = {
+    name: "tls-key-file-pass",
+    type: types.secret,
+    default: "",
+    scope: "start",
+    placeholder: "PASSWORD",
+    isSecret: true,
+    help: "passphrase of encrypted private keys; prefer the environment variable",
+  };
   readonly tlsCaCertFile: Definition<string> = {
     name: "tls-ca-cert-file",
     type: types.file,

@@ -43,10 +43,6 @@ export const redisRules: Rules = [
   ],
   ["loadmodule", unapplied("kvorum has no modules, so the commands of this one are unknown to it")],
   ["enable-module-command search-* ts-* bf-* cf-* vset-* *[.]*", unneeded("kvorum has no modules")],
-  [
-    "tls-key-file-pass",
-    refused("the key must not be encrypted; decrypt it with `openssl pkey`, and set tls-key-file"),
-  ],
   ["tls-ca-cert-dir", refused("concatenate the certificates into one file, and set tls-ca-cert-file")],
   [
     "tls-client-cert-file tls-client-key-file tls-client-key-file-pass",
