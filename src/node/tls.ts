@@ -92,9 +92,10 @@ function effectivePeerFiles({ files, peerFiles = files }: TlsFiles): Certificate
 
 /** Loads the certificates for connections between members, unless they are those for clients. */
 function peerCertificatesOf(config: TlsFiles, forClients: Certificates): Certificates {
-  return config.peerFiles === undefined
-    ? forClients
-    : new Certificates(effectivePeerFiles(config), "tls-peer");
+  if (config.peerFiles === undefined) return forClients;
+  const certificates = new Certificates(effectivePeerFiles(config), "tls-peer");
+  if (config.peerFiles.ca === "" && forClients.isTrustedByOwnCa) certificates.setFallback(forClients);
+  return certificates;
 }
 
 function warningsOf(config: TlsConfig, certificates: Certificates): string[] {

@@ -30,6 +30,16 @@ test("@servers admits the certificates of other servers, but not those of client
   );
 });
 
+test("@servers requires the host of an outgoing connection, and is not itself a name", () => {
+  const names = new MemberNames({ options: { cert, key } }, ["@servers"]);
+  const other = new X509Certificate(
+    makeCertificate(authority, "other", ["10.0.0.2"], 1).certificate,
+  ).toLegacyObject();
+  assert.equal(names.refusalOf(other, "10.0.0.2"), undefined);
+  assert.match(names.refusalOf(other, "10.0.0.3")!.message, /not valid for 10.0.0.3/);
+  assert.equal(isMember(["@servers"], "@servers", []), false);
+});
+
 test("a member name can be an IP address", () => {
   assert.equal(isMember(["10.0.0.2"], "other", ["10.0.0.2"]), true);
   assert.equal(isMember(["10.0.0.2"], "own", ["10.0.0.3"]), false);

@@ -1,20 +1,22 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { describe, test } from "node:test";
+import { connect } from "node:tls";
 import { type Authority, makeAuthority, makeCertificate } from "../../src/certificates/certificate.ts";
 import { Running, startKvorum } from "../support/command-line.ts";
 import { etcd } from "../support/etcd/real-etcd.ts";
+import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 
-/** Each test starts etcd and kvorum from the same options, and expects the same behavior of both. */
+/** Most tests start etcd and kvorum from the same options, and expect the same behavior of both. */
 
 type Options = Readonly<Record<string, string | number | boolean>>;
 type Server = "etcd" | "kvorum";
@@ -65,14 +67,14 @@ class Machines implements AsyncDisposable {
     const hosts = ["127.0.0.1", `${this.#subnet}.${n}`, `${this.#subnet}.${100 + n}`];
     const { certificate, key } = makeCertificate(ca, name, hosts, 1);
     return {
-      [`${prefix}cert-file`]: this.#write(`${name}.crt`, certificate),
-      [`${prefix}key-file`]: this.#write(`${name}.key`, key),
+      [`${prefix}cert-file`]: this.#write(`${name}-${n}.crt`, certificate),
+      [`${prefix}key-file`]: this.#write(`${name}-${n}.key`, key),
       [`${prefix}trusted-ca-file`]: this.#write(`${ca.name}-${n}.crt`, ca.certificate),
       [`${prefix}client-cert-auth`]: true,
     };
   }
 
-  start(flags: Options, variables: Options = {}): Running {
+  start(flags: Options, variables: Options = {}, program?: string): Running {
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
     const environment = Object.fromEntries(
       Object.entries(variables).map(([name, value]) => [
@@ -80,7 +82,7 @@ class Machines implements AsyncDisposable {
         String(value),
       ]),
     );
-    const options = { environment, directory: this.#folder.path };
+    const options = { environment, directory: this.#folder.path, ...(program && { program }) };
     const running =
       this.#server === "etcd"
         ? new Running(etcd.path, args, options)
@@ -103,6 +105,27 @@ class Machines implements AsyncDisposable {
 
   async call(url: string, method: string, body: object = {}): Promise<Reply> {
     return JSON.parse(await text(await this.send(`${url}/v3/${method}`, body)));
+  }
+
+  /** Returns the CN of the certificate that member `n` presents to members of this release. */
+  async peerName(n: number): Promise<unknown> {
+    const socket = connect({
+      host: `${this.#subnet}.${n}`,
+      port: 2380,
+      ca: this.ca.certificate,
+      ALPNProtocols: ["kvorum-peer"],
+    });
+    await once(socket, "secureConnect");
+    const { subject } = socket.getPeerCertificate();
+    socket.destroy();
+    return subject.CN;
+  }
+
+  /** Replaces the peer certificate in `flags` with a new one for machine `n`. */
+  renew(flags: Options, n: number, name: string): void {
+    const renewed = this.tls("peer-", n, name);
+    for (const option of ["peer-cert-file", "peer-key-file"])
+      renameSync(join(this.#folder.path, `${renewed[option]}`), join(this.#folder.path, `${flags[option]}`));
   }
 
   async untilHealthy(...urls: readonly string[]): Promise<void> {
@@ -239,3 +262,39 @@ for (const server of ["etcd", "kvorum"] as const)
         assert.match((await m.call(m.url(2), "kv/txn", request)).message!, /too many operations/);
     });
   });
+
+for (const names of [{}, { "peer-cert-allowed-cn": "server" }] as Options[])
+  test(
+    `a rolling upgrade from 0.2.0, which ignored the peer certificate, with ${JSON.stringify(names)}`,
+    requireRelease(thirdRelease, "the other tests use peer certificates within one release"),
+    async () => {
+      await using m = new Machines("kvorum");
+      const flags = [1, 2].map((n) => ({
+        ...m.member(n, 2),
+        ...m.tls("", n, "server"),
+        ...m.tls("peer-", n, `peer-${n}`),
+        "listen-client-urls": m.url(n),
+        ...names,
+      }));
+      const old = flags.map((each) => m.start(each, {}, oldRelease(thirdRelease)));
+      await m.untilHealthy(m.url(1), m.url(2));
+      for (const [i, member] of old.entries()) {
+        await member.kill();
+        m.start(flags[i]!);
+        await m.untilHealthy(m.url(1), m.url(2));
+        const value = btoa(`${i}`);
+        await until(async () => !(await m.call(m.url(1), "kv/put", { key, value })).message, 200);
+        assert.equal((await m.call(m.url(2), "kv/range", { key })).kvs[0]!.value, value);
+      }
+    },
+  );
+
+test("a renewed peer certificate is used without a restart", async () => {
+  await using m = new Machines("kvorum");
+  const flags = { ...m.member(1, 1), ...m.tls("", 1, "server"), ...m.tls("peer-", 1, "peer") };
+  m.start(flags);
+  await m.untilHealthy(m.url(1));
+  assert.equal(await m.peerName(1), "peer");
+  m.renew(flags, 1, "renewed");
+  await until(async () => (await m.peerName(1)) === "renewed", 500);
+});

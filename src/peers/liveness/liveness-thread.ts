@@ -2,7 +2,7 @@ import type { Worker } from "node:worker_threads";
 import { activity } from "../../platform/activity.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
-import type { Certificates } from "../../platform/net/certificates.ts";
+import type { Certificates, MemberCertificates } from "../../platform/net/certificates.ts";
 import type { MemberTlsMode } from "../../platform/net/member-dialer.ts";
 import type { NodeId } from "../../raft/types.ts";
 import type { MemberStatus } from "../contract.ts";
@@ -30,7 +30,7 @@ export interface LivenessParts {
 /** The `workerData` of the liveness thread. */
 export interface WorkerSetup {
   readonly heartbeatMs: number;
-  readonly tls: (Pick<MemberTls, "memberNames"> & { readonly pem: Certificates["options"] }) | undefined;
+  readonly tls: (Pick<MemberTls, "memberNames"> & { readonly pem: MemberCertificates }) | undefined;
   readonly status: SharedArrayBuffer;
   readonly activity: Int32Array;
 }
@@ -47,7 +47,12 @@ export type Instruction =
     }
   | { readonly type: "disconnect"; readonly id: NodeId }
   | { readonly type: "idle"; readonly isIdle: boolean }
-  | { readonly type: "certificates"; readonly pem: Certificates["options"] };
+  | { readonly type: "certificates"; readonly pem: MemberCertificates };
+
+/** Returns a plain object that can be sent to another thread. */
+function pemOf({ options, fallback }: Certificates): MemberCertificates {
+  return { options, fallback };
+}
 
 /** The delay before a failed thread is restarted. It doubles with each consecutive failure, up to the maximum. */
 const restartMsMin = 100;
@@ -77,7 +82,7 @@ export class LivenessThread {
     const certificates = parts.tls?.certificates;
     this.#parts = parts;
     this.#stopFollowingCertificates = certificates?.onChange(() =>
-      this.#send({ type: "certificates", pem: certificates.options }),
+      this.#send({ type: "certificates", pem: pemOf(certificates) }),
     );
   }
 
@@ -127,7 +132,7 @@ export class LivenessThread {
     this.#restart = undefined;
     const workerData: WorkerSetup = {
       heartbeatMs,
-      tls: tls && { pem: tls.certificates.options, memberNames: tls.memberNames },
+      tls: tls && { pem: pemOf(tls.certificates), memberNames: tls.memberNames },
       status: this.#status.buffer,
       activity: activity.current,
     };

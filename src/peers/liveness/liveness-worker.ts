@@ -2,7 +2,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { limits } from "../../base/limits.ts";
 import { systemClock, type Timer } from "../../platform/clock.ts";
 import { silentLogger } from "../../platform/logger.ts";
-import type { Certificates } from "../../platform/net/certificates.ts";
+import type { Certificates, MemberCertificates } from "../../platform/net/certificates.ts";
 import { MemberDialer, memberVerification } from "../../platform/net/member-dialer.ts";
 import { MemberNames } from "../../platform/net/member-names.ts";
 import { systemDialer } from "../../platform/net/net-connect.ts";
@@ -23,7 +23,7 @@ import { SharedStatus } from "./shared-status.ts";
 const { heartbeatMs, tls, activity, status: statusBuffer } = workerData as WorkerSetup;
 const status = new SharedStatus(statusBuffer);
 const lanes = new Map<NodeId, { readonly lane: PeerLane; readonly from: NodeId }>();
-const certificates = tls && { options: withBuffers(tls.pem) };
+const certificates = tls && certificatesOf(tls.pem);
 const tlsDialer = memberDialer();
 /** Undefined while the main thread is idle. */
 let sampling: Timer | undefined = startSampling();
@@ -35,7 +35,7 @@ parentPort!.on("message", (instruction: Instruction) => {
     return;
   }
   if (instruction.type === "certificates") {
-    certificates!.options = withBuffers(instruction.pem);
+    Object.assign(certificates!, certificatesOf(instruction.pem));
     return;
   }
   lanes.get(instruction.id)?.lane.close();
@@ -93,6 +93,10 @@ function memberDialer(): MemberDialer | undefined {
   if (tls === undefined) return undefined;
   const verification = memberVerification(new MemberNames(certificates!, tls.memberNames), silentLogger);
   return new MemberDialer(systemDialer, certificates!, verification, "yes");
+}
+
+function certificatesOf({ options, fallback }: MemberCertificates): MemberCertificates {
+  return { options: withBuffers(options), fallback: fallback && withBuffers(fallback) };
 }
 
 /** Restores the Buffers in `pem`, which arrive from another thread as plain Uint8Arrays. */

@@ -15,6 +15,16 @@ export interface CertificateFiles {
   readonly ca: string;
 }
 
+/** The certificates that a node presents to other members. */
+export interface MemberCertificates {
+  readonly options: Certificates["options"];
+  /**
+   * The certificate of the client ports, if it is a separate one from the same CA. Members without a peer
+   * certificate, including those of releases before 0.3.0, may accept only this one.
+   */
+  readonly fallback?: Certificates["options"] | undefined;
+}
+
 /**
  * This node's certificate and trusted CAs. The files are reloaded when they change, so renewal needs no
  * restart.
@@ -36,6 +46,7 @@ export class Certificates {
   #files: CertificateFiles;
   readonly #listeners: Set<() => void> = new Set();
   #version: string;
+  #fallback: Certificates | undefined;
 
   /**
    * Throws KvorumError if a file cannot be read, a certificate is expired or not yet valid, or the key does
@@ -54,6 +65,19 @@ export class Certificates {
         "ERR",
         `${this.prefix}-cert-file: ${files.cert} is not valid before ${validFrom}; check this machine's clock`,
       );
+  }
+
+  /** See `MemberCertificates.fallback`. */
+  get fallback(): Certificates["options"] | undefined {
+    return this.#fallback?.options;
+  }
+
+  /** Makes `other` the fallback, and reports its changes to this object's listeners. */
+  setFallback(other: Certificates): void {
+    this.#fallback = other;
+    other.onChange(() => {
+      for (const changed of this.#listeners) changed();
+    });
   }
 
   /** Calls `changed` whenever new certificates are loaded. Returns a function that removes the listener. */

@@ -1,7 +1,7 @@
 import { formatAddress } from "../../base/address.ts";
 import type { Logger } from "../logger.ts";
 import { verificationFailure } from "./certificate-checks.ts";
-import type { Certificates } from "./certificates.ts";
+import type { MemberCertificates } from "./certificates.ts";
 import { type MemberNames, NotAMemberError } from "./member-names.ts";
 import type { ConnectHandler, ConnectOptions, Dialer, DialledStream } from "./net-connect.ts";
 import type { MemberVerification } from "./tls-port.ts";
@@ -9,14 +9,19 @@ import type { MemberVerification } from "./tls-port.ts";
 /** Whether members connect to each other with TLS. "optional" means if the other member supports it. */
 export type MemberTlsMode = "no" | "optional" | "yes";
 
+/** The ALPN protocol with which a member requests the peer certificate instead of the fallback. */
+const peerProtocol = "kvorum-peer";
+/** The beginning of the line with which a member rejects a certificate after the handshake. */
+const rejectionPrefix = "REFUSED this node's TLS certificate was rejected";
+
 /** Returns the checks of members' certificates, which log each rejection. */
 export function memberVerification(names: MemberNames, logger: Logger): MemberVerification {
   return {
-    refusalOf: (certificate) => names.refusalOf(certificate),
+    refusalOf: (certificate, host) => names.refusalOf(certificate, host),
     rejected(address, reason) {
       logger.error(`rejected the TLS certificate of ${address}: ${reason}`);
       // The returned line is sent to the rejected peer, which logs it even if it runs an earlier release.
-      return `REFUSED this node's TLS certificate was rejected: ${reason}\n`;
+      return `${rejectionPrefix}: ${reason}\n`;
     },
     handshakeFailed(address, { code, message }) {
       const reason =
@@ -29,21 +34,23 @@ export function memberVerification(names: MemberNames, logger: Logger): MemberVe
 }
 
 /**
- * Connects to other members with TLS. Certificates are not checked against the address, because a member's
- * address may change.
+ * Connects to other members with TLS. A certificate with a member name is not checked against the address,
+ * because a member's address may change.
  */
 export class MemberDialer implements Dialer {
   /** Applies to new connections. */
   mode: MemberTlsMode;
   readonly #dialer: Dialer;
-  readonly #certificates: Pick<Certificates, "options">;
+  readonly #certificates: MemberCertificates;
   readonly #terms: MemberVerification;
   /** Addresses of members whose last TLS handshake failed. The next attempt is made without TLS. */
   readonly #withoutTls: Set<string> = new Set();
+  /** Addresses at which either side has rejected a peer certificate. The fallback is used until it fails too. */
+  readonly #withFallback: Set<string> = new Set();
 
   constructor(
     dialer: Dialer,
-    certificates: Pick<Certificates, "options">,
+    certificates: MemberCertificates,
     terms: MemberVerification,
     mode: MemberTlsMode,
   ) {
@@ -57,28 +64,41 @@ export class MemberDialer implements Dialer {
     const peerAddress = formatAddress(options);
     const fallsBack = this.#withoutTls.delete(peerAddress) && this.mode === "optional";
     if (fallsBack || this.mode === "no") return this.#dialer.connect(options);
+    const fallback = this.#withFallback.has(peerAddress) ? this.#certificates.fallback : undefined;
     const tls: ConnectOptions["tls"] = {
-      ...this.#certificates.options,
-      checkServerIdentity: (_host, certificate) => this.#terms.refusalOf(certificate),
+      ...(fallback ?? { ...this.#certificates.options, ALPNProtocols: [peerProtocol] }),
+      checkServerIdentity: (host, certificate) => this.#terms.refusalOf(certificate, host),
     };
-    const handler = new Attempt(options.handler, (error) => {
+    const switchCertificate = (): void => {
+      if (fallback === undefined) this.#withFallback.add(peerAddress);
+      else this.#withFallback.delete(peerAddress);
+    };
+    const handler = new Attempt(options.handler, switchCertificate, (error) => {
       const reason =
         error instanceof NotAMemberError ? error.message : verificationFailure(error?.code ?? "");
       if (reason !== undefined) this.#terms.rejected(peerAddress, reason);
+      if (reason !== undefined || fallback !== undefined) switchCertificate();
       if (this.mode === "optional") this.#withoutTls.add(peerAddress);
     });
     return this.#dialer.connect({ ...options, tls, handler });
   }
 }
 
-/** Forwards the events of a connection, and reports if it closes before the handshake is complete. */
+/** Forwards the events of a connection, and reports if the handshake fails or this node's certificate is rejected. */
 class Attempt implements ConnectHandler {
   readonly #handler: ConnectHandler;
+  readonly #rejected: () => void;
   readonly #failed: (error: NodeJS.ErrnoException | undefined) => void;
   #isConnected = false;
+  #hasReceived = false;
 
-  constructor(handler: ConnectHandler, failed: (error: NodeJS.ErrnoException | undefined) => void) {
+  constructor(
+    handler: ConnectHandler,
+    rejected: () => void,
+    failed: (error: NodeJS.ErrnoException | undefined) => void,
+  ) {
     this.#handler = handler;
+    this.#rejected = rejected;
     this.#failed = failed;
   }
 
@@ -88,6 +108,9 @@ class Attempt implements ConnectHandler {
   }
 
   received(buffer: Buffer, length: number): boolean {
+    if (!this.#hasReceived && buffer.toString("latin1", 0, length).startsWith(rejectionPrefix))
+      this.#rejected();
+    this.#hasReceived = true;
     return this.#handler.received(buffer, length);
   }
 

@@ -1,5 +1,11 @@
 import type { Socket } from "node:net";
-import { createServer, type PeerCertificate, type Server, type TLSSocket } from "node:tls";
+import {
+  createSecureContext,
+  createServer,
+  type PeerCertificate,
+  type Server,
+  type TLSSocket,
+} from "node:tls";
 import { formatSocketEnd, isLoopback } from "../../base/address.ts";
 import { systemClock } from "../clock.ts";
 import { verificationFailure } from "./certificate-checks.ts";
@@ -39,7 +45,7 @@ export interface TlsPortOptions {
 /** Additional certificate checks and reporting callbacks for the peer port. */
 export interface MemberVerification {
   /** Returns an error if a correctly signed certificate must still be rejected, otherwise undefined. */
-  refusalOf(certificate: PeerCertificate): Error | undefined;
+  refusalOf(certificate: PeerCertificate, host?: string): Error | undefined;
   /** Reports a rejected certificate. Returns the text to send to the peer before the connection is closed. */
   rejected(address: string, reason: string): string;
   /** Reports a handshake that failed before the peer's certificate could be checked. */
@@ -90,7 +96,10 @@ export class TlsPort {
     this.#plain = plain;
     this.#clients = terms.clients;
     this.#server = this.#createServer();
-    this.#stop = terms.certificates.onChange(() => this.#server.setSecureContext(terms.certificates.options));
+    const { certificates } = terms;
+    this.#stop = certificates.onChange(() =>
+      this.#server.setSecureContext(certificates.fallback ?? certificates.options),
+    );
   }
 
   /** Returns the TLS server, replacing it if `terms.clients` has changed. Sessions of the old server cannot be resumed. */
@@ -105,7 +114,14 @@ export class TlsPort {
   #createServer(): Server {
     const { certificates, clients, protocols, members, handshakeMsMax } = this.#terms;
     const server = createServer({
-      ...certificates.options,
+      ...(certificates.fallback ?? certificates.options),
+      ...(certificates.fallback && {
+        // Only members that expect the fallback connect without ALPN.
+        ALPNCallback(this: TLSSocket, offered: { protocols: string[] }): string | undefined {
+          this.setKeyCert(createSecureContext(certificates.options));
+          return offered.protocols[0];
+        },
+      }),
       requestCert: clients !== "no",
       // Node.js would close the connection without giving a reason, so the peer port verifies the certificate
       // in `memberRefusal` instead.
