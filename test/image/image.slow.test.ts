@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { chmodSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -9,26 +9,13 @@ import { killChildren } from "../support/container.ts";
 import { findProgram, requireProgram, requireRight } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { buildImage, type Image } from "./image.ts";
-import { type PodSpec, Pods } from "./pods.ts";
+import { canRunPods, type PodSpec, Pods } from "./pods.ts";
 
 const instead = "settings/image.test.ts checks the image's variables";
-const probe = [
-  "--net",
-  "--setuid=1000",
-  "bwrap",
-  "--unshare-pid",
-  "--ro-bind",
-  "/",
-  "/",
-  "--proc",
-  "/proc",
-  "true",
-];
 const needs =
   (["bwrap", "ip", "wget", "etcdctl", "redis-server", "redis-cli"] as const)
     .map(requireProgram)
-    .find(({ skip }) => skip) ??
-  requireRight(spawnSync("unshare", probe).status === 0, "run containers as another user here", instead);
+    .find(({ skip }) => skip) ?? requireRight(canRunPods(), "run containers as another user here", instead);
 const needsHelm = requireRight(findProgram("helm") !== undefined, "install helm here", instead);
 
 /** Renders the chart, and returns its pods as a kubelet would configure them, and the commands of their probes. */

@@ -15,7 +15,10 @@ export interface Image {
 
 const buildMsMax = 600_000;
 /** The installation of Node.js that stands for that of the base image. */
-const nodePrefix = join(realpathSync(process.env.KVORUM_TESTS_IMAGE_NODE || process.execPath), "../..");
+export const nodePrefix: string = join(
+  realpathSync(process.env.KVORUM_TESTS_IMAGE_NODE || process.execPath),
+  "../..",
+);
 
 /**
  * Executes the instructions of deploy/Dockerfile with bubblewrap, and returns the last stage. The host's system
@@ -75,7 +78,20 @@ async function run(command: string, image: Image): Promise<void> {
   const [cache, registry, cafile] = ["cache", "registry", "cafile"].map((name) =>
     String(execFileSync("npm", ["config", "get", name])).trim(),
   );
-  const args = [...enter(image, "--bind"), "--bind-try", cache!, "/npm-cache", "sh", "-c", command];
+  // Reaching the registry may need files outside the system directories.
+  const mounts = [cafile, process.env.NODE_EXTRA_CA_CERTS, "/run/systemd/resolve"].flatMap((path = "") =>
+    /^\/(?!etc\/|usr\/)/.test(path) ? ["--ro-bind-try", path, path] : [],
+  );
+  const args = [
+    ...enter(image, "--bind"),
+    ...mounts,
+    "--bind-try",
+    cache!,
+    "/npm-cache",
+    "sh",
+    "-c",
+    command,
+  ];
   const environment = {
     npm_config_cache: "/npm-cache",
     npm_config_registry: registry!,

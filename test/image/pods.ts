@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, chownSync, mkdirSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Running } from "../support/command-line.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { enter, type Image } from "./image.ts";
+import { enter, type Image, nodePrefix } from "./image.ts";
 
 export interface PodSpec {
   readonly host: string;
@@ -15,6 +16,28 @@ export interface PodSpec {
   readonly volumes: readonly string[];
   /** The memory limit that the cgroup reports. It is not enforced. */
   readonly memoryBytes?: number;
+}
+
+/** Whether this machine can create the pods' network, and lets their user run Node.js and reach the image's files. */
+export function canRunPods(): boolean {
+  const network = 'ip link add hub type bridge && ip link add eth0 type veth peer name pod && exec "$@"';
+  const { status } = spawnSync("unshare", [
+    ...["--net", "sh", "-c", network, "sh", "unshare", "--setuid=1000", "--setgid=1000"],
+    ...[
+      "bwrap",
+      "--unshare-pid",
+      "--unshare-cgroup",
+      "--ro-bind",
+      "/",
+      "/",
+      "--proc",
+      "/proc",
+      "--dev",
+      "/dev",
+    ],
+    ...["--chdir", tmpdir(), join(nodePrefix, "bin/node"), "--version"],
+  ]);
+  return status === 0;
 }
 
 /** Runs an image in containers with a read-only root and no capabilities, on a network that has no route to the host. */
