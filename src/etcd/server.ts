@@ -14,7 +14,7 @@ import type { ServerContext } from "../server/context.ts";
 import { EtcdStats } from "../server/stats/etcd-stats.ts";
 import { ResponseEncoder } from "./calls/answers.ts";
 import type { Call, CallHost, Method } from "./calls/call.ts";
-import { Client } from "./calls/client.ts";
+import { Client, requestBytesMaxOf } from "./calls/client.ts";
 import type { CallCredentials } from "./calls/credentials.ts";
 import { CallDeadlines } from "./calls/deadlines.ts";
 import type { Store } from "./calls/lane.ts";
@@ -141,12 +141,18 @@ export class EtcdServer implements CallHost {
    * the listen address.
    */
   async listen(address: ListenAddress, announced: Address | undefined): Promise<number> {
-    this.#listener = await listenOnAll(this.#server.parts.net, address, {
+    const { settings, parts } = this.#server;
+    const bytesMax = requestBytesMaxOf(settings);
+    if (bytesMax < settings.etcdRequestBytesMax)
+      parts.logger.error(
+        `etcd-max-request-bytes is lowered to ${bytesMax}; give this node more memory for larger requests`,
+      );
+    this.#listener = await listenOnAll(parts.net, address, {
       flag: "--etcd-listen",
       // Prefer HTTP/1.1 in ALPN. HTTP/2 here serves only gRPC, whose clients offer nothing else, while
       // browsers and curl offer both.
       protocols: ["http/1.1", "h2", "http/1.0"],
-      ...this.#server.settings.keepAliveOptions(),
+      ...settings.keepAliveOptions(),
       accept: (stream) => this.#accept(stream),
     });
     const own = { host: address.host, port: this.#listener.port };
@@ -177,7 +183,7 @@ export class EtcdServer implements CallHost {
   }
 
   get messageBytesMax(): number {
-    return this.#server.settings.etcdRequestBytesMax + limits.etcdMessageOverheadBytes;
+    return requestBytesMaxOf(this.#server.settings) + limits.etcdMessageOverheadBytes;
   }
 
   admit(client: Client, pass: CallCredentials, needsLeader: boolean): Method {

@@ -40,3 +40,11 @@ test("gRPC follows the configured size, and a watch receives large earlier value
   await watch.next();
   assert.equal((await watch.next()).value!.events[0]!.prev_kv!.value.length, 2_400_000);
 });
+
+test("a raised size is limited by the member's memory", async () => {
+  await using front = await Front.start({ etcdRequestBytesMax: 2 ** 26, containerBytes: 2 ** 28 });
+  await using client = await GrpcClient.connect(front.port);
+  const put = (bytes: number) => client.call("KV/Txn", ["TxnRequest", puts(1, bytes)], "TxnResponse");
+  await assert.rejects(put(5_600_000), /request is too large/);
+  await assert.rejects(put(6_200_000), /larger than max/);
+});

@@ -41,6 +41,11 @@ export const programLimits = {
   etcdRequestBytesMax: 1_572_864, // 1.5 MiB
   /** The highest `etcd-max-request-bytes`. A request is one argument of a command, so it equals `valueBytesMax`. */
   etcdRaisedRequestBytesMax: 67_108_864, // 64 MiB
+  /**
+   * A request may use the member's memory divided by this, because the gateway, the log, the store and the history
+   * each copy it. 512 MiB allow the 10 MiB that etcd recommends at most.
+   */
+  etcdRequestMemoryDivisor: 48,
   /** A gRPC message may exceed `etcd-max-request-bytes` by this much, as in etcd. */
   etcdMessageOverheadBytes: 524_288, // 512 KiB
   /** The default of `etcd-max-txn-ops`, as in etcd, and the maximum nesting depth of transactions. */

@@ -1,8 +1,10 @@
+import { limits } from "../../base/limits.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import type { OutputPool } from "../../protocol/output-pool.ts";
+import type { Settings } from "../../settings/settings.ts";
 import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
 import { ConnectionMemory } from "./connection-memory.ts";
@@ -140,4 +142,10 @@ function commandOf(subcommand: Subcommand): Command {
     found.set(subcommand, command);
   }
   return command;
+}
+
+/** Returns `etcd-max-request-bytes`, or a lower limit if this member lacks the memory for such requests. */
+export function requestBytesMaxOf({ etcdRequestBytesMax, memoryBytes }: Settings): number {
+  const fitting = Math.floor(memoryBytes / limits.etcdRequestMemoryDivisor);
+  return Math.min(etcdRequestBytesMax, Math.max(fitting, limits.etcdRequestBytesMax));
 }

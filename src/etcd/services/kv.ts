@@ -2,7 +2,7 @@ import { ProtobufReader } from "../../base/protobuf.ts";
 import { exceedsOperationLimits } from "../../engine/etcd/request-limits.ts";
 import { putsKeys } from "../../engine/etcd/requests.ts";
 import type { Call, Method } from "../calls/call.ts";
-import type { Subcommand } from "../calls/client.ts";
+import { requestBytesMaxOf, type Subcommand } from "../calls/client.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import type { MessageName } from "../messages/schema.ts";
 
@@ -12,7 +12,7 @@ export function stored(subcommand: Subcommand, request: MessageName, response: M
     request,
     response,
     answer(call, bytes, from, to) {
-      if (to - from > call.client.settings.etcdRequestBytesMax) throw tooLarge;
+      if (to - from > requestBytesMaxOf(call.client.settings)) throw tooLarge;
       call.client.submit(subcommand, bytes, from, to, call);
     },
   };
