@@ -11,6 +11,7 @@ import { SnapshotImage } from "../../src/engine/snapshot/image.ts";
 import { Rows, Tables, tables as tableNumbers } from "../../src/engine/state/tables/tables.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
+import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { dump } from "../support/engine/dump.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 
@@ -36,6 +37,16 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `element ${i}`);
 }
 
+/** Stores the number of subscribers that the `KVORUM SUBSCRIBERS` of its transaction has selected. */
+function storeReceivers(key: string, ...counts: string[]): (string | Buffer)[] {
+  const script = "redis.call('set', KEYS[1], redis.call('publish', 'news', ''))";
+  return [
+    ...["EXEC", "0"],
+    ...["0", encodeRequest(["KVORUM", "SUBSCRIBERS", "1", ...counts])],
+    ...["0", encodeRequest(["EVAL", script, "1", key])],
+  ];
+}
+
 /** Records of every kind: [database, arguments]. */
 const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] = [
   [0, ["SET", "plain", "v"]],
@@ -56,6 +67,11 @@ const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] =
   [1, ["SADD", "large set", ...numbered(600)]],
   [1, ["ZADD", "small sorted set", "1", "a", "-inf", "b"]],
   [1, ["ZADD", "large sorted set", ...numbered(600).flatMap((member, i) => [String(i / 2), member])]],
+  [1, ["SETRANGE", "large bitmap", "500000000", "x".repeat(5_000)]],
+  [1, ["SETBIT", "large bitmap", "7", "1"]],
+  [0, ["KVORUM", "CONFIGURE", "n9", "40", ""]],
+  [33, ["SET", "high database", "v"]],
+  [0, storeReceivers("receivers", "0", "news", "2")],
   [0, ["ETCD", "KEEP", ""]],
   [0, ["ETCD", "LEASEGRANT", Buffer.from([8, ...varint(2_000_000_000), 16, 7])]],
   [0, ["ETCD", "LEASECOPY", Buffer.from([8, ...varint(2_000_000_000), 16, 8, 24, ...varint(1_000_000_000)])]],
@@ -79,6 +95,9 @@ const inLog: readonly (readonly [number, readonly (string | Buffer)[]])[] = [
   [1, ["LPOP", "large list", "2"]],
   [1, ["SMOVE", "large set", "small set", "element 9"]],
   [1, ["ZINCRBY", "large sorted set", "1000", "element 1"]],
+  [1, ["BITFIELD", "large bitmap", "INCRBY", "u8", "0", "2", "SET", "u8", "4294967288", "1"]],
+  [33, ["COPY", "high database", "copied", "DB", "16"]],
+  [0, storeReceivers("receivers with a pattern", "1", "n*", "3")],
   [
     15,
     [
@@ -119,6 +138,12 @@ const large: readonly (readonly string[])[] = [
   ["LRANGE", "large list", "0", "-1"],
   ["ZRANGE", "large sorted set", "0", "-1", "WITHSCORES"],
 ];
+const bitmapReads: readonly (readonly string[])[] = [
+  ["STRLEN"],
+  ["BITCOUNT"],
+  ["BITPOS", "1", "1"],
+  ["BITFIELD_RO", "GET", "u8", "0", "GET", "u16", "4000039992", "GET", "u8", "4294967288"],
+];
 const hasOwnOrder: ReadonlySet<string> = new Set(["LRANGE", "ZRANGE"]);
 
 async function stateOf(run: DurableRun): Promise<string[]> {
@@ -131,6 +156,9 @@ async function stateOf(run: DurableRun): Promise<string[]> {
     if (elements.length > 0)
       state.push(`${words[1]} ${(hasOwnOrder.has(words[0]!) ? elements : elements.sort()).join(" ")}`);
   }
+  if ((await client.call("EXISTS", "large bitmap")) === ":1\r\n")
+    for (const [name, ...args] of bitmapReads)
+      state.push(`large bitmap ${name} ${await client.call(name!, "large bitmap", ...args)}`);
   return [...state, ...rowsOf(run.engine)];
 }
 
