@@ -262,6 +262,19 @@ test("overwriting a value that is too large for the history ends only watches th
   );
 });
 
+test("a watch ends at a revision whose sparse strings are too large to expand", (t) => {
+  t.mock.getter(ChangeReader.prototype, "gapBytesMax", () => 20e6);
+  const setting = new Setting();
+  const { client } = setting;
+  client.run("ETCD", "KEEP", "");
+  const follower = setting.follow({ db: 0, from: Buffer.from("a"), to: Buffer.from("z") });
+  for (const keys of ["abc", "defgh"]) {
+    client.transaction(...[...keys].map((key) => ["SETBIT", key, 8 * 5e6, 1]));
+    setting.run();
+  }
+  assert.deepEqual([follower.end?.reason, [...follower.keys.keys()]], ["compacted", [..."abc"]]);
+});
+
 test("watches that resume before a large revision read it once each", () => {
   const turnsFor = (count: number): number => {
     const { client, hub, clock } = new Setting();

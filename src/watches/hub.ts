@@ -170,7 +170,7 @@ class Feed {
     const name = isLive ? "" : `${next} ${nameOf(range)}`;
     let group = isLive ? this.#live.get(range) : this.#lagging.get(name);
     if (group === undefined) {
-      group = new WatchGroup(range, next);
+      group = new WatchGroup(range, next, this.#parts.reader);
       if (isLive) this.#live.add(group);
       else this.#lagging.set(name, group);
     }

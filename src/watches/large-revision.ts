@@ -12,17 +12,20 @@ export class LargeRevision {
   readonly #unencoded: KeyChange[] | undefined;
   #last: readonly KeyChange[] = [];
   #count = 0;
+  #gapBytesLeft: number;
   /** The memory held for each encoder, and under `undefined` for `#unencoded`. */
   readonly #bytes = new Map<PartEncoder | undefined, number>();
 
   /** `encoders` has the `encodePart` of each watcher. */
-  constructor(encoders: readonly (PartEncoder | undefined)[]) {
+  constructor(encoders: readonly (PartEncoder | undefined)[], gapBytesMax: number) {
+    this.#gapBytesLeft = gapBytesMax;
     for (const encoder of encoders) if (encoder !== undefined) this.#encoded.set(encoder, []);
     if (encoders.includes(undefined)) this.#unencoded = [];
   }
 
   add(changes: readonly KeyChange[]): void {
-    if (changes.length === 0) return;
+    for (const { gapBytes = 0 } of changes) this.#gapBytesLeft -= gapBytes;
+    if (changes.length === 0 || this.#gapBytesLeft < 0) return;
     for (const [encoder, parts] of this.#encoded)
       for (const part of encoder(changes)) if (this.#hold(encoder, part.length)) parts.push(part);
     if (this.#unencoded !== undefined)
@@ -33,7 +36,7 @@ export class LargeRevision {
 
   /** Whether the revision is too large to deliver to watchers with this encoder. */
   isTooLarge(encoder: PartEncoder | undefined): boolean {
-    return (this.#bytes.get(encoder) ?? 0) > limits.watchRevisionBytesMax;
+    return this.#gapBytesLeft < 0 || (this.#bytes.get(encoder) ?? 0) > limits.watchRevisionBytesMax;
   }
 
   /** Returns the batch for watchers with an encoder. */

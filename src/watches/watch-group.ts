@@ -1,4 +1,4 @@
-import type { KeyChange } from "../engine/state/history/change-reader.ts";
+import type { ChangeReader, KeyChange } from "../engine/state/history/change-reader.ts";
 import type { ChangeBatch, KeyRange, PartEncoder, WatchEnd } from "./contract.ts";
 import { batchOf, LargeRevision } from "./large-revision.ts";
 
@@ -21,8 +21,10 @@ export class WatchGroup<Watch extends Member> {
   /** Changes that have been read but not yet delivered. */
   pending: KeyChange[] = [];
   #large: LargeRevision | undefined;
+  readonly #reader: Pick<ChangeReader, "gapBytesMax">;
 
-  constructor(range: KeyRange, next: number) {
+  constructor(range: KeyRange, next: number, reader: Pick<ChangeReader, "gapBytesMax">) {
+    this.#reader = reader;
     this.range = range;
     this.next = next;
   }
@@ -36,7 +38,10 @@ export class WatchGroup<Watch extends Member> {
   collect(changes: readonly KeyChange[], revision: number): void {
     this.next = revision;
     if (changes.length === 0) return;
-    this.#large ??= new LargeRevision([...this.watches].map(({ encodePart }) => encodePart));
+    this.#large ??= new LargeRevision(
+      [...this.watches].map(({ encodePart }) => encodePart),
+      this.#reader.gapBytesMax,
+    );
     this.#large.add(changes);
     for (let gap = this.#firstGap(changes); gap !== undefined; gap = this.#firstGap(changes))
       this.#endAt(gap);

@@ -5,6 +5,7 @@ import { countRecords, forEachKey, type KeyRange } from "../state/history/key-ra
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { markEtcdKey, valueLength } from "../storage/memory/record.ts";
+import { isChunked } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import { EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
@@ -179,14 +180,19 @@ export class EtcdWrites {
     // an unreadable record, so replaying it must still consume the revision.
     if (key.length > limits.keyBytesMax) return 0;
     const keyspace = this.#state.etcdKeyspace;
-    before.readRecord(keyspace, keyspace.find(key, 0, key.length));
+    const handle = keyspace.find(key, 0, key.length);
+    before.readRecord(keyspace, handle);
     const previousBytes = before.exists ? before.value.length : 0;
     const owner = ignoresLease ? before.lease : lease;
-    const bytes = ignoresValue ? before.value.copy() : value;
-    const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
-    if (this.#state.rules.markedEtcdKeys) markEtcdKey(keyspace.arena, record);
+    // A contiguous copy of a sparse string could need thousands of times its memory.
+    if (ignoresValue && isChunked(keyspace.arena, handle)) keyspace.putSameValue(handle);
+    else {
+      const bytes = ignoresValue ? before.value.copy() : value;
+      const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
+      if (this.#state.rules.markedEtcdKeys) markEtcdKey(keyspace.arena, record);
+    }
     if (owner !== undefined) this.#state.leases.attach(keyspace.db, named.set(key, 0, key.length), owner);
-    return stepsOfChange(key) + previousBytes + bytes.length;
+    return stepsOfChange(key) + previousBytes + (ignoresValue ? previousBytes : value.length);
   }
 
   *#applyDeleteRange({ from, to }: KeyRange): Steps {

@@ -8,6 +8,7 @@ import { isChunked, kindOf, stringLength } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { openString } from "../../structures/strings/string-reader.ts";
+import { replySpan, replyValue } from "../shared/reply.ts";
 
 /**
  * The GET patterns or the BY pattern of a SORT. The element replaces the first "*" to form a key name, and "#"
@@ -63,6 +64,24 @@ export class SortPatterns {
    * or field is missing or has the wrong type.
    */
   read(x: Execution, i: number, element: Span): boolean {
+    const found = this.#find(x, i, element);
+    if (typeof found === "boolean") return found;
+    const value = openString(x.keyspace, found).bytes();
+    x.work += value.length;
+    element.set(value, 0, value.length);
+    return true;
+  }
+
+  /** Like `read`, but replies with the value or null, without an intermediate copy. */
+  reply(x: Execution, i: number, element: Span): void {
+    const found = this.#find(x, i, element);
+    if (typeof found === "number") replyValue(x, found);
+    else if (found) replySpan(x, element);
+    else x.out.null();
+  }
+
+  /** Like `read`, but returns the record handle of a chunked string instead of reading it. */
+  #find(x: Execution, i: number, element: Span): boolean | number {
     const bytes = this.#bytes;
     const offsets = this.#offsets;
     const from = offsets[3 * i]!;
@@ -87,12 +106,7 @@ export class SortPatterns {
       return true;
     }
     // A longer string cannot be an element, so it counts as another type.
-    if (isChunked(arena, handle) && stringLength(arena, handle) <= limits.elementBytesMax) {
-      const value = openString(keyspace, handle).bytes();
-      x.work += value.length;
-      element.set(value, 0, value.length);
-      return true;
-    }
+    if (isChunked(arena, handle) && stringLength(arena, handle) <= limits.elementBytesMax) return handle;
     if (kindOf(arena, handle) !== 0) return false;
     const start = valueStart(arena, handle);
     element.set(bytesOf(arena, handle), start, start + valueLength(arena, handle));

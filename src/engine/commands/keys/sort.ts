@@ -143,13 +143,13 @@ class SortTask implements RetryJob {
     const from = Math.min(Math.max(offset, 0), order.length);
     const chosen = order.subarray(from, count < 0 ? order.length : from + count);
     const parts = Math.max(1, gets.count);
-    const read = (i: number, into: Span): boolean => {
-      found.read(chosen[Math.floor(i / parts)]!, into);
-      return gets.count === 0 || gets.read(x, i % parts, into);
-    };
+    const readElement: Read = (i, into) => found.read(chosen[Math.floor(i / parts)]!, into);
     const resultCount = chosen.length * parts;
     if (target > 0) {
-      const readStored: Read = (i, into) => read(i, into) || into.set(none, 0, 0);
+      const readStored: Read = (i, into) => {
+        readElement(i, into);
+        if (gets.count > 0 && !gets.read(x, i % parts, into)) into.set(none, 0, 0);
+      };
       // Building the list cannot be aborted halfway, so first collect what the patterns return.
       const stored =
         gets.count > 0 && x.state.rules.boundedAmplification
@@ -165,8 +165,9 @@ class SortTask implements RetryJob {
     }
     x.out.array(resultCount);
     yield* forEachIndex(resultCount, budget, (i) => {
-      if (read(i, span)) replySpan(x, span);
-      else x.out.null();
+      readElement(i, span);
+      if (gets.count === 0) replySpan(x, span);
+      else gets.reply(x, i % parts, span);
       return stepsPerElement + span.length;
     });
   }

@@ -22,6 +22,8 @@ export interface KeyChange {
    * `limits.historyValueBytesMax` that was not saved, which reads as empty.
    */
   readonly isPreviousOmitted: boolean;
+  /** The bytes of the new value that take no memory in the store, because they are gaps of a sparse string. */
+  readonly gapBytes?: number;
 }
 
 /** The result of `ChangeReader.read`. */
@@ -49,6 +51,11 @@ export class ChangeReader {
   /** The database that holds the keys of etcd clients. */
   get etcdDatabase(): number {
     return this.#state.etcdDatabase;
+  }
+
+  /** The limit on the total `gapBytes` of one revision for a watch, which has to hold all its changes in memory. */
+  get gapBytesMax(): number {
+    return this.#state.limits.multipliedBytesMax;
   }
 
   /** The first revision whose changes can be read; 0 if the database has no history. */
@@ -161,9 +168,10 @@ export class ChangeReader {
     const previous = stateOf(version);
     const isPreviousOmitted = isValueCompacted(replaced);
     changes.readResult(this.#state.keyspaces[db]!, position, keySpan.set(key, 0, key.length), version);
+    const gapBytes = version.exists ? version.value.gapBytes : 0;
     const state = stateOf(version);
     const isValueOmitted = state !== undefined && version.isValueOmitted;
-    return { revision, key, state, previous, isValueOmitted, isPreviousOmitted };
+    return { revision, key, state, previous, isValueOmitted, isPreviousOmitted, gapBytes };
   }
 }
 

@@ -1,8 +1,8 @@
 import { copyRange } from "../../../base/words.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { stringLength } from "../../storage/trees/head.ts";
+import { countOf, stringLength } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { openString } from "../../structures/strings/string-reader.ts";
+import { chunkBytes, openString } from "../../structures/strings/string-reader.ts";
 
 /**
  * The value of a `KeyVersion`, as a range of bytes. A chunked string is copied into one buffer only when `bytes` or
@@ -32,6 +32,12 @@ export class VersionValue {
 
   get length(): number {
     return this.#span.length;
+  }
+
+  /** Approximately how much larger a copy is than the stored string. 0 once the string has been copied. */
+  get gapBytes(): number {
+    if (this.#keyspace === undefined) return 0;
+    return Math.max(0, this.length - countOf(this.#keyspace.arena, this.#handle) * chunkBytes);
   }
 
   set(bytes: Buffer, from: number, to: number, view?: DataView): void {

@@ -259,6 +259,12 @@ export class Keyspace {
     return handle;
   }
 
+  /** Like `put` without a deadline, but keeps the value of the record, including its tree. */
+  putSameValue(handle: number): void {
+    const size = valueLength(this.arena, handle);
+    this.observer.replaced(this.#nextVersion(handle, 0, flagsOf(this.arena, handle), size, size));
+  }
+
   /** Creates a key whose value is `size` zero bytes. The key must be missing or expired. */
   putZeros(key: Buffer, keyFrom: number, keyTo: number, size: number): number {
     const hash = this.#finder.hash(key, keyFrom, keyTo);

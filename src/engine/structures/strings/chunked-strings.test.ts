@@ -10,13 +10,13 @@ import {
   newestClient,
   type Word,
 } from "../../../../test/support/engine/harness.ts";
-import { startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
+import { loadedCopy, startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { testSize } from "../../../../test/support/test-size.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { datasetDigest } from "../../snapshot/redis-digest.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { introducedIn } from "../../version.ts";
-import { chunkBytes, chunkNodeBytes } from "./string-reader.ts";
+import { chunkBytes, chunkNodeBytes, StringReader } from "./string-reader.ts";
 
 const lastBit = 2 ** 32 - 1;
 
@@ -172,4 +172,51 @@ test("the history and conditions see the value of a chunked string", () => {
   assert.deepEqual(c.transaction(["IF", "k", "VALUE", ">", value.subarray(0, 9)]), ["1"]);
   c.run("DEL", "k");
   assert.deepEqual(c.reply("RANGE", "PREFIX", "k", "AT", revision), before);
+});
+
+test("a member that has loaded a snapshot counts the same steps", () => {
+  const random = new Prng(2);
+  const original = newestClient();
+  const script = `for _, bit in ipairs(ARGV) do redis.call('SETBIT', 'k', bit, 1) end
+    redis.call('BITOP', 'OR', 'copy', 'k') return tostring(os.clock())`;
+  for (let round = 0; round < testSize(8, 100); round++) {
+    const loaded = new EngineClient(loadedCopy(original.engine));
+    const advance = startSnapshot(original.engine, () => {});
+    const bits = Array.from({ length: 60 }, () => random.below(600) * 8 * chunkBytes + round);
+    const steps = original.run("EVAL", script, 0, ...bits);
+    assert.match(steps, /^"\d/);
+    assert.equal(loaded.run("EVAL", script, 0, ...bits), steps);
+    while (advance(100));
+  }
+});
+
+test("an etcd put that keeps the value does not fill its gaps", () => {
+  const [chunked, contiguous] = [newestClient(), contiguousClient()].map((c) => {
+    c.run("ETCD", "KEEP", "");
+    c.run("SETBIT", "k", 800_000, 1);
+    c.run("EXPIRE", "k", 100);
+    c.run("ETCD", "LEASEGRANT", Buffer.of(8, 100, 16, 7));
+    // A put of "k" with ignore_value: with lease 7, with ignore_lease, and without a lease.
+    const states = [[24, 7], [48, 1], []].map((fields) => {
+      c.run("ETCD", "PUT", Buffer.of(10, 1, 107, 40, 1, ...fields));
+      const past = c.reply("RANGE", "PREFIX", "k", "AT", c.engine.revision - 1);
+      return [past, c.reply("RANGE", "PREFIX", "k"), c.reply("TTL", "k")];
+    });
+    return { states, bytes: Number(c.reply("MEMORY", "USAGE", "k")) };
+  });
+  assert.deepEqual(chunked!.states, contiguous!.states);
+  assert.ok(chunked!.bytes < 2 * chunkNodeBytes);
+});
+
+test("SORT does not expand chunked strings for a reply that is dropped", (t) => {
+  const c = newestClient();
+  c.run("SETBIT", "k", 800_000, 1);
+  c.run("RPUSH", "list", "k", "k");
+  const { mock } = t.mock.method(StringReader.prototype, "copyTo");
+  const [words, out] = [["SORT", "list", "ALPHA", "GET", "*"], new ReplyWriter()];
+  out.muted = true;
+  const slice = c.engine.executor.execute(commandOf(words), argumentsOf(words), 0, out);
+  while (slice !== undefined && !slice());
+  assert.ok(out.bulkBytes > 200_000);
+  assert.equal(mock.callCount(), 0);
 });
