@@ -120,6 +120,8 @@ export const introducedIn = {
   valkey9Arguments: 9,
   /** An expiry time after `limits.deadlineMsMax` that Redis accepts is reduced to that limit. */
   clampedDeadlines: 9,
+  /** Stored settings can lower the sizes of stream nodes and sparse HyperLogLogs. */
+  storedEncodingSizes: 9,
   /** SORT is charged for the field names of its patterns. */
   countedSortFields: 9,
   /** Members tell the leader how far they have applied the log. */

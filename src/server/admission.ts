@@ -299,7 +299,7 @@ export class Admission {
   }
 
   #outOfMemory(command: Command, args: Arguments, transaction: Transaction | undefined): string {
-    const mayGrow = transaction === undefined ? command.denyOom : !isAllowedOverMemory(transaction, command);
+    const mayGrow = command.denyOom || (command.insideMulti === "commit" && transaction?.denyOom === true);
     if (!mayGrow && !(command.isWrite && addsData(command) && this.#server.budget.isExhausted)) return "";
     const { replica, budget, etcdDatabase } = this.#server;
     // The request is held, and checked again when it is known which limit applies.
@@ -353,15 +353,6 @@ export function isScript({ group, isLogged }: Command): boolean {
 /** Whether MULTI queues the command instead of executing it immediately. */
 export function isQueued({ insideMulti }: Command): boolean {
   return insideMulti === undefined || insideMulti === "select" || insideMulti === "branch";
-}
-
-/**
- * Whether a command is allowed inside MULTI while memory is over maxmemory. As in Redis, queuing is rejected
- * because it uses memory too. Commands that discard the transaction are allowed, and so is EXEC if each
- * queued command would be allowed on its own.
- */
-function isAllowedOverMemory(transaction: Transaction, { insideMulti }: Command): boolean {
-  return insideMulti === "commit" ? !transaction.denyOom : insideMulti === "end";
 }
 
 /**

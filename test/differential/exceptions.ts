@@ -144,6 +144,11 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }, { isInTransaction }) => isInTransaction && nameOf(args) === "lcs",
   },
   {
+    title: "Empty and negative scan cursors",
+    omits: ({ args }) =>
+      /^[hsz]?scan$/.test(nameOf(args)) && /^(-\d+)?$/.test(String(args[nameOf(args) === "scan" ? 1 : 2])),
+  },
+  {
     title: "`BITCOUNT` without an end",
     omits: ({ args }) => nameOf(args) === "bitcount" && args.length === 3,
   },

@@ -52,6 +52,31 @@ testBesideRedis(
       "bitcount b 9",
       "bitcount b x",
     ],
+    "SHUTDOWN options that are rejected": ["shutdown failover", "shutdown safe abort"],
+    "key permissions without a pattern": [
+      "acl setuser u %R +get",
+      'acl dryrun u get ""',
+      "acl dryrun u get k",
+      "acl setuser u %Rk",
+      "acl deluser u",
+    ],
+    "sizes of stream nodes and sparse HyperLogLogs": [
+      ...[
+        [1, 4096],
+        [7, 4096],
+        [100, 80],
+        [100, 4096],
+      ].flatMap(([entries, bytes]) => [
+        `config set stream-node-max-entries ${entries} stream-node-max-bytes ${bytes}`,
+        "config get stream-node-max-entries",
+        ...Array.from({ length: 130 }, (_, i) => `xadd s ${i + 1} field value`),
+        ...["xtrim s minid ~ 13", "xtrim s maxlen ~ 3", "del s"],
+      ]),
+      ...[0, 30, 3000].flatMap((bytes) => [
+        `config set hll-sparse-max-bytes ${bytes}`,
+        ...["pfadd p a", "strlen p", "pfadd p b c d e f g", "strlen p", "pfcount p", "del p"],
+      ]),
+    ],
     "BGSAVE CANCEL without a snapshot": ["bgsave cancel", "bgsave cancel schedule"],
     "COMMANDLOG and CLIENT CAPA": [
       ...["commandlog", "commandlog get 1", "commandlog get -2 x", "commandlog get 1 x", "commandlog len x"],

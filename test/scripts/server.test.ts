@@ -61,7 +61,7 @@ test("MONITOR shows a script, and then its commands", async () => {
   ]);
 });
 
-test("CLIENT TRACKING tracks the keys that a script reads, and then also those that it declares", async () => {
+test("CLIENT TRACKING tracks the keys that a script reads, not those that it only declares", async () => {
   using client = await connect();
   using writer = await connect();
   await client.call("HELLO", 3);
@@ -70,10 +70,7 @@ test("CLIENT TRACKING tracks the keys that a script reads, and then also those t
     await client.call(command, "return redis.call('ping')", 1, "unread");
     await client.call(command, "return redis.call('get', ARGV[1])", 1, "declared", "read");
     await writer.call("MSET", "unread", 1, "declared", 1, "read", 1);
-    assert.deepEqual(await client.replies(2), [
-      ["invalidate", ["declared"]],
-      ["invalidate", ["read"]],
-    ]);
+    assert.deepEqual(await client.replies(1), [["invalidate", ["read"]]]);
   }
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { commands } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { redis, startRedis } from "../support/redis-server.ts";
+import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -37,6 +37,12 @@ const conversations: Readonly<Record<string, readonly Said[]>> = {
     ["GET k", "1"],
     ["EXEC", "-ERR EXEC without MULTI"],
   ],
+  "fields can get a TTL": [
+    ["HSET h a 1", 1],
+    "full",
+    ["HEXPIRE h 100 FIELDS 1 a", [1]],
+    ["EVAL return(redis.call('hpexpire','h',0,'fields',1,'a')) 0", [2]],
+  ],
   "EXEC of reads and deletes is executed": [
     ["MULTI", "OK"],
     ["GET k", "QUEUED"],
@@ -51,13 +57,17 @@ const conversations: Readonly<Record<string, readonly Said[]>> = {
     "roomy",
     ["EXEC", ["OK"]],
   ],
-  "nothing is queued": [
+  "only commands that may grow are refused in a transaction": [
     ["MULTI", "OK"],
     "full",
-    ["GET k", oom],
-    ["PING", oom],
-    ["WATCH k", oom],
-    ["MULTI", oom],
+    ["GET k", "QUEUED"],
+    ["DEL k", "QUEUED"],
+    ["EXEC", ["1", 1]],
+    ["MULTI", "OK"],
+    ["EVAL return(redis.pcall('set','k',2).err) 0", "QUEUED"],
+    ["EXEC", [oom.slice(1)]],
+    ["MULTI", "OK"],
+    ["SET k 2", oom],
     ["NO_SUCH x", "-ERR unknown command 'NO_SUCH', with args beginning with: 'x' "],
     ["GET", "-ERR wrong number of arguments for 'get' command"],
     "roomy",
@@ -106,8 +116,8 @@ async function hold(port: number): Promise<void> {
   }
 }
 
-test("Redis itself gives these replies over maxmemory", redis, async () => {
-  await using server = await startRedis();
+test("Redis itself gives these replies over maxmemory", redis8, async () => {
+  await using server = await startRedis8();
   await hold(server.port);
 });
 
@@ -143,7 +153,7 @@ test("a replica without free space refuses commands that may grow, whatever maxm
   assert.equal(await client.call("SET", "k", "1"), oom);
   assert.deepEqual([await client.call("GET", "k"), await client.call("DEL", "k")], [null, 0]);
   await client.call("MULTI");
-  assert.equal(await client.call("GET", "k"), oom);
+  assert.equal(await client.call("SET", "k", "1"), oom);
   assert.equal(await client.call("EXEC"), broken);
 });
 

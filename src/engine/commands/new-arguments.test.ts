@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { commandOf, EngineClient, newestClient, type Word } from "../../../test/support/engine/harness.ts";
+import { finishDump } from "../../rdb/dump.ts";
+import { Output } from "../../rdb/output.ts";
+import { valueTypes } from "../../rdb/value.ts";
 import { encodeArguments } from "../executor/transaction.ts";
 import { introducedIn } from "../version.ts";
 import { newestWithin } from "./versions.ts";
@@ -93,7 +96,8 @@ test("old log entries keep the replies that have changed since", () => {
     ["EVAL return(redis.call('echo',0.1)) 0", /0\.10000000000000001/],
     ["BITCOUNT missing a", /^0$/],
     ["EVAL return(redis.call('wait',1,0)) 0", /not allowed/],
-    ["ZSCAN z -1", /"m"/],
+    ["KVORUM USER u %RW", /Syntax error/],
+    ["KVORUM FULL default EVAL return(redis.call('hexpire','h',1,'fields',1,'a')) 0", /OOM/],
     ["XREAD STREAMS a b 0", /an ID or/],
     ["EVAL return(server.LOG_DEBUG) 0", /nonexistent global/],
     ["EVAL return(type(cjson.decode_array_with_array_mt)) 0", /nil/],
@@ -104,4 +108,44 @@ test("old log entries keep the replies that have changed since", () => {
       [true, false],
       line,
     );
+});
+
+test("input that release 0.2.0 accepts has the same result", () => {
+  for (const line of [
+    "ZSCAN z -1",
+    "SCAN ",
+    "EVAL return(redis.acl_check_cmd('set','k')) 0",
+    "EVAL return(redis.call('incrby','n',1e16)) 0",
+    "EVAL return(type(select(2,pcall(redis.sha1hex)))) 0",
+    "EVAL local\tserver=1;return(server) 0",
+  ]) {
+    const [old, now] = repliesTo(line);
+    assert.doesNotMatch(old!, /^-/, line);
+    assert.equal(now, old, line);
+  }
+});
+
+test("the stored size of stream nodes applies from engine version 9", () => {
+  const trimmed = [introducedIn.redis8Arguments, introducedIn.storedEncodingSizes].map((version) => {
+    const client = new EngineClient();
+    client.engine.raiseVersion(version);
+    client.run("KVORUM", "SETTINGS", "ALWAYS", 0, "stream-node-max-entries", 2);
+    for (const id of [1, 2, 3, 4]) client.run("XADD", "s", id, "f", "v");
+    return client.run("XTRIM", "s", "MAXLEN", "~", 1);
+  });
+  assert.deepEqual(trimmed, ["0", "2"]);
+});
+
+test("RESTORE derives entries-read for a stream from Redis 6, except in old log entries", () => {
+  const out = new Output();
+  // No nodes and entries, the last ID 0-0, and one group "g" at 0-0 without pending entries and consumers.
+  for (const byte of [valueTypes.stream, 0, 0, 0, 0, 1, 1, 0x67, 0, 0, 0, 0]) out.byte(byte);
+  const payload = finishDump(out, 9);
+  const counts = [introducedIn.redis8Arguments, introducedIn.redis8Replies].map((version) => {
+    const client = new EngineClient();
+    client.engine.raiseVersion(version);
+    client.run("RESTORE", "s", 0, payload);
+    return /entries-read\W+(\w+)/.exec(client.run("XINFO", "GROUPS", "s"))?.[1];
+  });
+  assert.deepEqual(counts, ["nil", "0"]);
 });

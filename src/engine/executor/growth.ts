@@ -187,8 +187,10 @@ export class Growth {
   /** Estimates PFADD, which converts a sparse HyperLogLog to the dense encoding when it grows too long. */
   #ofSketch(keyspace: Keyspace, args: Arguments): number {
     const before = storedBytesAt(keyspace, args, 1);
-    // The requests that fill a shorter one reserve enough.
-    const mayConvert = before > limits.sparseSketchBytesMax / 2 && before <= limits.sparseSketchBytesMax;
+    const isLowered = this.#state.settings.encodingSizes.sparseSketchBytes < limits.sparseSketchBytesMax;
+    // With the default size, the requests that fill a shorter one reserve enough.
+    const mayConvert =
+      (isLowered || before > limits.sparseSketchBytesMax / 2) && before <= limits.sparseSketchBytesMax;
     return mayConvert ? this.#creates(denseSketchBytes) : 0;
   }
 

@@ -14,6 +14,7 @@ import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { isFieldExpiry } from "../../protocol/commands/families/hash.ts";
 import { originalName } from "../../protocol/commands/renames.ts";
 import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -142,8 +143,6 @@ export class ScriptClient {
     if (refusal !== "") return refusal;
     const command = this.#find();
     if (command === undefined) return "ERR Invalid command passed to redis.acl_check_cmd()";
-    if (this.state.rules.redis8Replies && !arityFits(command, this.args.count))
-      return "ERR Wrong number of args for redis.acl_check_cmd()";
     return (
       this.user === undefined || denialOf(this.user, command, this.args, this.state.version) === undefined
     );
@@ -269,7 +268,8 @@ export class ScriptClient {
     // A read-only script runs on only one member, so it may not publish. Redis forbids that too.
     if ((command.isWrite || command.publishes !== undefined) && !this.mayWrite)
       return "ERR Write commands are not allowed from read-only scripts.";
-    if (command.denyOom && this.isMemoryFull) return overMaxmemory;
+    if (this.isMemoryFull && (command.denyOom || (!state.rules.redis8Replies && isFieldExpiry(command))))
+      return overMaxmemory;
     if (this.hasTooManyLeases && command.fullName === "lease|grant") return tooManyLeases;
     return (state.shard.isActive && this.#refusalOfSlots(command)) || this.#refusalOfSize(command);
   }

@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { decodeRenames, type Renames } from "../../protocol/commands/renames.ts";
 import { limitsOf, limitsWithin, type MemberMemory, type ReplicatedLimits } from "../replicated-limits.ts";
 import { Span } from "../storage/trees/item.ts";
+import { defaultEncodingSizes, type EncodingSizes, readEncodingSizes } from "../structures/encoding-sizes.ts";
 import { type EngineRules, introducedIn } from "../version.ts";
 import { RowKey } from "./tables/row-key.ts";
 import { Rows, type Tables, tables } from "./tables/tables.ts";
@@ -88,6 +89,7 @@ export class StoredSettings {
   readonly memberMemory: Map<string, MemberMemory> = new Map();
   /** The limits that follow from the smallest values in `memberMemory`. */
   limits: ReplicatedLimits = limitsOf(introducedIn.memoryBudgets);
+  #encodingSizes: EncodingSizes = defaultEncodingSizes;
   readonly #state: Parts;
   readonly #tables: Tables;
   readonly #rows: Rows;
@@ -114,6 +116,11 @@ export class StoredSettings {
   /** The number of databases that commands may name. */
   get databases(): number {
     return this.storedDatabases ?? limits.databases;
+  }
+
+  /** The sizes that apply to new stream entries and to changes of HyperLogLogs. */
+  get encodingSizes(): EncodingSizes {
+    return this.#state.rules.storedEncodingSizes ? this.#encodingSizes : defaultEncodingSizes;
   }
 
   get(name: string): StoredSetting | undefined {
@@ -145,6 +152,7 @@ export class StoredSettings {
     this.#state.databases.grow(this.databases);
     this.memberRenames = this.#valuesByMember(renamesRowPrefix);
     this.renames = this.memberRenames.size === 0 ? undefined : decodeRenames(...this.memberRenames.values());
+    this.#encodingSizes = readEncodingSizes((name) => this.get(name)?.value);
     this.#reloadMemory();
     this.#reloadAdvancedTime();
     this.onChange();

@@ -67,7 +67,7 @@ test("WAITAOF replies as Redis 7.2 does without an append-only file", async () =
   assert.equal(transcript, `${cases.map(([, reply]) => reply).join("")}+OK\r\n`);
 });
 
-for (const words of ["", "nosave", "NOSAVE NOW FORCE", "save force"]) {
+for (const words of ["", "nosave", "NOSAVE NOW FORCE", "save force", "safe"]) {
   test(`SHUTDOWN ${words} stops the node without a reply, and other clients get their replies`, async () => {
     await using node = await LiveServer.start();
     using other = await RawClient.connect(node.port);

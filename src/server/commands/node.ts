@@ -24,13 +24,18 @@ function pfselftest({ out }: ClientContext): void {
   else out.error(problem);
 }
 
-/** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: replies only if the node does not stop. */
+/**
+ * SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] [SAFE] [FAILOVER]: replies only if the node does not stop. A leader
+ * transfers its leadership even without FAILOVER.
+ */
 function shutdown(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;
   const options = new Set<string>();
   for (let i = 1; i < args.count; i++) {
     options.add(shutdownOptions.find((word) => args.is(i, word)) ?? "unknown");
   }
+  const { status, store, leads } = server.replica;
+  const isInCluster = (status?.configuration.members.length ?? 1) > 1 || store.shard.isSharded;
   const isContradiction = options.has("abort")
     ? options.size > 1
     : options.has("save") && options.has("nosave");
@@ -38,6 +43,10 @@ function shutdown(connection: ClientContext, args: Arguments): void {
     out.error(syntaxError);
   } else if (options.has("abort")) {
     out.error("ERR No shutdown in progress.");
+  } else if (options.has("failover") && !isInCluster) {
+    out.error("ERR SHUTDOWN FAILOVER is only supported in cluster mode.");
+  } else if (options.has("safe") && !options.has("force") && isInCluster && leads) {
+    out.error("ERR SHUTDOWN SAFE does not stop a leader: run `kvorum transfer` first, or omit SAFE");
   } else if (options.has("save") && !options.has("force") && server.replica.persistence === undefined) {
     out.error("ERR there is no disk to save to: SHUTDOWN NOSAVE stops without saving");
   } else {
@@ -46,4 +55,4 @@ function shutdown(connection: ClientContext, args: Arguments): void {
   }
 }
 
-const shutdownOptions: readonly string[] = ["nosave", "save", "now", "force", "abort"];
+const shutdownOptions: readonly string[] = ["nosave", "save", "now", "force", "abort", "safe", "failover"];

@@ -55,7 +55,7 @@ export class ClientReplies extends ReplyWriter {
   /** Completes the statistics of the command whose reply is outstanding. */
   #onAnswered: (() => void) | undefined;
   /** The running script of a client with CLIENT TRACKING. */
-  #script: { readonly command: Command; readonly args: Arguments; areKeysTracked: boolean } | undefined;
+  #script: Command | undefined;
   /** Total bytes passed to the client's stream. */
   sentBytes = 0;
   /** The value of `#writtenBytes` when the running command began. */
@@ -214,21 +214,13 @@ export class ClientReplies extends ReplyWriter {
     record?.();
   }
 
-  /**
-   * Tracks the keys of a read-only command for CLIENT TRACKING. A script's declared keys are tracked when it
-   * executes its first read.
-   */
+  /** Tracks the keys of a read-only command for CLIENT TRACKING, also if a script calls it. */
   #trackKeys(tracker: Tracker, command: Command, args: Arguments): void {
     if (!tracker.tracksReads) return;
-    if (command.script !== undefined) this.#script = { command, args, areKeysTracked: false };
+    if (command.script !== undefined) this.#script = command;
     else if (command.flags.includes("readonly")) {
-      const { tracking } = this.#server;
-      const script = this.#script;
-      const isInWrite = this.#isInTransaction || script?.command.isLogged === true;
-      tracking.reads(tracker, command, args, isInWrite);
-      if (script === undefined || script.areKeysTracked) return;
-      script.areKeysTracked = true;
-      tracking.reads(tracker, script.command, script.args, isInWrite);
+      const isInWrite = this.#isInTransaction || this.#script?.isLogged === true;
+      this.#server.tracking.reads(tracker, command, args, isInWrite);
     }
   }
 

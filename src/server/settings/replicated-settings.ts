@@ -1,6 +1,7 @@
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
+import { encodingSizeKeys } from "../../engine/structures/encoding-sizes.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { catchUp } from "../../replica/caller.ts";
 import { Invalid } from "../../settings/definition.ts";
@@ -30,9 +31,9 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
 }
 
 /** The settings that this file replicates. `etcd-database` has stricter rules: see `EtcdDatabase`. */
-export const clusterSettings: readonly Setting[] = settings.filter(
-  ({ scope, key }) => scope === "cluster" && key !== "etcdDatabase",
-);
+export const clusterSettings: readonly Setting[] = settings
+  .filter(({ scope, key }) => scope === "cluster" && key !== "etcdDatabase")
+  .concat(encodingSizeKeys.map(settingWithKey));
 /**
  * The memory limit and eviction settings. They are replicated together, because a policy is useless without
  * its limit.

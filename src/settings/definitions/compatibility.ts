@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { defaultEncodingLimits, type FormLimits } from "../../engine/structures/collections/encodings.ts";
-import { nodeBytesMax, nodeEntriesMax } from "../../rdb/packed/stream-node.ts";
+import { type EncodingSizes, encodingSizeSettings } from "../../engine/structures/encoding-sizes.ts";
 import { bindAddresses } from "../bind-addresses.ts";
 import { type Definition, Invalid, type SettingType } from "../definition.ts";
 import * as types from "../types.ts";
@@ -76,6 +76,15 @@ export class CompatibilitySettings {
   readonly zsetEntries: Definition<number> = encoding("zsetEntries", "zset-max-listpack-entries", count);
   readonly zsetBytes: Definition<number> = encoding("zsetBytes", "zset-max-listpack-value", types.bytes);
   readonly listSize: Definition<number> = encoding("listSize", "list-max-listpack-size", int32);
+  readonly streamNodeEntries: Definition<number> = encodingSize(
+    "streamNodeEntries",
+    "entries in a stream node",
+  );
+  readonly streamNodeBytes: Definition<number> = encodingSize("streamNodeBytes", "size of a stream node");
+  readonly sparseSketchBytes: Definition<number> = encodingSize(
+    "sparseSketchBytes",
+    "size of a sparse HyperLogLog",
+  );
 }
 
 /** The type of Redis' `save` parameter (the snapshot schedule). Only the empty value is accepted. */
@@ -98,9 +107,6 @@ const saveSchedule: SettingType<string> = {
  */
 export const ignoredParameters: readonly Definition<unknown>[] = [
   ignored("save", saveSchedule, ""),
-  constant("hll-sparse-max-bytes", limits.sparseSketchBytesMax),
-  constant("stream-node-max-bytes", nodeBytesMax),
-  constant("stream-node-max-entries", nodeEntriesMax),
   ignored("list-compress-depth", types.integer(0, types.int32Max), "0"),
   ignored("active-expire-effort", types.integer(1, 10), "1"),
   ignored("maxmemory-eviction-tenacity", types.integer(0, 100), "10"),
@@ -141,16 +147,16 @@ function ignored<T>(name: string, type: SettingType<T>, value: string): Definiti
   return { name, type, default: value, scope: "node", help: "has no effect" };
 }
 
-/** Defines a size parameter that is fixed at `value`. CONFIG SET rejects any other value. */
-function constant(name: string, value: number): Definition<number> {
+/** Defines a size that CONFIG SET can lower for the whole cluster. */
+function encodingSize(key: keyof EncodingSizes, subject: string): Definition<number> {
+  const { name, min, max } = encodingSizeSettings[key];
+  const expected = `between ${min} and ${max}`;
   const parse: SettingType<number>["parse"] = (text, syntax) => {
-    const parsed = types.bytes.parse(text, syntax);
-    return parsed instanceof Invalid || parsed === value
-      ? parsed
-      : new Invalid(`only ${value} is possible here`);
+    const size = types.bytes.parse(text, syntax);
+    return size instanceof Invalid || (size >= min && size <= max)
+      ? size
+      : new Invalid(`argument must be ${expected} inclusive`);
   };
-  return {
-    ...ignored(name, { expected: String(value), parse }, String(value)),
-    help: "cannot have another value",
-  };
+  const help = `maximum ${subject}, ${expected}`;
+  return { name, type: { expected, parse }, default: String(max), scope: "cluster", help };
 }

@@ -1,4 +1,6 @@
 import { limits } from "../../base/limits.ts";
+import { encodingSizeSettings } from "../../engine/structures/encoding-sizes.ts";
+import { bytes } from "../types.ts";
 import { type Rules, refused, sameBehavior, unapplied, unless, unneeded } from "./directive.ts";
 
 const scriptMsDefault = limits.transactionWorkMax / 1e6;
@@ -41,6 +43,15 @@ export const redisRules: Rules = [
         ? sameBehavior
         : unapplied("the limit is stored in the cluster; set it once with CONFIG SET busy-reply-threshold"),
   ],
+  ...Object.values(encodingSizeSettings).map(({ name, min, max }): Rules[number] => [
+    name,
+    (value) =>
+      bytes.parse(value, "config") === max
+        ? sameBehavior
+        : unapplied(
+            `the size is stored in the cluster; set it once with CONFIG SET, between ${min} and ${max}`,
+          ),
+  ]),
   ["loadmodule", unapplied("kvorum has no modules, so the commands of this one are unknown to it")],
   ["enable-module-command search-* ts-* bf-* cf-* vset-* *[.]*", unneeded("kvorum has no modules")],
   ["tls-ca-cert-dir", refused("concatenate the certificates into one file, and set tls-ca-cert-file")],
@@ -121,11 +132,7 @@ export const redisRules: Rules = [
     "proto-max-bulk-len",
     (value) => (/^(?:512mb|536870912)$/.test(value) ? unneeded(valueLimit) : unapplied(valueLimit)),
   ],
-  [
-    `client-query-buffer-limit hll-sparse-max-bytes stream-node-max-* slowlog-entry-max-*
-    max-new-*`,
-    unneeded("kvorum has a fixed value for this"),
-  ],
+  ["client-query-buffer-limit slowlog-entry-max-* max-new-*", unneeded("kvorum has a fixed value for this")],
   [
     "lua-enable-deprecated-api lua-enable-insecure-api",
     unless(/^no$/, unapplied("the functions that scripts may use are not configurable")),

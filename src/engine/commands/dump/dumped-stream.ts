@@ -2,7 +2,7 @@ import { StreamId } from "../../../base/stream-id.ts";
 import type { RdbInput } from "../../../rdb/input.ts";
 import type { Output } from "../../../rdb/output.ts";
 import { readStream } from "../../../rdb/read-stream.ts";
-import type { StreamEntry, StreamState } from "../../../rdb/value.ts";
+import { type StreamEntry, type StreamState, valueTypes } from "../../../rdb/value.ts";
 import type { RdbVersion } from "../../../rdb/version.ts";
 import {
   stepsPerChange,
@@ -14,11 +14,12 @@ import type { Execution } from "../../executor/execution.ts";
 import { StreamEncoder } from "../../snapshot/rdb/stream.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
+import { defaultEncodingSizes } from "../../structures/encoding-sizes.ts";
 import { EntryText } from "../../structures/streams/block.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
 import { addEntry } from "../../structures/streams/entries.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
-import { Group } from "../../structures/streams/group.ts";
+import { entriesUpTo, Group, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { noSuchKey, wrongType } from "../shared/errors.ts";
@@ -75,6 +76,8 @@ function countEntries(x: Execution, size: StreamSize): void {
 
 interface StreamValue extends StreamState {
   readonly entries: GatheredEntries;
+  /** Whether the groups' `entries-read` is derived from their IDs, because Redis before 7.0 does not store it. */
+  readonly derivesEntriesRead: boolean;
 }
 
 /**
@@ -92,7 +95,11 @@ export function takeStream(x: Execution, input: RdbInput, type: number): StreamV
     entries.add(each);
   };
   const end = (state: StreamState): void => {
-    taken = { ...state, entries };
+    taken = {
+      ...state,
+      entries,
+      derivesEntriesRead: type === valueTypes.stream && x.state.rules.redis8Replies,
+    };
   };
   readStream(input, type, { entry, end }, size).next();
   if (taken === undefined) input.refuse("the value is cut off");
@@ -133,19 +140,21 @@ function addTo(x: Execution, from: StreamValue): void {
   stream.touch();
   const { metadata } = stream;
   for (let i = 0; i < from.entries.count; i++) {
-    addEntry(stream, from.entries.read(i));
+    addEntry(stream, from.entries.read(i), defaultEncodingSizes);
     x.work += stepsPerChange;
   }
   metadata.lastId.assign(from.lastId);
   if (from.deletedId.compare(metadata.deletedId) > 0) metadata.deletedId.assign(from.deletedId);
   if (!isContinued || from.added > metadata.added) metadata.added = from.added;
+  const firstId = from.derivesEntriesRead ? readFirstId(stream, new StreamId()) : undefined;
   for (const each of from.groups) {
+    const read = firstId === undefined ? each.read : entriesUpTo(stream, each.lastId, firstId);
     const name = new Span().set(each.name, 0, each.name.length);
     if (group.find(stream, name)) {
       group.lastId.assign(each.lastId);
-      group.setEntriesRead(stream, each.read);
+      group.setEntriesRead(stream, read);
       group.write(stream, name);
-    } else group.add(stream, name, each.lastId, each.read);
+    } else group.add(stream, name, each.lastId, read);
     for (const { name: bytes, seenAt, activeAt, pending: own } of each.consumers) {
       const consumerName = new Span().set(bytes, 0, bytes.length);
       if (!consumer.find(stream, group.number, consumerName))

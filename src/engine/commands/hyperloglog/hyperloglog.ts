@@ -129,6 +129,7 @@ export function refuseCorrupted({ out }: Execution): void {
  * error and returns false if the value is corrupt.
  */
 export function loadSketch(x: Execution, handle: number, target: Sketch): boolean {
+  target.denseAboveBytes = x.state.settings.encodingSizes.sparseSketchBytes;
   if (handle === 0) {
     target.clear();
     return true;

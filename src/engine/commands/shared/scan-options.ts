@@ -17,14 +17,11 @@ export interface ScanOptions {
 }
 
 /**
- * Parses a SCAN cursor like C's `strtoul`. Since Redis 7.2, it must not be empty or a negative integer. Replies
- * with an error and returns undefined on invalid input.
+ * Parses a SCAN cursor like C's `strtoul`: a sign is allowed, and an empty argument is 0. Replies with an
+ * error and returns undefined on invalid input.
  */
 export function readCursor(x: Execution, index: number): number | undefined {
-  const { args, state } = x;
-  const isRejected =
-    state.rules.redis8Replies && (args.lengthOf(index) === 0 || (args.integer(index) ?? 0) < 0);
-  const cursor = isRejected ? undefined : parseCursor(args.text(index));
+  const cursor = parseCursor(x.args.text(index));
   if (cursor === undefined) x.out.error("ERR invalid cursor");
   return cursor;
 }

@@ -170,13 +170,14 @@ function checkTrim(x: Execution, trim: Trim, hasLimit: boolean, isAddition: bool
     refuse(x, limitWithoutTilde);
     return false;
   }
-  if (!hasLimit && trim.isApproximate) trim.limit = defaultTrimLimit;
+  if (!hasLimit && trim.isApproximate)
+    trim.limit = defaultTrimBlocks * x.state.settings.encodingSizes.streamNodeEntries;
   return true;
 }
 
 const limitWithoutTilde = "syntax error, LIMIT cannot be used without the special ~ option";
-/** The default LIMIT of approximate trimming (`~`): the number of entries in 100 full blocks. */
-const defaultTrimLimit = 10_000;
+/** The default LIMIT of approximate trimming (`~`), in full blocks. */
+const defaultTrimBlocks = 100;
 
 function refuse({ out }: Execution, problem: string): 0 {
   out.error(`ERR ${problem}`);

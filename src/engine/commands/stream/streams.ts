@@ -50,7 +50,7 @@ function xadd(x: Execution): void {
     return;
   }
   if (!chooseId(x) || refusesTrim(x, 1)) return;
-  addEntry(stream, { id, texts: args, first, fields: texts / 2 });
+  addEntry(stream, { id, texts: args, first, fields: texts / 2 }, x.state.settings.encodingSizes);
   if (applyTrim(x) > 0 && x.state.changes.isHeard) x.state.changes.also("xtrim");
   replyId(out, id);
 }

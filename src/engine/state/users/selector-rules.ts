@@ -64,7 +64,9 @@ export class SelectorRules {
 
   #addKeys(rule: string): string {
     if (this.allowsKeys) return afterAllKeys;
-    const parts = /^(?:~|%(R|W|RW|WR)~)(.*)$/is.exec(rule);
+    // As in Redis, permissions without a pattern apply to the empty key.
+    const omitsPattern = rulesAt(this.#version).redis8Replies && !rule.includes("~");
+    const parts = /^(?:~|%(R|W|RW|WR)~)(.*)$/is.exec(omitsPattern ? `${rule}~` : rule);
     if (parts === null || hasSpace(parts[2]!, this.#version)) return wrongSyntax;
     const access = parts[1]?.toUpperCase() ?? "RW";
     const pattern = parts[2]!;

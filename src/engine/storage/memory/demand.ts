@@ -1,6 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
+import { isFieldExpiry } from "../../../protocol/commands/families/hash.ts";
 import { type PagePool, pageBytes } from "./pages.ts";
 import { classes } from "./size-classes.ts";
 
@@ -48,7 +49,7 @@ export type Allocation = "none" | "request" | "elements" | "value" | "result" | 
  * `scriptPagesMaxOf`.
  */
 export class Demand {
-  /** Whether any of the commands has the `denyoom` flag, and so is rejected when memory is short. */
+  /** Whether any of the commands has the `denyoom` flag or sets field TTLs, and so is rejected when memory is short. */
   grows = false;
   #puts = 0;
   #putBytes = 0;
@@ -74,7 +75,7 @@ export class Demand {
 
   add(allocates: Allocation, command: Command, args: Arguments): void {
     if (allocates === "none") return;
-    if (command.denyOom) this.grows = true;
+    if (command.denyOom || isFieldExpiry(command)) this.grows = true;
     const bytes = args.to - args.from;
     if (allocates === "script") {
       this.#hasScript = true;

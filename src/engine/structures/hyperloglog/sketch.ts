@@ -34,6 +34,8 @@ export class Sketch {
   /** The serialized HyperLogLog, in bytes[0, length). */
   bytes: Buffer = Buffer.alloc(sparseBytesMax + 8);
   length = 0;
+  /** The size above which the sparse encoding is converted when it grows. */
+  denseAboveBytes: number = limits.sparseSketchBytesMax;
   #spare: Buffer = Buffer.alloc(sparseBytesMax + 8);
   /**
    * Cached search position: a search for a register at or after `#resumeIndex` may start with the run at
@@ -160,7 +162,7 @@ export class Sketch {
     const { bytes } = this;
     const replaced = runBytes(bytes, at);
     const length = this.length + size - replaced;
-    if (size > replaced && length > limits.sparseSketchBytesMax) return false;
+    if (size > replaced && length > this.denseAboveBytes) return false;
     bytes.copyWithin(at + size, at + replaced, this.length);
     for (let i = 0; i < size; i++) bytes[at + i] = parts[i]!;
     this.length = length;

@@ -1,26 +1,20 @@
 import type { StreamId } from "../../../base/stream-id.ts";
 import { copyRange, viewOf } from "../../../base/words.ts";
 import { listpackEnd, listpackHeadBytes } from "../../../rdb/packed/listpack.ts";
-import {
-  entryFlags,
-  type NewEntry,
-  nodeBytesMax,
-  nodeEntriesMax,
-  writeEntry,
-  writeNode,
-} from "../../../rdb/packed/stream-node.ts";
+import { entryFlags, type NewEntry, writeEntry, writeNode } from "../../../rdb/packed/stream-node.ts";
 import { ListpackWriter } from "../../../rdb/packed/write-listpack.ts";
 import { Span } from "../../storage/trees/item.ts";
+import type { EncodingSizes } from "../encoding-sizes.ts";
 import { Block } from "./block.ts";
 import { EntryWalk } from "./entry-walk.ts";
 import { blocksPart, IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
 /** Appends an entry. Its ID must be greater than any that the stream has ever had. */
-export function addEntry(stream: Stream, entry: NewEntry): void {
+export function addEntry(stream: Stream, entry: NewEntry, sizes: EncodingSizes): void {
   stream.touch();
   const { metadata } = stream;
-  if (stream.lastBlock() && fitsInLastBlock(stream, entry)) appendTo(stream, entry);
+  if (stream.lastBlock() && fitsInLastBlock(stream, entry, sizes)) appendTo(stream, entry);
   else addBlock(stream, entry);
   if (packed.out.end > retainedBytesMax) packed = new ListpackWriter();
   metadata.length++;
@@ -31,11 +25,15 @@ export function addEntry(stream: Stream, entry: NewEntry): void {
 }
 
 /** Opens the block at the cursor, which must be the last one, and returns whether the entry fits in it. */
-function fitsInLastBlock({ tree }: Stream, { texts, first, fields }: NewEntry): boolean {
+function fitsInLastBlock(
+  { tree }: Stream,
+  { texts, first, fields }: NewEntry,
+  sizes: EncodingSizes,
+): boolean {
   block.open(tree.leaf);
   let size = block.size;
   for (let i = first; i < first + 2 * fields; i++) size += texts.end[i]! - texts.start[i]!;
-  return size < nodeBytesMax && block.count + block.deleted < nodeEntriesMax;
+  return size < sizes.streamNodeBytes && block.count + block.deleted < sizes.streamNodeEntries;
 }
 
 function addBlock(stream: Stream, entry: NewEntry): void {

@@ -115,7 +115,7 @@ function hasGapAfter({ metadata }: Stream, id: StreamId): boolean {
 }
 
 /** Number of entries ever added up to `id`, if the stream's metadata determines it; otherwise -1. */
-function entriesUpTo({ metadata }: Stream, id: StreamId, firstId: StreamId): Int64 {
+export function entriesUpTo({ metadata }: Stream, id: StreamId, firstId: StreamId): Int64 {
   const { length, added, lastId, deletedId } = metadata;
   const order = id.compare(lastId);
   if (added === 0) return 0;

@@ -1,4 +1,4 @@
-import type { CommandDefinition } from "../definition.ts";
+import type { Command, CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
 
 /** The fields shared by the commands that return a whole hash. */
@@ -13,7 +13,7 @@ const listsHash = {
 /** The definition fields shared by HEXPIRE and its variants. */
 const setsExpiry = {
   arity: -6,
-  flags: ["write", "denyoom", "fast"],
+  flags: ["write", "fast"],
   keys: [1, 1, 1],
   complexity: "O(N) where N is the number of fields",
 } as const;
@@ -282,3 +282,10 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     syntax: "key <FIELDS numfields field [field ...]>",
   },
 ]);
+
+const fieldExpiryNames: ReadonlySet<string> = new Set(["hexpire", "hpexpire", "hexpireat", "hpexpireat"]);
+
+/** Whether a command is HEXPIRE or a variant. They allocate memory, but Redis 8 allows them above maxmemory. */
+export function isFieldExpiry({ group, name }: Command): boolean {
+  return group === "hash" && fieldExpiryNames.has(name);
+}

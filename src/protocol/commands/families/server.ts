@@ -198,6 +198,6 @@ export const serverDefinitions: readonly CommandDefinition[] = family("server", 
     since: "1.0.0",
     summary: "Stops the server",
     complexity: "O(1)",
-    syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
+    syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT] [SAFE] [FAILOVER]",
   },
 ]);

@@ -1,5 +1,7 @@
 import type { KvorumError } from "../../../base/errors.ts";
 import { defaultUser } from "../../../engine/state/users/users.ts";
+import { encodingSizeKeys, encodingSizeSettings } from "../../../engine/structures/encoding-sizes.ts";
+import { rulesAt } from "../../../engine/version.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import type { Persistence } from "../../../replica/contract.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
@@ -21,8 +23,8 @@ export interface Step {
 }
 
 /**
- * Returns the asynchronous steps that a validated CONFIG SET needs. The script time limit and `etcd-database`
- * are replicated state, and so is `requirepass` once the user "default" has ACL rules or the cluster has
+ * Returns the asynchronous steps that a validated CONFIG SET needs. The script time limit, the encoding sizes
+ * and `etcd-database` are replicated state, and so is `requirepass` once the user "default" has ACL rules or the cluster has
  * shards, so these need a quorum write. Changing `fsync` waits for the disk, and changing `bind` or
  * `port` for the new listener.
  */
@@ -32,6 +34,12 @@ export function stepsFor(client: ClientContext, changes: SettingChanges): Step[]
   const steps = listenerSteps(server, changes);
   if (scriptMsMax !== undefined)
     steps.push({ name: "busy-reply-threshold", run: () => setScriptTime(client, scriptMsMax) });
+  for (const key of encodingSizeKeys) {
+    const size = changes[key];
+    const { name } = encodingSizeSettings[key];
+    if (size !== undefined && size !== server.replica.store.settings.encodingSizes[key])
+      steps.push({ name, run: () => setEncodingSize(client, name, size) });
+  }
   if (etcdDatabase !== undefined)
     steps.push({ name: "etcd-database", run: () => setEtcdDatabase(client, etcdDatabase) });
   if (requirepass !== undefined && (server.access.isDefaultChanged || server.replica.store.shard.isSharded)) {
@@ -104,6 +112,14 @@ async function setFsync(server: ServerContext, fsync: Persistence["fsync"]): Pro
 
 async function setScriptTime(client: ClientContext, ms: number): Promise<void> {
   const reply = await client.server.admission.callerFor(client)(["kvorum", "scripttime", ms]);
+  if (reply instanceof ReplyError) throw new Error(reply.message);
+}
+
+async function setEncodingSize(client: ClientContext, name: string, size: number): Promise<void> {
+  const { admission, replica } = client.server;
+  if (!rulesAt(replica.store.version).storedEncodingSizes)
+    throw new Error(setFailure(name, "it needs a newer release on all members: finish the upgrade"));
+  const reply = await admission.callerFor(client)(["kvorum", "settings", "always", 0, name, size]);
   if (reply instanceof ReplyError) throw new Error(reply.message);
 }
 

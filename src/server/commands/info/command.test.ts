@@ -113,7 +113,7 @@ const otherSyntax = [
   "hscan", // NOVALUES, as in Redis 7.4
   ...["migrate", "replicaof", "slaveof"], // timeout and port: the same
   ...["psync", "replconf"], // Redis 7.0 does not document their options
-  ...["zscan", "bgsave", "bitcount"], // options of Valkey
+  ...["zscan", "bgsave", "bitcount", "shutdown"], // options of Valkey
   "lolwut", // version: the same
   ...["xpending", "xclaim", "xautoclaim"], // start, end and min-idle-time: the same
   ...["zadd", "geoadd"], // CH and INCR have their own names
