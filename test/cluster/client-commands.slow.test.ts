@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
+import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
 
 const standalone = ["--redis-mode", "standalone"];
@@ -48,6 +49,21 @@ test("in standalone mode, CLIENT LIST, KILL and UNBLOCK cover all members", asyn
   await cluster.serving("n3");
   const idAfterRestart = Number(await cluster.call("n3", "CLIENT", "ID"));
   assert.ok(ids.every((id) => Math.abs(Number(id) - idAfterRestart) > ids.length));
+});
+
+test("CLIENT LIST and KILL count a client once while its command runs in another shard", async () => {
+  await using cluster = await ShardedCluster.start(1, { "redis-mode": "standalone", requirepass: "secret" });
+  await cluster.split(0, 8_192);
+  using admin = await cluster.client("n1");
+  using worker = await cluster.client("n1");
+  using remote = await cluster.client("n1.1");
+  for (const client of [admin, worker, remote]) await client.call("AUTH", "secret");
+  void worker.call("BLPOP", ...keysInSlots(8_192, 16_383), "0").catch(() => {});
+  await until(async () => (await listed(remote, "NAME", "kvorum-link", "FLAGS", "b")).length === 1);
+  assert.equal((await listed(admin, "FLAGS", "b")).length, 1);
+  for (const id of await listed(admin))
+    assert.equal(await admin.call("EVAL", "return tostring(tonumber(ARGV[1]))", "0", id), id);
+  assert.equal(await admin.call("CLIENT", "KILL", "NOT-NAME", "kvorum-link"), 2);
 });
 
 test(

@@ -6,6 +6,10 @@ import { listPage } from "../../server/commands/client/list.ts";
 import type { ShardParts } from "../parts.ts";
 import type { ActionHandler } from "../requests.ts";
 
+function withoutLinks(filter: unknown): ClientFilter {
+  return { ...(filter as ClientFilter), skipsLinks: true };
+}
+
 /** Executes CLIENT LIST, KILL and UNBLOCK for other members, which have checked the arguments and permissions. */
 export function serveRemoteClients({ server, own, requests }: ShardParts): void {
   const serve = (action: string, run: ActionHandler): void =>
@@ -13,8 +17,8 @@ export function serveRemoteClients({ server, own, requests }: ShardParts): void 
       if (fields.member !== own.id) throw new KvorumError("ERR", `its address now belongs to ${own.id}`);
       return run(fields);
     });
-  serve("listClients", ({ filter, fromId }) => listPage(server, filter as ClientFilter, Number(fromId)));
-  serve("killClients", ({ filter }) => ({ killed: killClients(server, filter as ClientFilter) }));
+  serve("listClients", ({ filter, fromId }) => listPage(server, withoutLinks(filter), Number(fromId)));
+  serve("killClients", ({ filter }) => ({ killed: killClients(server, withoutLinks(filter)) }));
   serve("unblockClient", async ({ id, isError }) => {
     const client = server.clients.get(Number(id));
     if (client === undefined) return {};

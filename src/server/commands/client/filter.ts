@@ -10,6 +10,8 @@ import { flagsOf } from "./describe.ts";
 export interface ClientFilter {
   ids?: number[];
   excludedIds: number[];
+  /** Whether to omit the links on which members forward commands. They would count their clients twice. */
+  readonly skipsLinks?: boolean;
   /** The values of the other filters by their lowercase name, such as "user" or "not-user". */
   readonly values: Record<string, string>;
 }
@@ -80,13 +82,14 @@ export function readFilter({ server, state }: ClientContext, args: Arguments): C
 /** Returns the matching clients of this member. */
 export function findClients(
   { clients }: ServerContext,
-  { ids, excludedIds, values }: ClientFilter,
+  { ids, excludedIds, skipsLinks, values }: ClientFilter,
 ): ClientContext[] {
   const excluded = new Set(excludedIds);
   const wanted = Object.entries(values);
   return (ids?.flatMap((id) => clients.get(id) ?? []) ?? [...clients.values()]).filter(
     (client) =>
       !excluded.has(client.state.id) &&
+      !(skipsLinks && client.state.port.isPreauthenticated) &&
       wanted.every(([name, value]) => criteria.get(name)!.matches(client, value)),
   );
 }
