@@ -6,6 +6,7 @@ import type { NodeId } from "../raft/types.ts";
 import { sendAllCounts } from "./all-counts.ts";
 import type { TopicKind } from "./contract.ts";
 import type { MessageOrder } from "./message-order.ts";
+import { Receipts } from "./receipts.ts";
 import {
   type Marker,
   type RelayRecords,
@@ -47,6 +48,8 @@ export class ClusterRelay implements RelayListener {
   #isReportScheduled = false;
   /** Maps each other member's ID to its reported number of subscribers per topic. */
   readonly #remoteCounts = new Map<NodeId, Map<Topic, number>>();
+  /** The receipts that are expected from each connected member. */
+  readonly #receipts = new Map<NodeId, Receipts>();
   readonly #reader = new FieldReader();
 
   constructor(parts: ClusterRelayParts) {
@@ -106,6 +109,17 @@ export class ClusterRelay implements RelayListener {
     if (this.#unsent.bytes > 0) this.#parts.relay.relay(this.#unsent.take());
   }
 
+  /** Resolves when the connected members have delivered what this one has published, also from scripts. */
+  async whenDelivered(): Promise<void> {
+    await Promise.all(
+      [...this.#receipts].map(([id, receipts]) => {
+        const confirmed = receipts.expect();
+        this.#sendTo(id, "requestsReceipt", receipts.lastSerial);
+        return confirmed;
+      }),
+    );
+  }
+
   opened(id: NodeId): void {
     const writer = new RelayRecordWriter();
     writer.begins();
@@ -132,6 +146,15 @@ export class ClusterRelay implements RelayListener {
   silent(from: NodeId): void {
     this.#forgetCounts(from);
     this.#parts.order.setConnected(from, false);
+    this.#receipts.get(from)?.confirm();
+    this.#receipts.delete(from);
+  }
+
+  /** Sends a record to one member, after everything that is buffered. */
+  #sendTo(id: NodeId, record: "requestsReceipt" | "confirms", serial: number): void {
+    this.flush();
+    this.#unsent[record](serial);
+    this.#parts.relay.relay(this.#unsent.take(), id);
   }
 
   #sendMarker(): void {
@@ -156,10 +179,14 @@ export class ClusterRelay implements RelayListener {
       begins: () => {
         this.#forgetCounts(from);
         order.setConnected(from, true);
+        if (!this.#receipts.has(from)) this.#receipts.set(from, new Receipts(this.#parts.clock));
       },
       counts: (kind, name, count) => this.#setRemoteCount(from, kind, name, count),
       sets: (setting) => this.settingListener?.received(setting),
       marks: (marker) => order.add(from, marker),
+      requestsReceipt: (serial) =>
+        order.add(from, undefined, 0, () => this.#sendTo(from, "confirms", serial)),
+      confirms: (serial) => this.#receipts.get(from)?.confirm(serial),
       publishes: (kind, channel, message, earlierMs) => {
         const totalMs = earlierMs === undefined ? ageMs : earlierMs + (ageMs ?? 0);
         if (order.isHolding(from))

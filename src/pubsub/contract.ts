@@ -35,6 +35,8 @@ export interface OtherShards<Topic> {
   changed(topic: Topic): void;
   /** Resolves when the owners of these shard channels know this member's subscribers, or cannot be reached. */
   whenSubscribed(channels: readonly Buffer[]): Promise<void>;
+  /** Resolves when the other shards have delivered what this member has published, or after a timeout. */
+  whenDelivered(): Promise<void>;
   /** Sends everything that is buffered. */
   flush(): void;
 }

@@ -40,6 +40,8 @@ export class PubSubHub {
   readonly #patterns: Patterns;
   readonly #clock: Clock;
   readonly #order: MessageOrder;
+  /** Whether all members understand markers and receipts. */
+  readonly #isOrdered: () => boolean;
   readonly #others: ClusterRelay | undefined;
   /** Total number of subscriptions of this member's clients. */
   #subscriptions = 0;
@@ -58,6 +60,7 @@ export class PubSubHub {
     const isOld = (): boolean => events.isRepeated || isLoading();
     const appliedIndex = (): number => replica?.appliedIndex ?? 0;
     this.#order = new MessageOrder(clock, appliedIndex);
+    this.#isOrdered = () => rulesAt(replica?.store.version).orderedScriptMessages;
     const topics = {
       channel: new Topics("channel"),
       pattern: this.#patterns,
@@ -92,7 +95,7 @@ export class PubSubHub {
       // Every member of the shard executes the script, but only one may send its messages to the other shards.
       if (kind === "channel" && events.isOwn) this.otherShards?.publish(channel, message);
       const deliver = (): void => void this.#deliverWithGuests(kind, channel, message);
-      if (relay?.isAlone === false && rulesAt(replica?.store.version).orderedScriptMessages) {
+      if (relay?.isAlone === false && this.#isOrdered()) {
         const marker = this.#others!.mark(appliedIndex() + 1, events.isOwn);
         this.#order.add(undefined, marker, channel.length + message.length, deliver);
       } else deliver();
@@ -213,6 +216,17 @@ export class PubSubHub {
         }
       },
     };
+  }
+
+  /** Resolves when all members that respond in time have delivered what this one has published. */
+  async whenDelivered(): Promise<void> {
+    await Promise.all([this.whenDeliveredInShard(), this.otherShards?.whenDelivered()]);
+  }
+
+  async whenDeliveredInShard(): Promise<void> {
+    if (!this.#isOrdered()) return;
+    const local = new Promise<void>((resolve) => this.#order.add(undefined, undefined, 0, resolve));
+    await Promise.all([local, this.#others?.whenDelivered()]);
   }
 
   /** Exchanges setting changes with members that run older releases; undefined for a standalone node. */

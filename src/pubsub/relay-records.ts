@@ -48,6 +48,9 @@ export interface RelayRecords {
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void;
   /** Reports that the sender has applied a script's message at this point. Sent from engine version 9 on. */
   marks(marker: Marker): void;
+  /** Asks for `confirms` once the sender's earlier messages are delivered. Sent from engine version 9 on. */
+  requestsReceipt(serial: number): void;
+  confirms(serial: number): void;
 }
 
 const begin = 0;
@@ -56,6 +59,8 @@ const publish = 2;
 const set = 3;
 const publishDelayed = 4;
 const mark = 5;
+const receiptRequest = 6;
+const receipt = 7;
 /** A batch is sent at this size, so that a peer message can always fit one more maximum-size Pub/Sub message. */
 const batchBytesMax = 1_048_576;
 
@@ -109,6 +114,16 @@ export class RelayRecordWriter implements RelayRecords {
     this.#fields.u8(Number(isOwn));
   }
 
+  requestsReceipt(serial: number): void {
+    this.#fields.u8(receiptRequest);
+    this.#fields.u48(serial);
+  }
+
+  confirms(serial: number): void {
+    this.#fields.u8(receipt);
+    this.#fields.u48(serial);
+  }
+
   /** Returns the serialized records and resets the writer. */
   take(): Buffer {
     const [bytes] = this.#fields.parts();
@@ -132,6 +147,10 @@ export function readRelayRecords(fields: FieldReader, to: RelayRecords): void {
     }
     if (recordType === mark) {
       to.marks({ index: fields.u48(), ordinal: fields.u32(), isOwn: fields.u8() === 1 });
+      continue;
+    }
+    if (recordType === receiptRequest || recordType === receipt) {
+      to[recordType === receipt ? "confirms" : "requestsReceipt"](fields.u48());
       continue;
     }
     if (recordType === set) {

@@ -30,6 +30,7 @@ export class EngineStore implements Store {
   readonly shard: Store["shard"];
   readonly settings: Store["settings"];
   readonly functions: Store["functions"];
+  readonly scripts: Store["scripts"];
   readonly subscribers: Store["subscribers"];
   isFull = false;
   hasSubscribers = (): boolean => false;
@@ -49,6 +50,7 @@ export class EngineStore implements Store {
     this.shard = engine.shard;
     this.settings = engine.settings;
     this.functions = engine.functions;
+    this.scripts = engine.scripts;
     this.subscribers = engine.subscribers;
     this.#engine = engine;
     this.#removeExpired = removeExpired;

@@ -108,6 +108,64 @@ test("scripts count the subscribers of other shards", async () => {
     assert.equal(await client.call("EVAL", notify, "1", key, "7"), 1);
 });
 
+test("the messages of a connection arrive in order when its scripts run in different shards", async () => {
+  await using cluster = await ShardedCluster.start(2);
+  await cluster.split(0, 8_192);
+  await cluster.split(0, 4_096);
+  const keys = [0, 4_096, 8_192].flatMap((first) => keysInSlots(first, first + 4_095));
+  const listeners = await Promise.all([...cluster.nodes.keys()].map((id) => cluster.client(id)));
+  for (const listener of listeners) await listener.call("SUBSCRIBE", "news");
+  using client = await cluster.client("n2");
+  const code = "redis.call('PUBLISH', unpack(ARGV))";
+  const digest = String(await client.call("SCRIPT", "LOAD", code));
+  await client.call(
+    "FUNCTION",
+    "LOAD",
+    `#!lua name=a\nredis.register_function('f', function(_, ARGV) ${code} end)`,
+  );
+  const chance = new Chance(1);
+  const sent: string[] = [];
+  const publish = (key: string): string[] => {
+    sent.push(`${sent.length}`);
+    const command = chance.pick([
+      ["EVAL", code, "1", key],
+      ["EVAL", "redis.call(unpack(ARGV))", "1", key, "PUBLISH"],
+      ["EVALSHA", digest, "1", key],
+      ["FCALL", "f", "1", key],
+    ]);
+    return [...(chance.percent(40) ? ["PUBLISH"] : command), "news", sent.at(-1)!];
+  };
+  for (let round = 0; round < 60; round++) {
+    const commands = Array.from({ length: 6 }, () => chance.pick(keys)).flatMap((key) =>
+      chance.percent(30) ? [["MULTI"], ["INCR", key], publish(key), publish(key), ["EXEC"]] : [publish(key)],
+    );
+    if (round % 2 === 0) for (const words of commands) await client.call(...words);
+    else await client.pipeline(commands);
+  }
+  for (using listener of listeners) {
+    const received = (await listener.replies(sent.length)) as string[][];
+    assert.deepEqual(
+      received.map(([, , message]) => message),
+      sent,
+    );
+  }
+});
+
+test("a script that does not publish does not wait for another shard", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await cluster.split(0, 8_192);
+  const [near, far] = [keysInSlots(0, 8_191)[0]!, keysInSlots(8_192, 16_383)[0]!];
+  using client = await cluster.client("n1");
+  using observer = await cluster.client("n1");
+  using other = await cluster.client("n1.1");
+  await other.call("CLIENT", "PAUSE", "60000", "WRITE");
+  const code = "return redis.call('SET', KEYS[1], 'published')";
+  const replies = client.pipeline([far, near].map((key) => ["EVAL", code, "1", key]));
+  await until(async () => (await observer.call("EXISTS", near)) === 1);
+  await other.call("CLIENT", "UNPAUSE");
+  assert.deepEqual(await replies, ["OK", "OK"]);
+});
+
 test("the messages of each connection arrive in order, in any mix of commands", async () => {
   await using cluster = await Cluster.start(...ids);
   await cluster.leader("n1");

@@ -105,6 +105,10 @@ export const clientLimits = {
    */
   orderedMessageMsMax: 2_000,
   orderedMessageBytesMax: 33_554_432, // 32 MiB
+  /** How long a client that publishes in another shard waits for its earlier messages. It is below common client timeouts. */
+  deliveryReceiptMsMax: 1_000,
+  /** The largest forwarded transaction whose PUBLISH commands run as scripts. It is far below the limits of scripts. */
+  orderedTransactionBytesMax: 262_144, // 256 KiB
   /**
    * Maximum size of the CLIENT TRACKING table, which records the keys that clients have cached. It holds over
    * a million keys. Above this, some keys are invalidated early.

@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { isSummedByClients, maySpread } from "../../protocol/commands/sharding.ts";
@@ -23,7 +24,9 @@ import type { Slots } from "./jobs/single.ts";
 import { boundCommandOf } from "./jobs/transaction.ts";
 import { isRetryable } from "./link-protocol.ts";
 import type { Links } from "./links.ts";
+import { MessageBarrier } from "./message-barrier.ts";
 import { Placement } from "./placement.ts";
+import type { PublishingScripts } from "./publishing-scripts.ts";
 import { clusterRefusal, movedError, movedForCluster } from "./redirection.ts";
 import type { Sharing } from "./sharing.ts";
 
@@ -34,6 +37,7 @@ interface RouterParts extends ShardParts {
   readonly links: Links;
   readonly block: RequestBlock;
   readonly sharing: Sharing;
+  readonly publishingScripts: PublishingScripts;
 }
 
 /**
@@ -49,6 +53,7 @@ export class ClientRouter implements Routing {
   #blocked: { readonly args: Arguments; readonly sinceMs: number } | undefined;
   /** The number of outstanding replies up to the last one that is complete only if the cluster has one shard. */
   #repliesOfOneShard = 0;
+  #barrier: MessageBarrier | undefined;
 
   constructor(parts: RouterParts, connection: Connection) {
     this.#parts = parts;
@@ -141,6 +146,7 @@ export class ClientRouter implements Routing {
       if (refusal !== undefined) return this.#refuse(command, args, refusal);
     }
     const isQueued = state.transaction !== undefined && place.transaction === undefined;
+    if (!isQueued && this.#awaitsMessages(place)) return WAIT;
     if (place.isAnywhere && !this.#repeats(place))
       return isQueued ? EXECUTE : this.#routeKeyless(command, args);
     // During the handover of a merge, source and target would redirect to each other.
@@ -163,6 +169,16 @@ export class ClientRouter implements Routing {
         "a command on a moving slot uses a link",
       );
     return verdict;
+  }
+
+  /** Whether the command must wait, because its Pub/Sub messages could overtake the client's earlier ones. */
+  #awaitsMessages(place: Placement): boolean {
+    const { command, transaction } = place;
+    if ((command.publishes ?? command.script ?? transaction) === undefined || this.#redirects(place))
+      return false;
+    if (!rulesAt(this.#parts.server.replica.store.version).orderedScriptMessages) return false;
+    this.#barrier ??= new MessageBarrier(this.#parts, this.#connection);
+    return !this.#barrier.admits(place);
   }
 
   /** Whether this is a single-key command for another shard, to which no special rule applies. */
@@ -254,6 +270,7 @@ export class ClientRouter implements Routing {
     if (decision === HOLD) this.#connection.waitForDrain();
     if (decision !== ADMIT) return decision === HOLD ? WAIT : decision;
     const job = create();
+    if (placement.scriptPublishes) job.executors = this.#barrier!.publishers;
     if (job.isExclusive && this.#connection.isWaiting) return WAIT;
     // A script publishes at its shard, so its messages would overtake those that wait here.
     if (job.runsScript && forwarder.publishing > 0) return WAIT;

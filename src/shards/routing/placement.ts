@@ -22,6 +22,8 @@ export class Placement {
   isShardWide = false;
   /** Whether the transaction contains a command that all shards repeat after EXEC. */
   hasRepeats = false;
+  /** Whether the command or transaction runs a script that may publish. `MessageBarrier` sets it. */
+  scriptPublishes = false;
   /** Whether the command has the prefix SESSION ID. */
   isNumbered = false;
   /** The command and its arguments without the prefix SESSION ID. */
@@ -49,6 +51,7 @@ export class Placement {
     this.watched.clear();
     this.isShardWide = false;
     this.hasRepeats = false;
+    this.scriptPublishes = false;
     this.transaction = undefined;
     this.command = command;
     this.args = args;

@@ -7,6 +7,8 @@ import { RequestBlock } from "./jobs/request-block.ts";
 import { LinkNumbering } from "./link-numbering.ts";
 import { serveLinks } from "./link-port.ts";
 import { Links } from "./links.ts";
+import { serveMessageBarriers } from "./message-barrier.ts";
+import { PublishingScripts } from "./publishing-scripts.ts";
 import { Sharing } from "./sharing.ts";
 
 /** Creates the components that route commands to shards. */
@@ -21,9 +23,11 @@ export function routingTasks(parts: ShardParts): ShardTask[] {
     guests,
     links,
     block: new RequestBlock(),
+    publishingScripts: new PublishingScripts(parts),
     sharing: new Sharing(parts, links),
   };
   parts.server.createRouting = (connection) => new ClientRouter(shared, connection);
   addDeparture(parts, gate);
+  serveMessageBarriers(parts);
   return [gate, guests, numbering, links];
 }

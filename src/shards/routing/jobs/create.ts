@@ -38,8 +38,7 @@ export function createJob(
       command.sharding.special === "cursor"
         ? new ScanJob(args)
         : new BroadcastJob(command, bytesOf(args), parts.random);
-  else if (transaction !== undefined)
-    job = new TransactionJob(slots, args, client, transaction, parts.random);
+  else if (transaction !== undefined) job = new TransactionJob(slots, args, client, place, parts.random);
   else if (command.route === "transaction") job = new WatchJob(slots, args.copy(), client.state);
   else if (command.hasKeysOption) job = migrateJob(command, args, slots);
   else if (command.route === "local" || mayWait(command, place.args))

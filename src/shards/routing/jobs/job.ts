@@ -65,6 +65,8 @@ export abstract class Job {
   publishes = false;
   /** Whether the command is a script, or a transaction that contains one. */
   runsScript = false;
+  /** If set, receives the peer address of the member that executes the command. */
+  executors: Set<string> | undefined;
   /** The keys that a client with CLIENT TRACKING may cache, and their registration once the job is sent. */
   trackedKeys: string[] | undefined;
   trackedRead: TrackedRead | undefined;

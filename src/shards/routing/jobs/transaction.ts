@@ -1,11 +1,15 @@
+import { limits } from "../../../base/limits.ts";
+import { denialOf } from "../../../engine/state/users/user.ts";
 import type { Random } from "../../../platform/random.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
+import { commandOf } from "../../../protocol/commands/table.ts";
 import type { ShardInfo } from "../../../protocol/shard-map.ts";
+import { encodeCall } from "../../../replica/caller.ts";
 import type { ClientState, Transaction } from "../../../server/connection/client-state.ts";
 import type { Connection } from "../../../server/connection/connection.ts";
 import { multiRequest, watchedRequest } from "../link-protocol.ts";
-import { forEachCommand } from "../placement.ts";
+import { forEachCommand, type Placement } from "../placement.ts";
 import { arrayReply, elementsOf, errorOf, errorReply, isError, numberOf, okReply } from "../reply-frames.ts";
 import { BroadcastJob } from "./broadcast.ts";
 import type { Part } from "./job.ts";
@@ -40,17 +44,25 @@ export class TransactionJob extends SingleJob {
   readonly #withLocal: Transaction | undefined;
   /** Whether WATCH or IF decides which commands are executed. */
   readonly #isConditional: boolean;
+  /** Whether PUBLISH is sent as a script, so that the shard orders it with the messages of the other scripts. */
+  readonly #wrapsPublish: boolean;
   /** The commands that all shards repeat after EXEC, with their positions in the transaction. */
   #repeats: { readonly at: number; readonly job: BroadcastJob }[];
 
-  constructor(slots: Slots, exec: Arguments, client: Connection, transaction: Transaction, random: Random) {
+  constructor(slots: Slots, exec: Arguments, client: Connection, place: Placement, random: Random) {
+    const transaction = place.transaction!;
+    const wrapsPublish = place.scriptPublishes && canWrapPublish(client, transaction);
     const requests = [...client.state.watched.all.map(watchedRequest), multiRequest(slots.max)];
     const repeats: { at: number; job: BroadcastJob }[] = [];
     let [publishes, runsScript] = [false, false];
     const firstAt = requests.length;
-    forEachCommand(transaction, (command, { bytes, from, to }) => {
+    forEachCommand(transaction, (command, args) => {
+      const isWrapped = wrapsPublish && command.publishes === "channel";
+      const { bytes, from, to } = isWrapped
+        ? encodeCall([...publishScript, args.copyOf(1), args.copyOf(2)])
+        : args;
       const request = bytes.subarray(from, to);
-      publishes ||= command.publishes !== undefined;
+      publishes ||= command.publishes !== undefined && !isWrapped;
       runsScript ||= command.script !== undefined;
       if (command.sharding.repeatsAfterExec)
         repeats.push({
@@ -65,6 +77,7 @@ export class TransactionJob extends SingleJob {
     this.#withLocal = transaction.hasLocalCommands ? transaction : undefined;
     this.skipped = transaction.count;
     this.#repeats = repeats;
+    this.#wrapsPublish = wrapsPublish;
     this.isExclusive = transaction.usesConnectionState || repeats.length > 0;
     this.changesSettings = transaction.usesConnectionState;
     this.publishes = publishes;
@@ -113,6 +126,7 @@ export class TransactionJob extends SingleJob {
       const given = replies[++at];
       if ((command.route !== "local" && command.route !== "transaction") || (given && !isError(given)))
         return;
+      if (this.#wrapsPublish && command.publishes === "channel") return;
       const before = out.length;
       this.#client.perform(command, args);
       if (out.muted || out.length === before) return;
@@ -132,6 +146,16 @@ export class TransactionJob extends SingleJob {
   protected override result(): Buffer | undefined {
     return this.#repeats.every(({ job }) => job.result() !== undefined) ? super.result() : undefined;
   }
+}
+
+const publishScript = ["EVAL", "return redis.call('PUBLISH', ARGV[1], ARGV[2])", "0"];
+
+/** Whether the client's permissions and the limits of scripts allow `publishScript` in place of each PUBLISH. */
+function canWrapPublish({ restrictedUser }: Connection, transaction: Transaction): boolean {
+  if (transaction.bytes > limits.orderedTransactionBytesMax) return false;
+  if (restrictedUser === undefined) return true;
+  const args = encodeCall(publishScript);
+  return denialOf(restrictedUser, commandOf(args), args) === undefined;
 }
 
 /** Returns the first queued command that would act on the link or its member instead of the client's, if any. */
