@@ -11,6 +11,8 @@ import {
   valueLength,
   versionOf,
 } from "../../../src/engine/storage/memory/record.ts";
+import { isChunked } from "../../../src/engine/storage/trees/head.ts";
+import { openString, type StringReader } from "../../../src/engine/structures/strings/string-reader.ts";
 
 /**
  * Describes an engine's state as text: one line for its revision and time, then one line per record, sorted.
@@ -23,13 +25,23 @@ export function dump(engine: Engine): string[] {
       const keyEnd = start + keyLength(arena, handle);
       const bytes = bytesOf(arena, handle);
       const key = bytes.toString("latin1", start, keyEnd);
-      const value = bytes.toString("latin1", keyEnd, keyEnd + valueLength(arena, handle));
+      const value = isChunked(arena, handle)
+        ? describeChunks(openString(engine.keyspaces[db]!, handle))
+        : bytes.toString("latin1", keyEnd, keyEnd + valueLength(arena, handle));
       const metadata = [deadlineOf, createdOf, modifiedOf, versionOf].map((of) => of(arena, handle));
       const mark = isRaw(arena, handle) ? "raw" : isEtcdKey(arena, handle) ? "etcd" : "";
       lines.push(`${db} ${key} ${metadata.join(" ")} ${mark} ${value}`);
     });
   }
   return [`revision ${engine.revision} time ${Math.max(0, engine.now)}`, ...lines.sort()];
+}
+
+/** Describes a chunked string by its contents. Its record holds a node handle, which differs between engines. */
+function describeChunks(string: StringReader): string {
+  let text = `${string.length} bytes`;
+  for (let at = 0; at < string.length; at = string.end)
+    if (string.seek(at)) text += ` ${at}:${string.segment.copy().toString("latin1")}`;
+  return text;
 }
 
 /**

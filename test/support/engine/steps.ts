@@ -9,10 +9,9 @@ import {
   keyLength,
   keyStart,
   modifiedOf,
-  valueLength,
-  valueStart,
   versionOf,
 } from "../../../src/engine/storage/memory/record.ts";
+import { openString } from "../../../src/engine/structures/strings/string-reader.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import { EngineClient } from "./harness.ts";
 import { Model, type ModelEntry } from "./model.ts";
@@ -187,11 +186,10 @@ function entriesOf(keyspace: Keyspace): Map<string, ModelEntry> {
   const cursor = keyspace.scan(0, Number.POSITIVE_INFINITY, (handle) => {
     const bytes = bytesOf(arena, handle);
     const key = keyStart(arena, handle);
-    const value = valueStart(arena, handle);
     const name = bytes.toString("latin1", key, key + keyLength(arena, handle));
     assert.ok(!found.has(name), `${name} stands once in the index`);
     found.set(name, {
-      value: bytes.toString("latin1", value, value + valueLength(arena, handle)),
+      value: openString(keyspace, handle).bytes().toString("latin1"),
       deadline: { ms: Math.abs(deadlineOf(arena, handle)), isWall: deadlineOf(arena, handle) < 0 },
       created: createdOf(arena, handle),
       modified: modifiedOf(arena, handle),
