@@ -191,11 +191,27 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   async #lend(name: string | undefined): Promise<Lease> {
-    const node = name === undefined ? await this.#leaderOrOther() : this.#shards.node(name);
+    if (name !== undefined) return this.#lendAt(this.#shards.node(name), undefined);
+    // The client may learn only from this attempt that the leader has failed.
+    const failures = new Map<ClientNode, KvClientError>();
+    for (;;) {
+      const node = await this.#leaderOrOther();
+      if (failures.has(node)) throw failures.get(node);
+      try {
+        return await this.#lendAt(node, new LeaseRoute(this.#shards, this.#settings.database));
+      } catch (error) {
+        const hasAlternative = this.nodes.length > failures.size + 1;
+        if (!(error instanceof KvClientError) || node.breaker.isClosed || !hasAlternative) throw error;
+        failures.set(node, error);
+      }
+    }
+  }
+
+  async #lendAt(node: ClientNode, route: LeaseRoute | undefined): Promise<Lease> {
     const connect = (to: ClientNode): Promise<Connection> => to.pool.acquire().catch(rethrown);
     return new Lease(node, await connect(node), {
       timeoutMs: this.#settings.timeoutMs,
-      route: name === undefined ? new LeaseRoute(this.#shards, this.#settings.database) : undefined,
+      route,
       clock: this.#environment.clock,
       connect,
       wrote: (at) => {

@@ -13,8 +13,8 @@ import type { LeaseRoute } from "./lease-route.ts";
 export interface AcquireOptions {
   /**
    * The "HOST:PORT" of the node to connect to, as seen from this client. Defaults to the leader, or any node
-   * while no leader is known. `acquire` rejects immediately with UNREACHABLE if a recent attempt to reach the
-   * node failed.
+   * while no leader can be reached. If a node is given, `acquire` rejects immediately with UNREACHABLE if a recent
+   * attempt to reach it failed.
    */
   readonly node?: string;
   /**
