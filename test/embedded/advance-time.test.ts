@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startNode } from "../../src/node/index.ts";
-import { checkAdvance } from "./check-advance.ts";
+import { ReplyError } from "../../src/protocol/reply.ts";
+import { call } from "./call.ts";
+import { checkAdvance, hourMs, hoursAhead } from "./check-advance.ts";
 
 for (const memory of [true, false])
   test(`advanceTime ends TTLs, leases and timeouts ${memory ? "without" : "with"} a log`, async () => {
@@ -16,4 +18,13 @@ test("advanceTime rejects invalid durations and a stopped node", async () => {
   await assert.rejects(node.advanceTime(1e15), /at most \d+ ms in total/);
   await node.stop();
   await assert.rejects(node.advanceTime(1), /has been stopped/);
+});
+
+test("clients cannot advance the time", async () => {
+  await using node = await startNode({ memory: true });
+  const session = Number(await call(node, "SESSION", "OPEN", 60_000));
+  for (const prefix of [[], ["SESSION", "ID", session, 1, 1], ["EVAL", "return redis.call(unpack(ARGV))", 0]]) {
+    assert.ok((await call(node, ...prefix, "KVORUM", "ADVANCE", hourMs)) instanceof ReplyError);
+    assert.equal(await hoursAhead(node), 0);
+  }
 });
