@@ -235,6 +235,11 @@ export class ReplyWriter {
   /** Offset in `buffer` at which the current transaction's reply starts. */
   #transactionAt = 0;
 
+  /** Whether replies go directly to a client, rather than to a script or a write session. They may then differ between members. */
+  get isForClient(): boolean {
+    return false;
+  }
+
   /** Called before the commands of a transaction. `begins` and `ends` are called for each of them, too. */
   beginsTransaction(): void {
     this.#transactionAt = this.length;

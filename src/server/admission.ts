@@ -5,7 +5,7 @@ import { overMaxmemory } from "../engine/state/scripts/growth-limit.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../protocol/commands/families/session.ts";
-import { commandNamed, execCommand, findCommand } from "../protocol/commands/table.ts";
+import { execCommand, findCommand } from "../protocol/commands/table.ts";
 import type { Reply } from "../protocol/reply.ts";
 import { type CallArgument, type CallTarget, call } from "../replica/caller.ts";
 import { FULL, LATER, type Request, type Verdict } from "../replica/contract.ts";
@@ -51,8 +51,8 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  * (2) Only while etcd clients share database 0. A database of their own is limited by `etcd-quota` instead.
  */
 export class Admission {
-  /** Whether OBJECT IDLETIME has to wait for other members. shards/idle-times.ts sets this function. */
-  awaitsIdleTime: (waiter: Waiter, db: number, args: Arguments) => boolean = () => false;
+  /** Whether a command has to wait for the read times of other members. shards/idle-times.ts sets this function. */
+  awaitsIdleTime: (waiter: Waiter, state: ClientState, command: Command, args: Arguments) => boolean = () => false;
   readonly #server: ServerContext;
   readonly #memoryLimit: MemoryLimit;
 
@@ -96,8 +96,7 @@ export class Admission {
       return this.#server.replica.timeoutOfHeld?.(waiter) ?? HOLD;
     }
     if (this.#isPaused(waiter, command, args, transaction)) return HOLD;
-    if (command !== objectIdletime || client === undefined || transaction !== undefined) return ADMIT;
-    return this.awaitsIdleTime(waiter, client.state.db, args) ? HOLD : ADMIT;
+    return client !== undefined && this.awaitsIdleTime(waiter, client.state, command, args) ? HOLD : ADMIT;
   }
 
   /**
@@ -372,5 +371,3 @@ const earlierWritesFailed =
 const overEtcdQuota = "OOM the etcd database has reached 'etcd-quota': delete keys, or raise it";
 const leaseGrants: ReadonlySet<string> = new Set(["lease|grant", "etcd|leasegrant", "etcd|leasecopy"]);
 const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";
-
-const objectIdletime = commandNamed("object|idletime")!;

@@ -2,33 +2,46 @@ import { limits } from "../base/limits.ts";
 import { rulesAt } from "../engine/version.ts";
 import type { PeerReply } from "../peers/requests.ts";
 import type { Arguments } from "../protocol/arguments.ts";
+import type { Command } from "../protocol/commands/definition.ts";
+import { commandNamed, execCommand } from "../protocol/commands/table.ts";
+import type { ClientState, Transaction } from "../server/connection/client-state.ts";
 import type { Waiter } from "../server/pause.ts";
 import type { ShardParts } from "./parts.ts";
 
+/** The hash of a key is the same at all members of a shard. */
+type KeyId = readonly [db: number, hash: number];
+
 interface Lookup {
-  readonly db: number;
-  /** The hash of the key, which is the same at all members of a shard. */
-  readonly hash: number;
+  readonly keys: readonly KeyId[];
   /** The monotonic time at which the members had replied; undefined until then. */
   doneMs?: number;
 }
 
+const objectIdletime = commandNamed("object|idletime")!;
+/** Keeps a request and its reply well below the size limit of a peer request. */
+const keysPerRequest = 4_096;
+
 /**
- * Holds OBJECT IDLETIME until the other members of the shard have reported when they last read the key. Reads
- * themselves therefore cause no messages. A member that is down or does not reply in time is left out.
+ * Holds OBJECT IDLETIME, or the EXEC of a transaction that contains it, until the other members of the shard have
+ * reported when they last read the keys. Reads themselves therefore cause no messages. A member that cannot report
+ * counts as having read the keys when it was last connected, so that a key in use does not look idle.
  */
 export class IdleTimes {
   readonly #parts: ShardParts;
   readonly #lookups = new WeakMap<Waiter, Lookup>();
+  readonly #queuedKeys = new WeakMap<Transaction, KeyId[]>();
   /** The members whose reply is overdue. They are not asked again until it arrives or fails. */
   readonly #overdue = new Set<string>();
 
   constructor(parts: ShardParts) {
     const { server, requests } = parts;
     this.#parts = parts;
-    server.admission.awaitsIdleTime = (waiter, db, args) => this.#holds(waiter, db, args);
+    server.admission.awaitsIdleTime = (waiter, state, command, args) => {
+      const keys = this.#keysOf(state, command, args);
+      return keys !== undefined && this.#holds(waiter, keys);
+    };
     server.replica.store.eviction.accesses.hasPeers = () => this.#otherMembers.length > 0;
-    requests.onAction("last-read", ({ db, hash }) => this.#report({ db: Number(db), hash: Number(hash) }));
+    requests.onAction("last-read", ({ keys }) => this.#report(Array.isArray(keys) ? keys : []));
   }
 
   get #otherMembers(): string[] {
@@ -36,74 +49,103 @@ export class IdleTimes {
     return server.replica.status?.configuration.members.flatMap(({ id }) => (id === own.id ? [] : id)) ?? [];
   }
 
-  #holds(waiter: Waiter, db: number, args: Arguments): boolean {
-    const { server, network } = this.#parts;
-    const { clock, replica } = server;
-    const { eviction } = replica.store;
+  /** Returns the keys whose idle times a command is about to return. The key of a queued command is saved for EXEC. */
+  #keysOf(state: ClientState, command: Command, args: Arguments): readonly KeyId[] | undefined {
+    const { transaction } = state;
+    if (command === execCommand) return transaction && this.#queuedKeys.get(transaction);
+    if (command !== objectIdletime || transaction?.isBroken) return undefined;
+    const { db } = transaction ?? state;
+    const { eviction } = this.#parts.server.replica.store;
     const keyspace = eviction.keyspaceOf(db);
-    if (keyspace === undefined || eviction.accesses.kind === "lfu") return false;
-    const hash = keyspace.store.finder.hash(args.bytes, args.start[2]!, args.end[2]!);
+    if (keyspace === undefined || eviction.accesses.kind === "lfu") return undefined;
+    const key: KeyId = [db, keyspace.store.finder.hash(args.bytes, args.start[2]!, args.end[2]!)];
+    if (transaction === undefined) return [key];
+    const keys = this.#queuedKeys.get(transaction) ?? [];
+    keys.push(key);
+    this.#queuedKeys.set(transaction, keys);
+    return undefined;
+  }
+
+  #holds(waiter: Waiter, keys: readonly KeyId[]): boolean {
+    const { clock } = this.#parts.server;
     const previous = this.#lookups.get(waiter);
-    if (previous?.db === db && previous.hash === hash) {
+    if (previous !== undefined && (previous.keys === keys || String(previous.keys) === String(keys))) {
       if (previous.doneMs === undefined) return true;
       this.#lookups.delete(waiter);
       if (clock.monotonicMs() - previous.doneMs < limits.idleTimeWaitMsMax) return false;
     }
-    const lookup: Lookup = { db, hash };
-    this.#merge(lookup, this.#report(lookup));
-    const members = this.#otherMembers.filter(
-      (id) => network.isUp(id) && !this.#overdue.has(id) && rulesAt(network.engineVersionOf(id)).readTimes,
-    );
+    this.#merge([], this.#report([]));
+    const members = this.#otherMembers;
     if (members.length === 0) return false;
+    const lookup: Lookup = { keys };
     this.#lookups.set(waiter, lookup);
-    void Promise.all(members.map((id) => this.#ask(id, lookup))).then(() => {
+    void Promise.all(members.map((id) => this.#collect(id, keys))).then(() => {
       lookup.doneMs = clock.monotonicMs();
       waiter.drain();
     });
     return true;
   }
 
-  /** Merges the report of one member. Never rejects. */
-  #ask(id: string, { db, hash }: Lookup): Promise<void> {
+  /** Merges the read times of one member. Never rejects. */
+  async #collect(id: string, keys: readonly KeyId[]): Promise<void> {
+    for (let i = 0; i < keys.length; i += keysPerRequest) {
+      const batch = keys.slice(i, i + keysPerRequest);
+      const report = await this.#ask(id, batch);
+      this.#merge(batch, report.readTimes === undefined ? this.#assumedReport(id, batch) : report);
+    }
+  }
+
+  /** Resolves with a member's report, which is empty if it cannot provide one in time. */
+  async #ask(id: string, keys: readonly KeyId[]): Promise<PeerReply> {
     const { server, network, requests, own } = this.#parts;
+    if (!network.isUp(id) || this.#overdue.has(id) || !rulesAt(network.engineVersionOf(id)).readTimes) return {};
     return new Promise((resolve) => {
       const timer = server.clock.after(limits.idleTimeWaitMsMax, () => {
         this.#overdue.add(id);
-        resolve();
+        resolve({});
       });
       const finish = (report: PeerReply): void => {
         timer.cancel();
         this.#overdue.delete(id);
-        this.#merge({ db, hash }, report);
-        resolve();
+        resolve(report);
       };
-      requests
-        .ask([network.addressOf(id) ?? ""], own.number, "last-read", { db, hash })
-        .then(finish, () => finish({}));
+      requests.ask([network.addressOf(id) ?? ""], own.number, "last-read", { keys }).then(finish, () => finish({}));
     });
   }
 
-  /** Returns when this member last read a key, and when it restarted and lost all earlier reads, in cluster time. */
-  #report({ db, hash }: Lookup): PeerReply {
+  /** Replaces a missing report. None is needed under an LRU policy, where members announce their reads. */
+  #assumedReport(id: string, keys: readonly KeyId[]): PeerReply {
+    const { server, network } = this.#parts;
+    const { timeMs, store } = server.replica;
+    if (timeMs === undefined || store.eviction.accesses.kind === "lru") return {};
+    const downMs = server.clock.monotonicMs() - (network.lastUpMsOf(id) ?? server.stats.startedMs);
+    return { readTimes: keys.map(() => timeMs - downMs) };
+  }
+
+  /** Returns when this member last read each key, and when it restarted and lost all earlier reads, in cluster time. */
+  #report(keys: readonly KeyId[]): PeerReply {
     const { server, network } = this.#parts;
     const { timeMs, store } = server.replica;
     const { accesses } = store.eviction;
-    const keyspace = store.eviction.keyspaceOf(db);
-    if (timeMs === undefined || keyspace === undefined || accesses.kind === "lfu") return {};
-    const readMs = accesses.lastReadMs(keyspace, hash, timeMs);
+    if (timeMs === undefined || accesses.kind === "lfu") return {};
+    const readTimes = keys.map(([db, hash]) => {
+      const keyspace = store.eviction.keyspaceOf(db);
+      const readMs = keyspace && accesses.lastReadMs(keyspace, hash, timeMs);
+      return Number.isFinite(readMs) ? readMs : null;
+    });
     const uptimeMs = server.clock.monotonicMs() - server.stats.startedMs + store.settings.advancedMs;
-    return {
-      ...(Number.isFinite(readMs) && { readMs }),
-      ...(network.self.boot > 1 && { restartedMs: timeMs - uptimeMs }),
-    };
+    return { readTimes, ...(network.self.boot > 1 && { restartedMs: timeMs - uptimeMs }) };
   }
 
-  #merge({ db, hash }: Lookup, { readMs, restartedMs }: PeerReply): void {
+  #merge(keys: readonly KeyId[], { readTimes, restartedMs }: PeerReply): void {
     const { timeMs, store } = this.#parts.server.replica;
     const { accesses } = store.eviction;
-    const keyspace = store.eviction.keyspaceOf(db);
-    if (timeMs === undefined || keyspace === undefined || accesses.kind === "lfu") return;
-    if (typeof readMs === "number") accesses.mergeRead(keyspace, hash, readMs, timeMs);
+    if (timeMs === undefined || !Array.isArray(readTimes) || accesses.kind === "lfu") return;
+    for (const [i, [db, hash]] of keys.entries()) {
+      const keyspace = store.eviction.keyspaceOf(db);
+      if (keyspace !== undefined && typeof readTimes[i] === "number")
+        accesses.mergeRead(keyspace, hash, readTimes[i], timeMs);
+    }
     if (typeof restartedMs === "number")
       accesses.knownSinceMs = Math.max(accesses.knownSinceMs, Math.min(restartedMs, timeMs));
   }

@@ -420,7 +420,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "OBJECT ENCODING uses this node's limits, but in a transaction those shared by all members",
   },
   {
-    title: "`OBJECT FREQ` and `OBJECT IDLETIME` in a transaction",
+    title: "`OBJECT FREQ` in a transaction, `OBJECT IDLETIME` in a script that may write",
     file: "src/engine/commands/keys/introspect.test.ts",
     test: "in a transaction no reply depends on member-local state",
   },

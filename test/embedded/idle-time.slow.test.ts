@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Redis } from "ioredis";
 import { type Member, startCluster } from "../../src/node/index.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 import { call } from "./call.ts";
 import { hourMs, hoursOf } from "./check-advance.ts";
@@ -49,14 +50,41 @@ for (const maxmemoryPolicy of ["noeviction", "volatile-ttl", "allkeys-lru"])
     ]);
     for (const member of cluster.members)
       assert.deepEqual(await idleHours(member, "n1", "n2", "n3", "idle"), [2, 1, 0, 3]);
-    for (const command of ["EVAL", "EVAL_RO"])
-      assert.equal(
-        await call(second, command, "return redis.call('OBJECT', 'IDLETIME', KEYS[1])", 1, "idle"),
-        0,
-      );
+    const script = "return redis.call('OBJECT', 'IDLETIME', KEYS[1]) * 1000";
+    const knownHours = maxmemoryPolicy === "allkeys-lru" ? 3 : 0;
+    assert.equal(await call(second, "EVAL", script, 1, "idle"), 0);
+    assert.equal(hoursOf(await call(second, "EVAL_RO", script, 1, "idle")), knownHours);
     await cluster.kill(first);
-    assert.deepEqual(await idleHours(second, "n3", "idle"), [0, 3]);
+    assert.deepEqual(await idleHours(second, "n3", "idle"), [0, knownHours]);
   });
+
+test("OBJECT IDLETIME in a transaction counts the reads at other members until EXEC", async () => {
+  await using cluster = await startCluster({ requirepass: "secret", clusterSecret: "s".repeat(32) });
+  const keys = Array.from({ length: 5_000 }, (_, i) => `key:${i}`);
+  for (const [i, member] of cluster.members.entries()) {
+    using client = await RawClient.connect(member.port, member.host);
+    await client.call("AUTH", "secret");
+    await client.call("MSET", ...keys.flatMap((key) => [key, 1]));
+    await cluster.advanceTime(hourMs);
+    await client.call("MULTI");
+    for (const key of keys) await client.call("OBJECT", "IDLETIME", key);
+    await pipeline(cluster.members.at(i - 1)!, [["get", keys.at(-1)!]]);
+    const hours = ((await client.call("EXEC")) as number[]).map((seconds) => hoursOf(seconds * 1000));
+    assert.deepEqual(hours, [...keys.slice(1).map(() => 1), 0]);
+  }
+});
+
+test("a key does not look idle because the member that read it is down, and ages from then on", async () => {
+  await using cluster = await startCluster();
+  const leader = await cluster.leader();
+  const reader = cluster.members.find((member) => member !== leader)!;
+  await call(leader, "SET", "key", 1);
+  await cluster.advanceTime(hourMs);
+  await call(reader, "GET", "key");
+  await cluster.kill(reader);
+  assert.deepEqual(await idleHours(leader, "key"), [0]);
+  await until(async () => Number(await call(leader, "OBJECT", "IDLETIME", "key")) >= 2, 100);
+});
 
 test("a key does not look idle because the member that read it has restarted", async () => {
   await using cluster = await startCluster();

@@ -87,6 +87,10 @@ export class ClientReplies extends ReplyWriter {
     return Math.min(limits.outputBytesMax, Math.max(clientBytesMax, bytesMin));
   }
 
+  override get isForClient(): boolean {
+    return true;
+  }
+
   protected override get mayLend(): boolean {
     return !this.#isInTransaction && !this.#connection.speaksText;
   }

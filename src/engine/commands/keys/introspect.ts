@@ -93,15 +93,16 @@ const notTracked =
 
 /**
  * OBJECT IDLETIME. The server has merged the access times of the other members (shards/idle-times.ts). It cannot do
- * that for a transaction or a script, so the reply there is 0, except in a read-only script on the only member.
+ * that for a script, which gets 0 unless this member knows of all reads. The reply is also 0 where it could affect
+ * replicated state: in a script that may write, and in a transaction whose reply a write session stores.
  */
 function idletime(x: Execution): void {
   const { accesses, writeTimes } = x.state;
   const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
-  else if (x.state.isInTransaction) x.out.integer(0);
+  else if (x.state.isInTransaction && !x.out.isForClient) x.out.integer(0);
   else if (accesses.kind === "lfu") x.out.error(isTracked);
-  else if (!x.maySlice && accesses.hasPeers()) x.out.integer(0);
+  else if (!x.maySlice && !x.out.isForClient && accesses.kind !== "lru" && accesses.hasPeers()) x.out.integer(0);
   else {
     const hash = x.keyspace.hashOf(handle);
     const writtenMs = writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
