@@ -52,7 +52,8 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  */
 export class Admission {
   /** Whether a command has to wait for the read times of other members. shards/idle-times.ts sets this function. */
-  awaitsIdleTime: (waiter: Waiter, state: ClientState, command: Command, args: Arguments) => boolean = () => false;
+  awaitsIdleTime: (waiter: Waiter, state: ClientState, command: Command, args: Arguments) => boolean = () =>
+    false;
   readonly #server: ServerContext;
   readonly #memoryLimit: MemoryLimit;
 

@@ -98,7 +98,8 @@ export class IdleTimes {
   /** Resolves with a member's report, which is empty if it cannot provide one in time. */
   async #ask(id: string, keys: readonly KeyId[]): Promise<PeerReply> {
     const { server, network, requests, own } = this.#parts;
-    if (!network.isUp(id) || this.#overdue.has(id) || !rulesAt(network.engineVersionOf(id)).readTimes) return {};
+    if (!network.isUp(id) || this.#overdue.has(id) || !rulesAt(network.engineVersionOf(id)).readTimes)
+      return {};
     return new Promise((resolve) => {
       const timer = server.clock.after(limits.idleTimeWaitMsMax, () => {
         this.#overdue.add(id);
@@ -109,7 +110,9 @@ export class IdleTimes {
         this.#overdue.delete(id);
         resolve(report);
       };
-      requests.ask([network.addressOf(id) ?? ""], own.number, "last-read", { keys }).then(finish, () => finish({}));
+      requests
+        .ask([network.addressOf(id) ?? ""], own.number, "last-read", { keys })
+        .then(finish, () => finish({}));
     });
   }
 

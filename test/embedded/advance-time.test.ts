@@ -23,7 +23,11 @@ test("advanceTime rejects invalid durations and a stopped node", async () => {
 test("clients cannot advance the time", async () => {
   await using node = await startNode({ memory: true });
   const session = Number(await call(node, "SESSION", "OPEN", 60_000));
-  for (const prefix of [[], ["SESSION", "ID", session, 1, 1], ["EVAL", "return redis.call(unpack(ARGV))", 0]]) {
+  for (const prefix of [
+    [],
+    ["SESSION", "ID", session, 1, 1],
+    ["EVAL", "return redis.call(unpack(ARGV))", 0],
+  ]) {
     assert.ok((await call(node, ...prefix, "KVORUM", "ADVANCE", hourMs)) instanceof ReplyError);
     assert.equal(await hoursAhead(node), 0);
   }

@@ -102,7 +102,8 @@ function idletime(x: Execution): void {
   if (handle === 0) x.out.null();
   else if (x.state.isInTransaction && !x.out.isForClient) x.out.integer(0);
   else if (accesses.kind === "lfu") x.out.error(isTracked);
-  else if (!x.maySlice && !x.out.isForClient && accesses.kind !== "lru" && accesses.hasPeers()) x.out.integer(0);
+  else if (!x.maySlice && !x.out.isForClient && accesses.kind !== "lru" && accesses.hasPeers())
+    x.out.integer(0);
   else {
     const hash = x.keyspace.hashOf(handle);
     const writtenMs = writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
