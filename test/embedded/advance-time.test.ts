@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startNode } from "../../src/node/index.ts";
-import { ReplyError } from "../../src/protocol/reply.ts";
 import { call } from "./call.ts";
 import { checkAdvance, hourMs, hoursAhead } from "./check-advance.ts";
 
@@ -28,7 +27,7 @@ test("clients cannot advance the time", async () => {
     ["SESSION", "ID", session, 1, 1],
     ["EVAL", "return redis.call(unpack(ARGV))", 0],
   ]) {
-    assert.ok((await call(node, ...prefix, "KVORUM", "ADVANCE", hourMs)) instanceof ReplyError);
+    assert.match(String(await call(node, ...prefix, "KVORUM", "ADVANCE", hourMs)), /^-ERR /);
     assert.equal(await hoursAhead(node), 0);
   }
 });
