@@ -25,10 +25,11 @@ const names = new Set([
   "pipelined-groups",
   "gateway-watches",
   "bitmaps",
+  "watched-bitmaps",
   ...Object.keys(memoryLoads),
 ]);
 
-for (const name of [...names].slice(0, testSize(8, names.size)))
+for (const name of [...names].slice(0, testSize(9, names.size)))
   test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
     assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
   });

@@ -131,6 +131,43 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       pipeline(times(130_000, (i) => ["SETBIT", "sparse", `${i * 33_000}`, "1"])),
     ],
   }),
+  "watched-bitmaps": () => ({
+    steps: [
+      { clients: 1, createRequest: () => ({ key: btoa("s"), range_end: btoa("t") }) },
+      multi(times(128, (i) => ["SETBIT", `s${i}`, `${5 * MiB * 8}`, "1"])),
+      stepOf(["MGET", ...times(128, (i) => `s${i}`)]),
+      single(
+        "ETCD",
+        "RANGE",
+        message([
+          [1, "s"],
+          [2, "t"],
+        ]),
+      ),
+      // Puts with ignore_value.
+      single(
+        "ETCD",
+        "TXN",
+        message(
+          times(128, (i) => [
+            2,
+            message([
+              [
+                2,
+                message([
+                  [1, `s${i}`],
+                  [5, 1],
+                ]),
+              ],
+            ]),
+          ]),
+        ),
+      ),
+      stepOf(["RPUSH", "list", ...times(2_000, () => "0")]),
+      ...aloneAndNested("SORT list GET s*"),
+      pipeline(times(128, (i) => ["GETSET", `s${i}`, "x"])),
+    ],
+  }),
   restores: (scale) => ({
     steps: restores(scale),
   }),
