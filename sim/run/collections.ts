@@ -80,7 +80,7 @@ export class CollectionSource {
     const random = this.#random;
     switch (word) {
       case "any":
-        return this.#drawn(random.pick(["hash", "list", "set", "zset"]));
+        return this.#drawn(random.pick(["hash", "list", "set", "zset", "bits"]));
       case "element":
         return [this.#element(random.below(elements))];
       case "elements":
@@ -95,6 +95,10 @@ export class CollectionSource {
       }
       case "number":
         return [String(random.below(100))];
+      case "offset":
+        // Chunked strings this long have no value in the history. The watch checker does not model
+        // the separate compaction of large values.
+        return [String(random.below(4) * 8 * limits.valueBytesMax + random.below(100))];
       case "ttl":
         return [String(random.pick(this.#ttlsMs) + random.below(1_000))];
       case "time":
@@ -133,6 +137,7 @@ const writes: readonly string[] = [
   ...["ZREM zset elements", "ZPOPMIN zset number", "ZREMRANGEBYRANK zset 0 number"],
   ...["ZUNIONSTORE zset 2 zset set WEIGHTS 2 3", "ZRANGESTORE zset zset 0 number"],
   ...["SORT set ALPHA STORE list", "PFADD sketch elements", "PFMERGE sketch sketch", "SETBIT bits number 1"],
+  ...["SETBIT bits offset 1", "SETBIT bits offset 0", "BITOP XOR bits bits bits"],
   ...["DEL any", "RENAME any any", "COPY any any REPLACE", "COPY any any DB 1 REPLACE"],
   ...["PEXPIRE any ttl", "PERSIST any", "MOVE any 1"],
 ];
