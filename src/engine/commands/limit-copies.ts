@@ -4,7 +4,7 @@ import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import type { Execution, Handler } from "../executor/execution.ts";
 import { copiesData, requestGrowth } from "../executor/write-memory.ts";
 import { bytesAdded, bytesOfTargets } from "../scripts/added-bytes.ts";
-import { client } from "../scripts/redis-library.ts";
+import { callWriter } from "../scripts/call-writer.ts";
 import { overCopyLimit } from "../state/scripts/growth-limit.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { countOf, isTree, kindOf, kinds } from "../storage/trees/head.ts";
@@ -36,7 +36,7 @@ export function rejectGrowth({ state, out }: Execution): void {
 
 /** False for the commands of a script, which is limited as a whole. */
 export function isLimited({ state, out }: Execution): boolean {
-  return state.growthLimit.isOn && state.rules.copyGrowthLimits && out !== client.out;
+  return state.growthLimit.isOn && state.rules.copyGrowthLimits && out !== callWriter;
 }
 
 /** Whether a command may store more than was reserved for its request. */

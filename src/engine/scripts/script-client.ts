@@ -17,7 +17,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { isFieldExpiry } from "../../protocol/commands/families/hash.ts";
 import { originalName } from "../../protocol/commands/renames.ts";
 import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
-import { ReplyWriter } from "../../protocol/reply-writer.ts";
+import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.ts";
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
@@ -29,6 +29,7 @@ import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialMessage, denialOf, type User } from "../state/users/user.ts";
 import { bytesAdded, bytesOfTargets } from "./added-bytes.ts";
+import { callWriter } from "./call-writer.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 
@@ -60,7 +61,7 @@ export class ScriptClient {
   unmeasuredBytes = 0;
   /** Number of `redis.log` calls that the script has made. */
   logged = 0;
-  readonly out: ReplyWriter = new ReplyWriter();
+  readonly out: ReplyWriter = callWriter;
   /** The reply writer of the client that runs the script. */
   callerOut: ReplyWriter = this.out;
   readonly args: Arguments = new Arguments();

@@ -7,7 +7,7 @@ import { type Budget, forEachIndex, type Steps } from "../../executor/long/budge
 import type { RetryJob } from "../../executor/long/job.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
-import { client } from "../../scripts/redis-library.ts";
+import { callWriter } from "../../scripts/call-writer.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Elements } from "../../structures/collections/elements.ts";
@@ -59,7 +59,7 @@ function sort(x: Execution): void {
   }
   // A set's iteration order differs from that in Redis, and a stored result or a script must not depend on
   // it. So sort it lexicographically.
-  if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === client.out))
+  if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === callWriter))
     Object.assign(options, { isUnsorted: false, isAlpha: true, by: undefined });
   runJob(x, new SortTask(x, kind, handle, options));
 }

@@ -2,7 +2,7 @@ import type { Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
-import { client } from "../../scripts/redis-library.ts";
+import { callWriter } from "../../scripts/call-writer.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { isChunked, stringLength } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
@@ -33,7 +33,7 @@ export function replyChunked(x: Execution, handle: number, from: number, to: num
 
 /** Replies with an error and returns true if `bytes` of a chunked string are too many for a reply or a Lua string. */
 export function refusesReply({ state, out, command }: Execution, bytes: number): boolean {
-  const isInScript = out === client.out;
+  const isInScript = out === callWriter;
   const bytesMax = Math.min(state.limits.mgetBytesMax, isInScript ? limits.valueBytesMax : bytes);
   if (bytes <= bytesMax) return false;
   const advice = isInScript ? "" : orMoreMemory(state.limits, "mgetBytesMax");
