@@ -244,6 +244,7 @@ function withTls(net: Net, tls: TlsPortOptions): Net {
         tls: Object.assign(Object.create(tls) as TlsPortOptions, {
           protocols: options.protocols,
           answerProbe: options.answerProbe,
+          ...(options.hasPlainAddress && tls.plain === "local" && { plain: "no" as const }),
           ...(options.allowsPlain && { plain: "yes" as const }),
         }),
       }),

@@ -255,6 +255,10 @@ for (const server of ["etcd", "kvorum"] as const)
           "max-txn-ops": n === 1 ? 500 : 2,
         });
       await m.untilHealthy(m.url(1), m.url(2, 4001, "http"), m.url(1, 2381), m.url(1, 2382, "http"));
+      for (const port of [2379, 2381]) {
+        const response = await m.send(`${m.url(1, port, "http")}/metrics`).catch(() => undefined);
+        assert.notEqual(response?.resume().statusCode, 200, `plaintext at the https port ${port}`);
+      }
       await assert.rejects(m.send(`${m.url(1, 2380)}/version`), /certificate/);
       assert.equal((await m.call(m.url(1), "kv/txn", puts(500))).message, undefined);
       assert.equal((await m.call(m.url(2), "kv/range", { key: btoa("put499") })).count, "1");

@@ -41,7 +41,8 @@ export async function listenOnAll(
   address: ListenAddress,
   options: ServiceOptions,
 ): Promise<Listener> {
-  const listeners = new ListenerSet(net, options);
+  const hasPlainAddress = eachAddress(address).some(({ allowsPlain }) => allowsPlain);
+  const listeners = new ListenerSet(net, { ...options, hasPlainAddress });
   const ports: number[] = [];
   try {
     for (const each of eachAddress(address)) ports.push(await listeners.add(each));

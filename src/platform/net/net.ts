@@ -73,6 +73,8 @@ export interface ListenOptions {
   readonly protocols?: readonly string[];
   /** Whether plaintext connections are accepted even if the other ports require TLS. */
   readonly allowsPlain?: boolean;
+  /** Whether the service has an address for plaintext, so that its other addresses make no exception for local clients. */
+  readonly hasPlainAddress?: boolean;
   /** Replies to plaintext health checks on a port that requires TLS. */
   readonly answerProbe?: TlsPortOptions["answerProbe"];
   /** Returns the handler for a new stream. */
