@@ -135,19 +135,25 @@ function filteredCommands(args: Arguments): readonly Command[] | string {
   });
 }
 
-function commandGetKeys(out: ReplyWriter, args: Arguments): void {
-  writeKeys(out, args, false);
+function commandGetKeys(out: ReplyWriter, args: Arguments, renames?: Renames): void {
+  writeKeys(out, args, false, renames);
 }
 
-function commandGetKeysAndFlags(out: ReplyWriter, args: Arguments): void {
-  writeKeys(out, args, true);
+function commandGetKeysAndFlags(out: ReplyWriter, args: Arguments, renames?: Renames): void {
+  writeKeys(out, args, true, renames);
 }
 
 /** Writes the keys of the command given after COMMAND GETKEYS. */
-function writeKeys(out: ReplyWriter, args: Arguments, withFlags: boolean): void {
-  const { wrappedCommandAt = 0 } = innerCommand(args, firstName) ?? {};
+function writeKeys(
+  out: ReplyWriter,
+  args: Arguments,
+  withFlags: boolean,
+  renames: Renames = new Map(),
+): void {
+  const { wrappedCommandAt = 0 } = innerCommand(args, firstName, renames) ?? {};
   const first = firstName + (args.count > firstName + wrappedCommandAt ? wrappedCommandAt : 0);
-  const specs = keySpecsIn(args, first);
+  const command = innerCommand(args, first, renames);
+  const specs = keySpecsIn(command, args.count - first);
   if (typeof specs === "string") {
     out.error(specs);
     return;
@@ -155,13 +161,13 @@ function writeKeys(out: ReplyWriter, args: Arguments, withFlags: boolean): void 
   const found = specs.map((spec) => keyPositions(spec, args, first)).filter((keys) => keys !== undefined);
   if (found.length < specs.length) {
     // A script may have no keys, so Redis also returns an empty list if it cannot determine them.
-    if (innerCommand(args, first)!.flags.includes("no_mandatory_keys")) out.array(0);
+    if (command!.flags.includes("no_mandatory_keys")) out.array(0);
     else out.error("ERR Invalid arguments specified for command");
     return;
   }
   out.array(found.reduce((sum, positions) => sum + positions.length, 0));
   found.forEach((positions, i) => {
-    const keyFlags = (innerCommand(args, first)!.keyUseByOptions?.(args, first) ?? specs[i]!.use).split(" ");
+    const keyFlags = (command!.keyUseByOptions?.(args, first) ?? specs[i]!.use).split(" ");
     const use = draftReply(out.protocol, (draft) => writeWords(draft, keyFlags));
     for (const position of positions) {
       const at = first + position;
@@ -172,18 +178,17 @@ function writeKeys(out: ReplyWriter, args: Arguments, withFlags: boolean): void 
   });
 }
 
-/** Key specifications of the command whose name is argument `first`, or an error. */
-function keySpecsIn(args: Arguments, first: number): readonly KeySpec[] | string {
-  const command = innerCommand(args, first);
+/** Key specifications of a command that is called with `count` arguments, or an error. */
+function keySpecsIn(command: Command | undefined, count: number): readonly KeySpec[] | string {
   if (command === undefined) return "ERR Invalid command specified";
   const specs = keySpecsOf(command).filter(({ use }) => use !== "not_key");
   if (specs.length === 0) return "ERR The command has no key arguments";
-  if (arityFits(command, args.count - first)) return specs;
+  if (arityFits(command, count)) return specs;
   return "ERR Invalid number of arguments specified for command";
 }
 
-function innerCommand(args: Arguments, first: number): Command | undefined {
-  const top = commandNamed(args.text(first).toLowerCase());
+function innerCommand(args: Arguments, first: number, renames: Renames): Command | undefined {
+  const top = commandNamed(originalName(renames, args.text(first).toLowerCase()));
   if (top === undefined || top.children.length === 0 || args.count === first + 1) return top;
   return top.children.find((child) => args.is(first + 1, child.name));
 }
