@@ -240,6 +240,7 @@ test("unknown environment variables get one warning, with the nearest setting na
       "`kvorum config` lists the settings",
   ]);
   assert.deepEqual(read({ environment: { KVORUM_PASSWORD: "x", KVORUM_REQUIREPASS: "x" } }).warnings, []);
+  assert.deepEqual(read({ environment: { KVORUM_PASSWORD: "x" }, flags: { requirepass: "x" } }).warnings, []);
 });
 
 test("variables that a container platform derives from a service name are ignored", () => {

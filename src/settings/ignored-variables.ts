@@ -3,7 +3,7 @@ import { suggestSetting } from "./suggestions.ts";
 const prefix = "KVORUM_";
 /**
  * Variables of the command line that are not settings, and cause no warning. KVORUM_PASSWORD is not among
- * them, because a user who passes it to a node probably means KVORUM_REQUIREPASS.
+ * them, because a user who passes it to a node without a password probably means KVORUM_REQUIREPASS.
  */
 const otherVariables: readonly string[] = [
   "KVORUM_CONNECT",
@@ -32,8 +32,7 @@ export function ignoredVariables(
     const meant = word === "PASSWORD_FILE" ? "requirepass-file" : suggestSetting(word, names);
     if (meant === undefined) return [variable];
     const right = `${prefix}${meant.toUpperCase().replaceAll("-", "_")}`;
-    // If the suggested variable is also set, this one is meant for another program (such as KVORUM_PASSWORD
-    // for clients).
+    // If the suggested variable is also set, this one is meant for another program.
     return environment[right] || environment[`${right}_FILE`] ? [] : [`${variable} (did you mean ${right}?)`];
   });
   if (ignored.length === 0) return undefined;

@@ -77,6 +77,9 @@ export function readSettings(input: ConfigInput): StartupSettings {
   applyListenDirectives(redis, values, given);
   if (etcd.length > 0) completeDefaultAddresses(values, given);
   const variables = settings.flatMap(({ variable }) => variablesOf(variable));
+  // If clients can authenticate, this variable is meant for them, and is not a mistake for KVORUM_REQUIREPASS.
+  if (values.requirepass !== "" || values.users !== undefined)
+    variables.push(...variablesOf("KVORUM_PASSWORD"));
   const ignored = ignoredVariables(environment, [...variables, configFileVariable, dataDirectoryVariable]);
   return {
     values,

@@ -20,6 +20,18 @@ function clientWithHistory(): EngineClient {
   return client;
 }
 
+test("a limit on revisions compacts only those that are not recent", () => {
+  const client = clientWithHistory();
+  for (let i = 0; i < 1_200; i++) client.run("SET", "a", i);
+  const overdue = (revisionsMax: number, recentAfter: number) =>
+    overdueChanges(new ChangeReader(client.engine), { bytesMax: 1e9, msMax: 0, revisionsMax, recentAfter });
+  const { revision } = client.engine;
+  assert.deepEqual([overdue(0, revision), overdue(5_000, revision), overdue(10, 0)], [[], [], []]);
+  client.run("KVORUM", "FORGET", ...argumentsOf(overdue(10, revision)[0]!));
+  assert.equal(client.run("RANGE", "PREFIX", "a", "AT", revision - 10), '["a", "1189"]');
+  assert.match(client.run("RANGE", "PREFIX", "a", "AT", revision - 12), /^-COMPACTED/);
+});
+
 test("edits of a large value do not push the changes of other keys out of the history", () => {
   const bytesMax = 1_000_000;
   const client = clientWithHistory();

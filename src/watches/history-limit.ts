@@ -9,6 +9,8 @@ export interface HistoryLimits {
   readonly countedBytesMax?: number;
   /** Maximum age of a change in ms; 0 for no limit. */
   readonly msMax: number;
+  /** The number of revisions to keep; 0 for no limit. Recent ones are exempt, so that watches can read a burst. */
+  readonly revisionsMax?: number;
   /** Revisions after this one are recent, and may be kept beyond the size limit. See `RecentRevisions`. */
   readonly recentAfter?: number;
 }
@@ -55,10 +57,13 @@ export function argumentsOf({ revision, isOfValues }: Compaction): string[] {
  */
 export function overdueChanges(
   changes: ChangeReader,
-  { bytesMax, countedBytesMax = bytesMax, msMax, recentAfter = 0 }: HistoryLimits,
+  { bytesMax, countedBytesMax = bytesMax, msMax, revisionsMax = 0, recentAfter = 0 }: HistoryLimits,
 ): Compaction[] {
   if (changes.bytes === 0) return [];
-  const old = msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1;
+  const old = Math.max(
+    msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1,
+    revisionsMax === 0 ? 0 : Math.min(changes.revision - revisionsMax - 1, recentAfter),
+  );
   const overdue: Compaction[] = [];
   for (const { db, bytes, allowedBytes } of allowancesOf(changes, bytesMax, countedBytesMax)) {
     const first = changes.firstKnown(db);

@@ -96,6 +96,13 @@ test("a list of URLs begins with its widest address, and omits those that a wild
   }
 });
 
+test("the retention of the mode revision is a number of revisions", async () => {
+  const { changed, warnings } = await configure({
+    foreign: "--auto-compaction-mode revision --auto-compaction-retention 5",
+  });
+  assert.deepEqual([warnings, changed["history-revisions"], changed["history-age"]], ["", 5, 0]);
+});
+
 test("client certificates do not protect an http URL", async () => {
   const foreign = "--cert-file /c --key-file /k --trusted-ca-file /a --listen-client-urls https://10.0.0.1:1";
   assert.equal((await configure({ foreign: `${foreign},http://127.0.0.1:1` })).errors, "");
@@ -123,7 +130,7 @@ test("an option that is not applied is reported with its counterpart", async () 
       /10.0.0.1:1 is used without 10.0.0.2:1/,
     ],
     ["--quota-backend-bytes 1000", "warnings", /--etcd-database/],
-    ["--auto-compaction-mode revision --auto-compaction-retention 5", "warnings", /--history-age/],
+    ["--auto-compaction-mode revision --auto-compaction-retention 5h", "warnings", /revision with a number/],
     ["--max-txn-ops 1000000", "warnings", /lowered to 65536/],
     ["--auth-token-ttl 60", "warnings", /password changes/],
     ["--log-outputs /var/log/etcd", "warnings", /redirect/],

@@ -8,6 +8,7 @@ import { freePort, redis } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 const redis8Path = process.env.KVORUM_TESTS_REDIS_8 ?? "";
 const redis8 = requireRight(
@@ -72,8 +73,37 @@ test("rename-command disables, renames and swaps commands", redis, async () => {
     repliesTo(`EVAL redis.pcall('flushall') 0; SET a 5; FlushAll; GET a; READ a; READ; t a; INCR a; DECR a;
       CONFIG GET timeout; Größe GET timeout; Größe GET rename*; MULTI; INCR a; READ a; RUN; MULTI; FLUSHALL; EXEC; RUN;
       EVAL redis.call('INCR','a') 0; EVAL_RO redis.call('read','a') 0; EVAL_RO redis.pcall('get','a') 0; DBSIZE;
+      COMMAND GETKEYS read a; COMMAND GETKEYSANDFLAGS READ a; COMMAND GETKEYS get a;
       COMMAND INFO flushall config; COMMAND LIST FILTERBY PATTERN flush*; COMMAND LIST FILTERBY PATTERN get`),
   );
+});
+
+test("stream-node-max-entries applies, and the later of an edit and CONFIG SET wins", async () => {
+  using folder = new TemporaryFolder();
+  const [path, port] = [join(folder.path, "redis.conf"), await freePort()];
+  for (const [lines, size, next] of [
+    ['stream-node-max-entries 2\nsave ""', 2],
+    ["stream-node-max-entries 3", 3, "4"],
+    ["stream-node-max-entries 3", 4],
+    ["stream-node-max-entries 5", 5],
+    ["", 100],
+  ] as const) {
+    writeFileSync(path, `bind 127.0.0.1\nport ${port}\n${lines}\n`);
+    const server = startKvorum(["start", "--config", path], { directory: folder.path });
+    try {
+      await server.sees(/serves on/);
+      await using client = await RawClient.connect(port);
+      const script = `redis.call('DEL', 's') for i = 1, 300 do redis.call('XADD', 's', '*', 'f', 1) end return redis.call('XINFO', 'STREAM', 's')[4]`;
+      await until(async () => Number(await client.call("EVAL", script, "0")) === 300 / size);
+      assert.equal(
+        String(await client.call("CONFIG", "GET", "stream-node-max-entries")),
+        `stream-node-max-entries,${size}`,
+      );
+      if (next !== undefined) await client.call("CONFIG", "SET", "stream-node-max-entries", next);
+    } finally {
+      await server.kill();
+    }
+  }
 });
 
 for (const count of [4, 256])

@@ -371,6 +371,11 @@ export interface NodeSettings {
    */
   readonly historyAge?: OptionValue<"historyMsMax">;
   /**
+   * `history-revisions COUNT`: discard earlier values of keys after this many revisions, but not within a
+   * minute; 0: no limit
+   */
+  readonly historyRevisions?: OptionValue<"historyRevisionsMax">;
+  /**
    * `etcd-database INDEX`: database for the keys of etcd clients; unless it is 0, FLUSHALL, SWAPDB, eviction
    * and maxmemory do not affect it
    */

@@ -165,6 +165,7 @@ export class MemoryBudget {
       bytesMax: hasDefaultLimit ? this.#historyBytesMax : historyBytesMax,
       countedBytesMax: this.#historyBytesMax,
       msMax,
+      revisionsMax: this.#settings.historyRevisionsMax,
       recentAfter: this.recentRevisions.after,
     };
     return overdueChanges(this.#replica.store.history, bounds);

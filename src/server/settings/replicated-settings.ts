@@ -2,6 +2,7 @@ import { noEviction } from "../../engine/state/eviction/policy.ts";
 import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
 import { encodingSizeKeys } from "../../engine/structures/encoding-sizes.ts";
+import { rulesAt } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { catchUp } from "../../replica/caller.ts";
 import { Invalid } from "../../settings/definition.ts";
@@ -30,10 +31,11 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
   readonly spread: () => Promise<void> | undefined;
 }
 
+const encodingSizes = encodingSizeKeys.map(settingWithKey);
 /** The settings that this file replicates. `etcd-database` has stricter rules: see `EtcdDatabase`. */
 export const clusterSettings: readonly Setting[] = settings
   .filter(({ scope, key }) => scope === "cluster" && key !== "etcdDatabase")
-  .concat(encodingSizeKeys.map(settingWithKey));
+  .concat(encodingSizes);
 /**
  * The memory limit and eviction settings. They are replicated together, because a policy is useless without
  * its limit.
@@ -156,6 +158,8 @@ export class ReplicatedSettings {
    */
   tick(): void {
     const { replica, clock } = this.#parts;
+    if (replica.persistence === undefined || this.isCaughtUp) this.#storeEncodingSizes();
+    if (replica.persistence === undefined) this.#writer.flush();
     if (replica.persistence === undefined && this.#isShared) this.#applyStored();
     if (replica.persistence === undefined || replica.unavailability?.everything !== undefined) return;
     if (!this.isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
@@ -316,6 +320,25 @@ export class ReplicatedSettings {
     if (isReplaced || stored.value === configured || this.#logged.get(setting) === line) return;
     this.#logged.set(setting, line);
     this.#parts.logger.info(line);
+  }
+
+  /**
+   * Stores a configured size if the cluster has none, or if this member's configuration has changed. The engine
+   * reads these rows, so a member cannot have a value of its own.
+   */
+  #storeEncodingSizes(): void {
+    if (!rulesAt(this.#parts.replica.store.version).storedEncodingSizes) return;
+    for (const setting of encodingSizes) {
+      const [stored, configured] = [this.#settledRow(setting), this.#configuredText(setting)];
+      const isNew =
+        stored === undefined ? configured !== setting.default : this.#isOverridden(setting, stored);
+      if (!isNew || this.#writer.isPending(setting.name)) continue;
+      // The earliest possible time, so that a later CONFIG SET on another member or shard takes precedence.
+      this.#writer.defer(
+        { [setting.name]: configured, [this.#ownRow("configured", setting)]: configured },
+        this.#writer.changedAtMs(setting.name) + 1,
+      );
+    }
   }
 
   /**

@@ -147,7 +147,7 @@ function ignored<T>(name: string, type: SettingType<T>, value: string): Definiti
   return { name, type, default: value, scope: "node", help: "has no effect" };
 }
 
-/** Defines a size that CONFIG SET can lower for the whole cluster. */
+/** Defines a size that can be lowered for the whole cluster. */
 function encodingSize(key: keyof EncodingSizes, subject: string): Definition<number> {
   const { name, min, max } = encodingSizeSettings[key];
   const expected = `between ${min} and ${max}`;

@@ -81,4 +81,12 @@ export class MemorySettings {
     scope: "node",
     help: "discard earlier values of keys after this time; 0: only when they exceed history-size",
   };
+  readonly historyRevisionsMax: Definition<number> = {
+    name: "history-revisions",
+    isHidden: true,
+    type: types.integer(0),
+    default: "0",
+    scope: "node",
+    help: "discard earlier values of keys after this many revisions, but not within a minute; 0: no limit",
+  };
 }

@@ -292,11 +292,14 @@ function translateStorage(t: Translation): void {
     // A number without a unit means hours.
     const seconds = retention && parseDuration(retention.value.replace(/^\d+$/, "$&h"), "seconds");
     t.apply(retention, "history-age", seconds === undefined ? retention?.value : String(Math.ceil(seconds)));
+  } else if (mode.value.toLowerCase() === "revision" && /^\d+$/.test(retention?.value ?? "0")) {
+    t.report(mode, sameBehavior);
+    t.apply(retention, "history-revisions");
   } else
     for (const option of [mode, retention])
       t.report(
         option,
-        unapplied("the history is limited by --history-age and --history-size, not by revisions"),
+        unapplied("use the mode periodic with a duration, or the mode revision with a number"),
       );
 }
 

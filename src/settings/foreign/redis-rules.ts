@@ -1,10 +1,8 @@
 import { limits } from "../../base/limits.ts";
-import { encodingSizeSettings } from "../../engine/structures/encoding-sizes.ts";
-import { bytes } from "../types.ts";
 import { type Rules, refused, sameBehavior, unapplied, unless, unneeded } from "./directive.ts";
 
 const scriptMsDefault = limits.transactionWorkMax / 1e6;
-const valueLimit = `the limit is fixed: a value may have ${limits.valueBytesMax / 2 ** 20} MiB`;
+const argumentLimit = `the limit is fixed: an argument may have ${limits.valueBytesMax / 2 ** 20} MiB`;
 const internals = unneeded("kvorum does not have this part of Redis' implementation");
 
 /** The directives of Redis 6 to 8 and Valkey 8 and 9 that are not translated to a setting. */
@@ -43,15 +41,6 @@ export const redisRules: Rules = [
         ? sameBehavior
         : unapplied("the limit is stored in the cluster; set it once with CONFIG SET busy-reply-threshold"),
   ],
-  ...Object.values(encodingSizeSettings).map(({ name, min, max }): Rules[number] => [
-    name,
-    (value) =>
-      bytes.parse(value, "config") === max
-        ? sameBehavior
-        : unapplied(
-            `the size is stored in the cluster; set it once with CONFIG SET, between ${min} and ${max}`,
-          ),
-  ]),
   ["loadmodule", unapplied("kvorum has no modules, so the commands of this one are unknown to it")],
   ["enable-module-command search-* ts-* bf-* cf-* vset-* *[.]*", unneeded("kvorum has no modules")],
   ["tls-ca-cert-dir", refused("concatenate the certificates into one file, and set tls-ca-cert-file")],
@@ -130,7 +119,7 @@ export const redisRules: Rules = [
   ],
   [
     "proto-max-bulk-len",
-    (value) => (/^(?:512mb|536870912)$/.test(value) ? unneeded(valueLimit) : unapplied(valueLimit)),
+    (value) => (/^(?:512mb|536870912)$/.test(value) ? unneeded(argumentLimit) : unapplied(argumentLimit)),
   ],
   ["client-query-buffer-limit slowlog-entry-max-* max-new-*", unneeded("kvorum has a fixed value for this")],
   [

@@ -1,4 +1,6 @@
 import { formatAddress } from "../../base/address.ts";
+import { encodingSizeSettings } from "../../engine/structures/encoding-sizes.ts";
+import { Invalid } from "../definition.ts";
 import { type GivenValues, ranks } from "../given-values.ts";
 import { unknownSettingHint } from "../suggestions.ts";
 import { allSettings, defaults, type Setting } from "../table.ts";
@@ -42,6 +44,7 @@ const translated: readonly string[] = [
     "rename-command",
     "cluster-databases",
   ],
+  ...Object.values(encodingSizeSettings).map(({ name }) => name),
   ...["include", "dir", "appendonly", "appendfsync", "cluster-enabled", ...announcedHosts, ...announcedPorts],
 ];
 
@@ -63,6 +66,7 @@ export function translateRedis(directives: readonly Directive[], given: GivenVal
     if (setting !== undefined && isPlain) t.apply(takeValue(t, name, setting), setting.name);
   }
   translateRenames(t);
+  translateEncodingSizes(t);
   dropAbsentEventClasses(given);
   translateMemory(directives, given);
   adviseOnInlineCommands(directives, given);
@@ -80,6 +84,16 @@ export function translateRedis(directives: readonly Directive[], given: GivenVal
 
 function settingNamed(name: string): Setting | undefined {
   return allSettings.find((setting) => setting.name === name || setting.aliases?.includes(name));
+}
+
+/** Redis allows larger sizes, which must not prevent the start. */
+function translateEncodingSizes(t: Translation): void {
+  for (const { name } of Object.values(encodingSizeSettings)) {
+    const [option, { type }] = [t.take(name), settingNamed(name)!];
+    if (option !== undefined && type.parse(option.value, "config") instanceof Invalid)
+      t.report(option, unapplied(`the value must be ${type.expected}`));
+    else t.apply(option, name);
+  }
 }
 
 function takeValue(t: Translation, name: string, { key, type }: Setting): Option | undefined {
