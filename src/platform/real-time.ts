@@ -21,7 +21,9 @@ const hasRealTimers = [setTimeout, setImmediate].every((set) => promisify.custom
  * in that context too, because Bun's optimizing compiler uses the fake time of the caller's context.
  */
 export const realWallMs: () => number =
-  !isBun && String(Date.now) === "function now() { [native code] }" ? Date.now : runInNewContext("((now) => () => now())(Date.now)");
+  !isBun && String(Date.now) === "function now() { [native code] }"
+    ? Date.now
+    : runInNewContext("((now) => () => now())(Date.now)");
 
 /** Returns monotonic time in fractional ms, like `performance.now()`. */
 export const realRunningMs: () => number = isBun
