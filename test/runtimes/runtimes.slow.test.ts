@@ -32,7 +32,7 @@ function testFile(imports: string, timers: string): string {
 function earlyImport(runner: string): string {
   return `import { test, vi } from "${runner}";
     vi.useFakeTimers();
-    const { advanceTime } = await import("./scenarios.mjs");`;
+    const { withAnyTimers } = await import("./scenarios.mjs");`;
 }
 
 async function bundle(entry: string, outfile: string, options: BuildOptions): Promise<void> {
@@ -87,13 +87,13 @@ for (const [name, runner, file, args, source] of [
     jest,
     "early.test.cjs",
     [],
-    'jest.useFakeTimers(); const { advanceTime } = require("./scenarios.cjs");',
+    'jest.useFakeTimers(); const { withAnyTimers } = require("./scenarios.cjs");',
   ],
   ["Vitest", node, "early.test.mjs", vitest, earlyImport("vitest")],
   ["Bun", bun, "early.test.mjs", ["test"], earlyImport("bun:test")],
 ] as const)
   test(`${name} with fake timers before the import`, runner, async () => {
-    project.write(file, `${source} test("advanceTime", advanceTime, 30_000);`);
+    project.write(file, `${source} test("advanceTime", withAnyTimers.advanceTime, 30_000);`);
     assert.match(await project.run(runner.path, [...args, `./${file}`]), / 1 pass/);
   });
 

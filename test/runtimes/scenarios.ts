@@ -21,7 +21,7 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 /** Uses of the installed package, which runtimes.slow.test.ts executes in each test runner and bundle. */
 type Scenarios = Readonly<Record<string, () => Promise<void>>>;
 
-export async function advanceTime(): Promise<void> {
+async function advanceTime(): Promise<void> {
   await using node = await startNode({ memory: true });
   await using cluster = await startCluster();
   for (const [store, address] of [
@@ -40,7 +40,7 @@ export async function advanceTime(): Promise<void> {
 
 /** These run with real timers, and again with the runner's fake timers. */
 export const withAnyTimers: Scenarios = {
-  "advanceTime expires keys": advanceTime,
+  advanceTime,
 
   async "the client handles binary data, collections, errors, locks and configuration"() {
     await using node = await startNode({ memory: true, requirepass: "secret" });
