@@ -96,8 +96,7 @@ export class CollectionSource {
       case "number":
         return [String(random.below(100))];
       case "offset":
-        // Chunked strings this long have no value in the history. The watch checker does not model
-        // the separate compaction of large values.
+        // Chunked strings this long have no value in the history.
         return [String(random.below(4) * 8 * limits.valueBytesMax + random.below(100))];
       case "ttl":
         return [String(random.pick(this.#ttlsMs) + random.below(1_000))];

@@ -83,6 +83,24 @@ test("a watch tells each change once, in order, and revisions whole", () => {
   );
 });
 
+test("a compaction of large values may end a watch only at a change that needs one of them", () => {
+  const log = new ChangeLog();
+  for (const [i, bytes] of [1, 70_000, 1, 1, 70_000, 1].entries())
+    log.add(i + 1, [{ key: "a", state: stateOf("x".repeat(bytes), i + 1), event: "set" }]);
+  const acceptedEnds = (upTo: number, watched: string, skipped: number): number[] =>
+    [1, 2, 3, 4, 5, 6].filter((next) => {
+      const checker = new WatchChecker(log);
+      checker.begins(1);
+      checker.valuesCompacted(upTo);
+      new WatchStream("c", checker, (key) => key === watched, next).compacted(next + skipped);
+      return checker.finish().length === 0;
+    });
+  assert.deepEqual(acceptedEnds(5, "a", 1), [2, 3]);
+  assert.deepEqual(acceptedEnds(2, "a", 1), []);
+  assert.deepEqual(acceptedEnds(5, "b", 1), []);
+  assert.deepEqual(acceptedEnds(5, "a", 2), []);
+});
+
 test("a watch that ends names the next revision, and forgets only what an entry has forgotten", () => {
   assert.deepEqual(
     wrongWith((stream) => stream.ended(4)),

@@ -1,3 +1,5 @@
+import { inlineBytesMax } from "../../../src/engine/state/history/journal-reader.ts";
+import { metadataBytes } from "../../../src/engine/state/history/key-version.ts";
 import type { KeyState } from "../../../src/protocol/key-state.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 import { type ChangeLog, type LoggedChange, showState } from "./change-log.ts";
@@ -12,6 +14,8 @@ export class WatchChecker implements Checker {
   readonly #violations: Violations = new Violations(this.name);
   /** The first revision whose changes must be available, because history was enabled or compacted there. */
   #firstKnown = Number.POSITIVE_INFINITY;
+  /** The large values that were replaced up to this revision are discarded. */
+  #valuesCompactedUpTo = 0;
 
   constructor(log: ChangeLog) {
     this.log = log;
@@ -29,6 +33,21 @@ export class WatchChecker implements Checker {
   /** Whether a client may be told that this revision is compacted. */
   mayForget(revision: number): boolean {
     return revision < this.#firstKnown;
+  }
+
+  /** Records that an entry discarded the large values that were replaced up to a revision. */
+  valuesCompacted(upTo: number): void {
+    this.#valuesCompactedUpTo = Math.max(this.#valuesCompactedUpTo, upTo);
+  }
+
+  /** Whether a change of a selected key in this revision has a value or a previous value that was discarded. */
+  lacksValue(revision: number, isWanted: (key: string) => boolean): boolean {
+    const upTo = this.#valuesCompactedUpTo;
+    const isReplaced = (key: string): boolean =>
+      this.log.between(revision + 1, upTo, (other) => other === key).length > 0;
+    return this.log
+      .between(revision, Math.min(revision, upTo), isWanted)
+      .some(({ key, state, previous }) => isLarge(previous) || (isLarge(state) && isReplaced(key)));
   }
 
   /** Checks the keys that a client read at a revision. */
@@ -109,7 +128,8 @@ export class WatchStream {
    * continues.
    */
   compacted(oldest: number): void {
-    if (oldest <= this.next || !this.#checker.mayForget(oldest - 1))
+    const lacksValue = oldest === this.next + 1 && this.#checker.lacksValue(this.next, this.#isWanted);
+    if (oldest <= this.next || !(lacksValue || this.#checker.mayForget(oldest - 1)))
       this.#add(
         `waits for revision ${this.next}, but was notified that the history before ${oldest} is compacted`,
       );
@@ -138,6 +158,12 @@ export class WatchStream {
   #add(text: string): void {
     this.#checker.add(`${this.#name} ${text}`);
   }
+}
+
+function isLarge(state: KeyState | undefined): boolean {
+  return (
+    state !== undefined && metadataBytes + (state.lease?.length ?? 0) + state.value.length > inlineBytesMax
+  );
 }
 
 function nameOf({ revision, key }: DeliveredChange): string {

@@ -31,6 +31,8 @@ export class ChangeFeed {
       this.#parts.leases.passed(engine!.now);
       if (fullName.startsWith("lease|")) this.#lease(engine!, fullName, args);
       else if (fullName === "kvorum|extend") this.#extended(engine!, args);
+      else if (fullName === "kvorum|forget" && args.count > 3)
+        this.#parts.watches.valuesCompacted(Math.min(Number(args.text(2)), engine!.revision));
       else if (["etcd|keep", "etcd|compact", "kvorum|forget"].includes(fullName))
         this.#parts.watches.begins(engine!.history.firstKnown(0));
     });

@@ -55,7 +55,9 @@ export class Follower extends Program {
     } catch (error) {
       const isForgotten = error instanceof KvClientError && error.code === "COMPACTED";
       const from = Math.max(this.#next, (this.#delivered[0]?.revision ?? 0) + 1);
-      if (isForgotten && !this.#watches.mayForget(from))
+      const [awaited] = this.#watches.log.between(from, this.#watches.log.last, this.#isWanted);
+      const lacksValue = awaited !== undefined && this.#watches.lacksValue(awaited.revision, this.#isWanted);
+      if (isForgotten && !this.#watches.mayForget(from) && !lacksValue)
         this.#watches.add(`${this.name} was notified that revision ${from} is compacted`);
       throw error;
     } finally {
