@@ -23,9 +23,9 @@ export interface ClusterRelayParts {
   readonly order: MessageOrder;
   readonly topics: Readonly<Record<TopicKind, Topics>>;
   /**
-   * Delivers a message from another member to local subscribers. `ageMs` is how long that member buffered it.
+   * Delivers a message from another member to local subscribers. `publishedAtMs` is the monotonic time of a delayed one.
    */
-  deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void;
+  deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, publishedAtMs?: number): void;
 }
 
 /**
@@ -174,7 +174,7 @@ export class ClusterRelay implements RelayListener {
   }
 
   #recordHandlersFor(from: NodeId, ageMs: number | undefined): RelayRecords {
-    const { order, deliver } = this.#parts;
+    const { order, deliver, clock } = this.#parts;
     return {
       begins: () => {
         this.#forgetCounts(from);
@@ -189,11 +189,14 @@ export class ClusterRelay implements RelayListener {
       confirms: (serial) => this.#receipts.get(from)?.confirm(serial),
       publishes: (kind, channel, message, earlierMs) => {
         const totalMs = earlierMs === undefined ? ageMs : earlierMs + (ageMs ?? 0);
-        if (order.isHolding(from))
+        const isHeld = order.isHolding(from);
+        const publishedAtMs =
+          isHeld || totalMs !== undefined ? clock.monotonicMs() - (totalMs ?? 0) : undefined;
+        if (isHeld)
           order.add(from, undefined, channel.length + message.length, () =>
-            deliver(kind, channel, message, totalMs),
+            deliver(kind, channel, message, publishedAtMs),
           );
-        else deliver(kind, channel, message, totalMs);
+        else deliver(kind, channel, message, publishedAtMs);
       },
     };
   }

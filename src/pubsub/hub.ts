@@ -19,7 +19,7 @@ export interface PubSubHubParts {
   /** The transport to the other members; undefined for a standalone node. */
   readonly relay: Relay | undefined;
   /** The member whose scripts publish here; absent for a hub without scripts. */
-  readonly replica?: Pick<Replica, "appliedIndex"> & {
+  readonly replica?: Pick<Replica, "appliedIndex" | "committedAtMs"> & {
     readonly store: Pick<Store, "version" | "subscribers">;
   };
   /** Source of the key change events on this member. */
@@ -47,8 +47,6 @@ export class PubSubHub {
   #subscriptions = 0;
   /** Total length of the names of those subscriptions. */
   #nameBytes = 0;
-  /** The monotonic time in ms of each client's first subscription. */
-  readonly #subscribedAtMs = new WeakMap<Subscriber, number>();
 
   /** Publishes keyspace notifications. */
   readonly notices: KeyspaceNotifications;
@@ -76,9 +74,9 @@ export class PubSubHub {
     this.notices = new KeyspaceNotifications({
       events,
       isOld,
-      publish: (channel, message) => void this.#notify(channel, message),
+      publish: (channel, message) => void this.#notify(channel, message, replica?.committedAtMs),
       publishMiss: (channel, message, isShared) => {
-        if (this.#notify(channel, message) === 0) return;
+        if (this.#notify(channel, message, isShared ? replica?.committedAtMs : undefined) === 0) return;
         if (!isShared) this.#others?.publish("channel", channel, message);
         if (!isShared || events.isOwn) this.otherShards?.publish(channel, message);
       },
@@ -87,15 +85,17 @@ export class PubSubHub {
           "channel",
           channel,
           message,
-          toPlainClients(this.#deliveryAfter(ageMs || undefined)),
+          toPlainClients(toSubscribedBy(this.#timeBefore(ageMs || undefined))),
         ),
     });
     events.messages.deliver = ({ kind, channel, message }) => {
       if (isOld()) return;
       // Every member of the shard executes the script, but only one may send its messages to the other shards.
       if (kind === "channel" && events.isOwn) this.otherShards?.publish(channel, message);
-      const deliver = (): void => void this.#deliverWithGuests(kind, channel, message);
+      let publishedAtMs = replica?.committedAtMs;
+      const deliver = (): void => void this.#deliverWithGuests(kind, channel, message, publishedAtMs);
       if (relay?.isAlone === false && this.#isOrdered()) {
+        publishedAtMs ??= clock.monotonicMs();
         const marker = this.#others!.mark(appliedIndex() + 1, events.isOwn);
         this.#order.add(undefined, marker, channel.length + message.length, deliver);
       } else deliver();
@@ -107,8 +107,8 @@ export class PubSubHub {
         clock,
         topics,
         order: this.#order,
-        deliver: (kind, channel, message, ageMs) =>
-          void this.#deliverWithGuests(kind, channel, message, ageMs),
+        deliver: (kind, channel, message, publishedAtMs) =>
+          void this.#deliverWithGuests(kind, channel, message, publishedAtMs),
       });
   }
 
@@ -128,10 +128,8 @@ export class PubSubHub {
   /** Subscribes a client to a topic, to which it must not be subscribed yet. `name` is latin1 text. */
   join(kind: TopicKind, name: string, subscriber: Subscriber): Topic {
     const topic = this.topics[kind].obtain(name);
-    topic.subscribers.add(subscriber);
+    topic.subscribers.set(subscriber, this.#clock.monotonicMs());
     this.topics[kind].changed(topic);
-    if (!this.#subscribedAtMs.has(subscriber))
-      this.#subscribedAtMs.set(subscriber, this.#clock.monotonicMs());
     this.#subscriptions++;
     this.#nameBytes += name.length;
     if (matchesKeyspaceChannels(kind, name)) this.notices.subscribed(subscriber, 1);
@@ -172,11 +170,12 @@ export class PubSubHub {
   /** Publishes a message on the members of this shard. `ageMs` is how long another shard has buffered it. */
   publishInShard(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): number {
     this.#others?.publish(kind, channel, message, ageMs);
-    if (this.#order.isHolding())
-      return this.#hold(kind, channel, message, (...copies) =>
-        this.#deliverWithGuests(kind, ...copies, ageMs),
-      );
-    return this.#deliverWithGuests(kind, channel, message, ageMs);
+    if (!this.#order.isHolding())
+      return this.#deliverWithGuests(kind, channel, message, this.#timeBefore(ageMs));
+    const publishedAtMs = this.#timeBefore(ageMs ?? 0);
+    return this.#hold(kind, channel, message, (...copies) =>
+      this.#deliverWithGuests(kind, ...copies, publishedAtMs),
+    );
   }
 
   /** Delivers a message to this member's subscribers of a shard channel that another shard owns. */
@@ -189,7 +188,7 @@ export class PubSubHub {
    * those that have subscribed since then.
    */
   publishDelayed(channel: Buffer, message: Buffer, publishedAtMs: number): void {
-    this.#deliver("channel", channel, message, this.#toSubscribedBy(publishedAtMs));
+    this.#deliver("channel", channel, message, toSubscribedBy(publishedAtMs));
   }
 
   /**
@@ -200,8 +199,10 @@ export class PubSubHub {
   prepare(kind: "channel" | "shard", channel: Buffer, message: Buffer): Prepared {
     const parts: (() => void)[] = [];
     const receivers = this.#deliver(kind, channel, message, (subscribers, encoded) => {
-      const present = [...subscribers];
-      parts.push(() => pushTo(present, encoded));
+      const present = [...subscribers.keys()];
+      parts.push(() => {
+        for (const subscriber of present) subscriber.push(encoded);
+      });
     });
     return {
       receivers,
@@ -241,10 +242,13 @@ export class PubSubHub {
   }
 
   /** Delivers a keyspace notification. Returns the number of matching subscriptions. */
-  #notify(channel: Buffer, message: Buffer): number {
-    return this.#order.isHolding()
-      ? this.#hold("channel", channel, message, (...copies) => this.#deliver("channel", ...copies))
-      : this.#deliver("channel", channel, message);
+  #notify(channel: Buffer, message: Buffer, publishedAtMs: number | undefined): number {
+    if (!this.#order.isHolding())
+      return this.#deliver("channel", channel, message, toSubscribedBy(publishedAtMs));
+    const deliver = toSubscribedBy(publishedAtMs ?? this.#clock.monotonicMs());
+    return this.#hold("channel", channel, message, (...copies) =>
+      this.#deliver("channel", ...copies, deliver),
+    );
   }
 
   /** Delivers a copy of a message after the waiting messages of scripts. Returns the number of matching subscriptions. */
@@ -259,32 +263,26 @@ export class PubSubHub {
     return this.#deliver(kind, channel, message, () => {});
   }
 
-  /** Delivers a message that was published in this shard, `ageMs` ago if it was buffered. */
-  #deliverWithGuests(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): number {
+  /** Delivers a message that was published in this shard, at `publishedAtMs` if it is delayed. */
+  #deliverWithGuests(
+    kind: "channel" | "shard",
+    channel: Buffer,
+    message: Buffer,
+    publishedAtMs?: number,
+  ): number {
     if (kind === "shard") this.#sendToGuests(channel, message);
-    const deliver = this.#deliveryAfter(ageMs);
+    const deliver = toSubscribedBy(publishedAtMs);
     const isForeign = this.notices.isForeignMiss(channel, message);
     return this.#deliver(kind, channel, message, isForeign ? toPlainClients(deliver) : deliver);
   }
 
-  #deliveryAfter(ageMs: number | undefined): Deliver {
-    return ageMs === undefined ? pushTo : this.#toSubscribedBy(this.#clock.monotonicMs() - ageMs);
+  #timeBefore(ageMs: number | undefined): number | undefined {
+    return ageMs === undefined ? undefined : this.#clock.monotonicMs() - ageMs;
   }
 
   #sendToGuests(channel: Buffer, message: Buffer): void {
     const topic = this.otherShards && this.topics.shard.find(channel.toString("latin1"));
     if (topic !== undefined && topic.guests > 0) this.otherShards!.sendToGuests(topic, message);
-  }
-
-  /**
-   * Returns a delivery function for a delayed message. It skips clients that subscribed after it
-   * was published, since they may already have received it from another member.
-   */
-  #toSubscribedBy(publishedAtMs: number): Deliver {
-    return (subscribers, message) => {
-      for (const subscriber of subscribers)
-        if (this.#subscribedAtMs.get(subscriber)! <= publishedAtMs) subscriber.push(message);
-    };
   }
 
   /**
@@ -318,17 +316,23 @@ export interface Prepared {
 }
 
 /** Delivers an encoded message to all subscribers of a topic. */
-type Deliver = (subscribers: Iterable<Subscriber>, message: PushMessage) => void;
+type Deliver = (subscribers: Topic["subscribers"], message: PushMessage) => void;
+
+/** Leaves out the subscriptions that are newer than a delayed message. `publishedAtMs` is undefined without a delay. */
+function toSubscribedBy(publishedAtMs: number | undefined): Deliver {
+  if (publishedAtMs === undefined) return pushTo;
+  return (subscribers, message) =>
+    subscribers.forEach((subscribedAtMs, subscriber) => {
+      if (subscribedAtMs <= publishedAtMs) subscriber.push(message);
+    });
+}
 
 /** Leaves out the clients with Redis Cluster semantics, which subscribe at each shard. */
 function toPlainClients(deliver: Deliver): Deliver {
   return (subscribers, message) =>
-    deliver(
-      [...subscribers].filter(({ state }) => !state?.hasClusterSemantics),
-      message,
-    );
+    deliver(new Map([...subscribers].filter(([{ state }]) => !state?.hasClusterSemantics)), message);
 }
 
-function pushTo(subscribers: Iterable<Subscriber>, message: PushMessage): void {
-  for (const subscriber of subscribers) subscriber.push(message);
+function pushTo(subscribers: Topic["subscribers"], message: PushMessage): void {
+  for (const subscriber of subscribers.keys()) subscriber.push(message);
 }

@@ -47,7 +47,7 @@ export class Patterns extends Topics {
   }
 
   #disconnect({ subscribers }: Topic): void {
-    for (const subscriber of subscribers) {
+    for (const subscriber of subscribers.keys()) {
       if (!this.#disconnected.has(subscriber)) subscriber.disconnect(tooSlow);
       this.#disconnected.add(subscriber);
     }

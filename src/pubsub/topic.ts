@@ -5,8 +5,8 @@ import { NameMap } from "./name-map.ts";
 export class Topic {
   readonly kind: TopicKind;
   readonly name: Buffer;
-  /** The subscribers connected to this member, in subscription order. */
-  readonly subscribers: Set<Subscriber> = new Set();
+  /** The subscribers connected to this member, in subscription order, with the monotonic time of subscribing. */
+  readonly subscribers: Map<Subscriber, number> = new Map();
   /** Number of subscribers on other members, as last reported by them. */
   elsewhere = 0;
   /** Number of subscribers in other shards whose members use this one as their gateway. */

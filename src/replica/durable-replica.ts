@@ -95,6 +95,10 @@ export class DurableReplica implements Replica {
     return this.member?.timeMs;
   }
 
+  get committedAtMs(): number | undefined {
+    return this.member?.committedAtMs;
+  }
+
   get appliedIndex(): number | undefined {
     return this.member?.appliedIndex;
   }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Chance } from "../support/chance.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
@@ -80,6 +81,32 @@ test("a script sees a subscription at its member immediately, while other member
   isRunning = false;
   await Promise.all(load);
 });
+
+for (const restartsAll of [false, true])
+  test(`a new subscriber gets no old messages after a restart of ${restartsAll ? "all members" : "its member"}`, async () => {
+    await using cluster = await Cluster.start(...ids);
+    const leader = await cluster.leader("n1");
+    const lagging = ids.find((id) => id !== leader)!;
+    const others = ids.filter((id) => id !== lagging);
+    const code = "redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'news', KEYS[1])";
+    await cluster.call(lagging, "CONFIG", "SET", "notify-keyspace-events", "E$");
+    await cluster.kill(lagging);
+    using client = await cluster.client(leader);
+    await client.pipeline(Array.from({ length: 3_000 }, () => ["EVAL", code, "1", "old"]));
+    await sleep(500);
+    // The client must subscribe before its member receives the entries.
+    for (const id of others) await (restartsAll ? cluster.kill(id) : cluster.pause(id));
+    cluster.start(lagging);
+    await cluster.serving(lagging);
+    using listener = await cluster.client(lagging);
+    await listener.call("PSUBSCRIBE", "*");
+    for (const id of others) cluster[restartsAll ? "start" : "resume"](id);
+    await cluster.call(lagging, "EVAL", code, "1", "new");
+    assert.deepEqual(await listener.replies(2), [
+      ["pmessage", "*", "__keyevent@0__:set", "new"],
+      ["pmessage", "*", "news", "new"],
+    ]);
+  });
 
 test("a script waits for counts that need many updates", async () => {
   await using cluster = await Cluster.start(...ids);
