@@ -89,14 +89,13 @@ for (const restartsAll of [false, true])
     const lagging = ids.find((id) => id !== leader)!;
     const others = ids.filter((id) => id !== lagging);
     const code = "redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'news', KEYS[1])";
-    await cluster.call(lagging, "CONFIG", "SET", "notify-keyspace-events", "E$");
     await cluster.kill(lagging);
     using client = await cluster.client(leader);
     await client.pipeline(Array.from({ length: 3_000 }, () => ["EVAL", code, "1", "old"]));
     await sleep(500);
     // The client must subscribe before its member receives the entries.
     for (const id of others) await (restartsAll ? cluster.kill(id) : cluster.pause(id));
-    cluster.start(lagging);
+    cluster.start(lagging, "--cluster", cluster.list, "--notify-keyspace-events", "E$");
     await cluster.serving(lagging);
     using listener = await cluster.client(lagging);
     await listener.call("PSUBSCRIBE", "*");
