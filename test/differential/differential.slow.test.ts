@@ -26,6 +26,8 @@ describe("kvorum and Redis reply with the same bytes", redis8, () => {
 
   test("in random conversations that are always the same", () => runSeeds(pair, 1, fixedSeeds));
 
+  test("in a conversation that gives XREADGROUP the ID +", () => runSeeds(pair, 25_325_437, 1));
+
   test("in random conversations with a fresh seed", async (t) => {
     const first = freshSeed();
     t.diagnostic(`seeds ${first} to ${first + freshSeeds - 1}`);

@@ -287,10 +287,11 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
   for (let i = firstKey; i < firstKey + keys; i++) {
     if (!openToWrite(x, stream, i)) return undefined;
     if (!group.find(stream, groupName)) return reject(x, noSuchGroup(args, i, options.group));
-    if (args.is(i + keys, "$")) {
+    if (args.is(i + keys, "$") || (x.state.rules.redis8Replies && args.is(i + keys, "+"))) {
+      const id = args.text(i + keys);
       out.error(
-        "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by " +
-          "specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.",
+        `ERR The ${id} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by ` +
+          `specifying a proper ID, or use the > ID to get new messages. The ${id} ID would just return an empty result set.`,
       );
       return undefined;
     }
