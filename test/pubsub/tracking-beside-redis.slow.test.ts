@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { redis, startRedis } from "../support/redis-server.ts";
+import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { invalidatesLikeRedis } from "./tracking-beside-redis.ts";
 
 /** `tracking.slow.test.ts` has the other modes. */
 for (const [mode, choice] of [[""], ["optin", "yes"]])
-  test(`CLIENT TRACKING ON ${mode} invalidates the same keys as Redis`, redis, () =>
+  test(`CLIENT TRACKING ON ${mode} invalidates the same keys as Redis`, redis8, () =>
     invalidatesLikeRedis(mode!, choice),
   );
 
-test("a client is notified when its redirect target has disconnected", redis, async () => {
-  await using theirs = await startRedis();
+test("a client is notified when its redirect target has disconnected", redis8, async () => {
+  await using theirs = await startRedis8();
   await using ours = await LiveServer.start();
   for (const port of [theirs.port, ours.port]) {
     using client = await RawClient.connect(port);
@@ -113,8 +113,8 @@ test("a key that is evicted for a write is invalidated before the next reply", a
   assert.deepEqual(await client.call("ping"), ["invalidate", ["cached"]]);
 });
 
-test("FLUSHALL and FLUSHDB invalidate all keys even if there are none", redis, async () => {
-  await using theirs = await startRedis();
+test("FLUSHALL and FLUSHDB invalidate all keys even if there are none", redis8, async () => {
+  await using theirs = await startRedis8();
   await using ours = await LiveServer.start();
   for (const port of [theirs.port, ours.port]) {
     using client = await RawClient.connect(port);

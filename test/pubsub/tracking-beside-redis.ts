@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Chance } from "../support/chance.ts";
 import { writeOfKeys } from "../support/engine/random-writes.ts";
-import { startRedis } from "../support/redis-server.ts";
+import { startRedis8 } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { Scene, type Words } from "./scene.ts";
 
@@ -45,12 +45,12 @@ function reading(chance: Chance, choice: string): Words[] {
 const endsSoon = /\b(?:\w*expire\w*|p?ex(?:at)?|px(?:at)?|p?setex|restore|swapdb|flush\w*)\b/i;
 
 /**
- * Runs the same random reads and writes on kvorum and on the installed Redis, with CLIENT TRACKING ON in the
+ * Runs the same random reads and writes on kvorum and on Redis 8, with CLIENT TRACKING ON in the
  * given mode. Both servers must send the same invalidations to the same clients. `choice` is the argument of
  * CLIENT CACHING.
  */
 export async function invalidatesLikeRedis(mode: string, choice: string = ""): Promise<void> {
-  await using theirs = await startRedis();
+  await using theirs = await startRedis8();
   await using ours = await LiveServer.start();
   using reference = await Scene.open(theirs.port, 5);
   using subject = await Scene.open(ours.port, 5);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
-import { redis } from "../support/redis-server.ts";
+import { redis8 } from "../support/redis-server.ts";
 import { invalidatesLikeRedis } from "./tracking-beside-redis.ts";
 
 /** `tracking-beside-redis.slow.test.ts` has the default modes. */
@@ -11,7 +11,7 @@ for (const [mode, choice] of [
   ["bcast"],
   ["bcast noloop prefix k prefix s0 prefix has"],
 ])
-  test(`CLIENT TRACKING ON ${mode} invalidates the same keys as Redis`, redis, () =>
+  test(`CLIENT TRACKING ON ${mode} invalidates the same keys as Redis`, redis8, () =>
     invalidatesLikeRedis(mode!, choice),
   );
 
