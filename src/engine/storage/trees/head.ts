@@ -5,8 +5,11 @@ import type { Shape } from "./item.ts";
 import type { Nodes } from "./nodes.ts";
 import type { Tree } from "./tree.ts";
 
-/** The kinds of value other than a contiguous string. Memory and snapshots store them in 3 bits; 7 is unused. */
-export const kinds = { list: 1, set: 2, hash: 3, zset: 4, stream: 5, chunked: 6 } as const;
+/**
+ * The kinds of value other than a contiguous string. Memory and snapshots store 1 to 6 in the 3 bits of a tag,
+ * and higher kinds in a type byte after `typedTag`.
+ */
+export const kinds = { list: 1, set: 2, hash: 3, zset: 4, stream: 5, chunked: 6, json: 8 } as const;
 export type Kind = (typeof kinds)[keyof typeof kinds];
 
 /** The type names that TYPE returns and SCAN … TYPE accepts, indexed by `typeOf`. */
@@ -35,6 +38,22 @@ export const kindNames: readonly string[] = ["string", "list", "set", "hash", "z
 export const smallHeadBytes = 3;
 export const treeBit = 8;
 export const encodingShift = 4;
+
+/**
+ * The size of the header of a kind above 7. Such a value is contiguous, and only its type interprets it:
+ *
+ *     0  u8  `typedTag`
+ *     1  u8  kind
+ *     2  …   the value
+ */
+export const typedHeadBytes = 2;
+/** The tag that means "a type byte follows". */
+const typedTag = 7;
+
+/** Writes the header of a kind above 7 into a record that has `collectionFlag`. */
+export function writeTypedHead(arena: Arena, handle: number, kind: Kind): void {
+  viewOfPage(arena, handle).setUint16(valueStart(arena, handle), typedTag | (kind << 8), true);
+}
 
 /** The item layouts of small collections, indexed by kind. */
 export const smallShapes: readonly Shape[] = [
@@ -139,7 +158,9 @@ function formOf(arena: Arena, handle: number): number {
 
 /** Returns the kind of a record's value: 0 for a contiguous string, otherwise one of `kinds`. */
 export function kindOf(arena: Arena, handle: number): number {
-  return isCollection(arena, handle) ? formOf(arena, handle) & 7 : 0;
+  if (!isCollection(arena, handle)) return 0;
+  const tag = formOf(arena, handle) & 7;
+  return tag === typedTag ? viewOfPage(arena, handle).getUint8(valueStart(arena, handle) + 1) : tag;
 }
 
 /** Returns the type that clients see: like `kindOf`, but 0 for every string. */
