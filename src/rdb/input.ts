@@ -38,7 +38,7 @@ export class RdbInput {
   /** String values longer than this are skipped without being buffered. */
   stringBytesMax: number = Number.POSITIVE_INFINITY;
   dialect: Dialect = "redis7";
-  readonly #textBytesMax: number;
+  readonly textBytesMax: number;
   /** Offset just past the length that `#lengthAt` last decoded. */
   #lengthEnd = 0;
 
@@ -48,7 +48,7 @@ export class RdbInput {
     this.at = from;
     this.end = to;
     this.passed = -from;
-    this.#textBytesMax = textBytesMax;
+    this.textBytesMax = textBytesMax;
   }
 
   /**
@@ -192,8 +192,8 @@ export class RdbInput {
   }
 
   #checkLength(length: number): void {
-    if (length > this.#textBytesMax)
-      this.refuse(`a text of ${length} bytes, where ${this.#textBytesMax} are the most`);
+    if (length > this.textBytesMax)
+      this.refuse(`a text of ${length} bytes, where ${this.textBytesMax} are the most`);
   }
 
   /**

@@ -2,8 +2,9 @@ import { limits } from "../base/limits.ts";
 import { Crc64 } from "./crc64.ts";
 import { codes, type FileSink, type KeyMetadata } from "./file.ts";
 import { RdbInput, readLength, readText, type Steps } from "./input.ts";
+import { skipKeyMetadata, skipModule } from "./module-parts.ts";
 import { readValue } from "./read-value.ts";
-import { skipKeyMetadata, skipModule, skipSlotImport } from "./skip-value.ts";
+import { skipSlotImport } from "./skip-value.ts";
 import { redis8Version, valkeyVersion } from "./version.ts";
 
 /**

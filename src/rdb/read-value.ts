@@ -1,11 +1,12 @@
 import { type RdbInput, readLength, readText, type Steps, skipLongText } from "./input.ts";
+import { readModuleValue } from "./module.ts";
 import type { Entries } from "./packed/entries.ts";
 import { Intset } from "./packed/intset.ts";
 import { Listpack } from "./packed/listpack.ts";
 import { Ziplist } from "./packed/ziplist.ts";
 import { Zipmap } from "./packed/zipmap.ts";
 import { readStream } from "./read-stream.ts";
-import { skipArray, skipModule } from "./skip-value.ts";
+import { skipArray } from "./skip-value.ts";
 import { Text } from "./text.ts";
 import { isStreamType, noStreamSink, valueTypes as types, type ValueKind, type ValueSink } from "./value.ts";
 
@@ -53,7 +54,7 @@ export function* readValue(input: RdbInput, type: number, sink: ValueSink): Step
     case types.listNodes:
       return yield* readNodes(input, type, sink);
     case types.module:
-      sink.unknown(`a value of the module ${yield* skipModule(input)}`);
+      yield* readModuleValue(input, sink);
       return 1;
     default:
       return yield* readPacked(input, type, sink);

@@ -41,8 +41,13 @@ export interface ValueSink {
    */
   stream?(): StreamSink;
   /**
+   * Called instead of `begin` and `end` with the text of a JSON document, which is neither validated nor
+   * canonical. If this method is absent, `unknown` is called.
+   */
+  document?(text: Buffer, from: number, to: number): void;
+  /**
    * Called instead of `begin` and `end` for an unsupported value, with a description such as "a value of the
-   * module ReJSON-RL".
+   * module MBbloom--".
    */
   unknown(what: string): void;
 }

@@ -1,5 +1,6 @@
 import { assert } from "../base/assert.ts";
 import { KvorumError } from "../base/errors.ts";
+import { beginDocument, endDocument } from "./module.ts";
 import type { Output } from "./output.ts";
 import { SmallCollection } from "./small-collection.ts";
 import { Text } from "./text.ts";
@@ -116,6 +117,14 @@ export class ValueWriter implements ValueSink {
   beginStream({ type, nodes }: StreamWriter): void {
     this.#writeType(type);
     this.#out.length(nodes);
+  }
+
+  /** Writes a JSON document in the format that Redis with RedisJSON 2 or later and Valkey can read. */
+  document(text: Buffer, from: number, to: number): void {
+    const out = this.beginEncoded(valueTypes.module);
+    beginDocument(out);
+    out.text(text, from, to);
+    endDocument(out);
   }
 
   /** Writes the type code of a value that the caller encodes. Returns the output for it. */
