@@ -4,7 +4,12 @@ import {
   mergeReplies,
   type ReplyForm,
 } from "../../protocol/commands/merge-replies.ts";
-import { maySpread, type Sharding, shardScopeOf } from "../../protocol/commands/sharding.ts";
+import {
+  argumentsAfterKeys,
+  maySpread,
+  type Sharding,
+  shardScopeOf,
+} from "../../protocol/commands/sharding.ts";
 import { slotCount } from "../../protocol/key-slot.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
@@ -66,7 +71,9 @@ export async function withoutMap({ command, shards, run, verify }: SpanningCall)
 /** Whether a command has several keys, and can be executed separately for each of them. */
 export function isDivisible(words: readonly RequestArgument[]): boolean {
   const definition = words.length > 2 ? definitionOf(words) : undefined;
-  return definition !== undefined && maySpread(definition);
+  return (
+    definition !== undefined && maySpread(definition) && words.length - argumentsAfterKeys(definition) > 2
+  );
 }
 
 function shardingOf({ words }: SpanningCall["command"]): Sharding {
@@ -86,11 +93,13 @@ const decodedReplies: ReplyForm<Reply> = {
 /** Executes MGET, DEL or a similar command with one part for each shard that has some of its keys. */
 export async function byKeys(call: SpanningCall): Promise<Reply> {
   const [name, ...keys] = call.command.words;
+  const tail = keys.splice(keys.length - argumentsAfterKeys(definitionOf(call.command.words)!));
   const replies: KeyedReply<Reply>[] = [];
   const slots = keys.map(slotOfKey);
   const runGroup = async (positions: readonly number[]): Promise<void> => {
     try {
-      const { reply } = await call.run([name!, ...positions.map((at) => keys[at]!)], slots[positions[0]!]!);
+      const words = [name!, ...positions.map((at) => keys[at]!), ...tail];
+      const { reply } = await call.run(words, slots[positions[0]!]!);
       replies.push({ indexes: positions, reply });
     } catch (error) {
       if (!isCrossSlot(error)) throw error;

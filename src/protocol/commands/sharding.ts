@@ -72,6 +72,11 @@ export function maySpread({ sharding }: Sharded): boolean {
   return sharding.request === "multi_shard" && !sharding.isAtomic;
 }
 
+/** Returns the number of arguments after the keys of a command that may spread, such as the path of JSON.MGET. */
+export function argumentsAfterKeys({ lastKey }: { readonly lastKey: number }): number {
+  return -1 - lastKey;
+}
+
 /** Whether Redis Cluster clients add up the replies of all shards, so that each must cover only its own keys. */
 export function isSummedByClients({ sharding, isWrite }: Sharded): boolean {
   return sharding.scope === "database" && !isWrite && sharding.special !== "random";

@@ -3,7 +3,7 @@ import { nameAt } from "../../../engine/scripts/programs.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
-import { maySpread } from "../../../protocol/commands/sharding.ts";
+import { argumentsAfterKeys, maySpread } from "../../../protocol/commands/sharding.ts";
 import { asRead, mayWait } from "../../../protocol/commands/table.ts";
 import type { Connection } from "../../../server/connection/connection.ts";
 import type { ShardParts } from "../../parts.ts";
@@ -43,10 +43,14 @@ export function createJob(
   else if (command.hasKeysOption) job = migrateJob(command, args, slots);
   else if (command.route === "local" || mayWait(command, place.args))
     job = new BlockingJob(slots, args.copy(), parts.server.clock);
-  else if (slots.min < slots.max && maySpread(command))
-    job = new SpreadJob(command, args, place.args.count - 1);
+  else if (slots.min < slots.max && maySpread(command)) job = spreadJob(place, args);
   else job = singleJob(parts.block, place, args, slots);
   return describe(job, client, place);
+}
+
+function spreadJob(place: Placement, args: Arguments): SpreadJob {
+  const tailCount = argumentsAfterKeys(place.command);
+  return new SpreadJob(place.command, args, place.args.count - 1 - tailCount, tailCount);
 }
 
 function singleJob(block: RequestBlock, place: Placement, args: Arguments, slots: Slots): SingleJob {

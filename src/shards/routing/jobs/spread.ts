@@ -12,16 +12,19 @@ export class SpreadJob extends Job {
   /** The arguments before the keys: the command name, after SESSION ID and its numbers if it has them. */
   readonly #head: readonly Buffer[];
   readonly #keys: readonly Buffer[];
+  /** The arguments after the keys, which every shard gets. */
+  readonly #tail: readonly Buffer[];
   /** The indexes of the keys that are still to be executed. */
   readonly #missing: Set<number>;
   readonly #command: Command;
   readonly #replies: KeyedReply<Buffer>[] = [];
 
-  constructor(command: Command, args: Arguments, keyCount: number) {
+  constructor(command: Command, args: Arguments, keyCount: number, tailCount: number = 0) {
     super();
     const words = args.copiesOf();
-    this.#head = words.slice(0, -keyCount);
-    this.#keys = words.slice(-keyCount);
+    this.#tail = words.splice(words.length - tailCount);
+    this.#keys = words.splice(-keyCount);
+    this.#head = words;
     this.#missing = new Set(this.#keys.keys());
     this.#command = command;
     this.requestBytes = args.to - args.from + keyCount * bytesPerKey;
@@ -35,7 +38,7 @@ export class SpreadJob extends Job {
     }
     return [...byShard].map(([shard, indexes]) => ({
       shard,
-      request: encodeAll([...this.#head, ...indexes.map((index) => this.#keys[index]!)]),
+      request: encodeAll([...this.#head, ...indexes.map((index) => this.#keys[index]!), ...this.#tail]),
       accept: (reply) => this.#accept(indexes, reply),
     }));
   }
