@@ -3,7 +3,7 @@ import { Invalid, type SettingType } from "./definition.ts";
 /**
  * The `notify-keyspace-events` flags that the alias A includes, in the order in which Redis reports them.
  * `otherClasses` has the rest. K and E select the channels `__keyspace@0__:key` and `__keyevent@0__:event`.
- * The flag d is for modules, which kvorum does not support.
+ * The flag d, which Redis uses for the types of modules, selects the JSON commands.
  */
 const allClasses = "g$lshzxetd";
 const otherClasses = "nocKEm";

@@ -52,6 +52,8 @@ test("a directive that is not applied is reported, and no message shows a passwo
     ["daemonize yes; pidfile /p", "notes", /^daemonize, pidfile: not needed; kvorum runs in the foreground/m],
     ["appendfsync no", "notes", /^appendfsync: not needed/m],
     ["masterauth Zq9", "notes", /^masterauth: not needed; .*cluster-secret/m],
+    ["loadmodule /usr/lib/redis/modules/rejson.so", "notes", /^loadmodule: not needed; the JSON commands/m],
+    ["loadmodule /rejson/redisearch.so", "warnings", /^loadmodule \(main:1\) is not applied/],
     ["loadmodule a.so x", "warnings", /^loadmodule \(main:1\) is not applied/],
     ["protected-mode no", "warnings", /^bind: not set/],
     ["port 1; tls-cert-file /c; tls-key-file /k", "warnings", /choose with tls-plain/],

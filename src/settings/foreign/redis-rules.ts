@@ -41,8 +41,14 @@ export const redisRules: Rules = [
         ? sameBehavior
         : unapplied("the limit is stored in the cluster; set it once with CONFIG SET busy-reply-threshold"),
   ],
-  ["loadmodule", unapplied("kvorum has no modules, so the commands of this one are unknown to it")],
-  ["enable-module-command search-* ts-* bf-* cf-* vset-* *[.]*", unneeded("kvorum has no modules")],
+  [
+    "loadmodule",
+    (value) =>
+      /(?:rejson|libjson)\.(?:so|dylib)\b/.test(value)
+        ? unneeded("the JSON commands are built in")
+        : unapplied("kvorum cannot load modules, so the commands of this one are unknown to it"),
+  ],
+  ["enable-module-command search-* ts-* bf-* cf-* vset-* *[.]*", unneeded("kvorum cannot load modules")],
   ["tls-ca-cert-dir", refused("concatenate the certificates into one file, and set tls-ca-cert-file")],
   [
     "tls-client-cert-file tls-client-key-file tls-client-key-file-pass",
