@@ -6,7 +6,7 @@ type Layers = readonly (readonly string[])[];
 /** The modules, which are the folders of src. */
 const moduleLayers: Layers = [
   ["base"],
-  ["protocol", "raft", "rdb", "lua"],
+  ["protocol", "raft", "rdb", "lua", "json"],
   ["engine"],
   ["platform"],
   ["log", "peers", "settings", "certificates"],
@@ -38,7 +38,7 @@ const cycleFilesMax = 20;
 const folderFilesMax = 25;
 
 /** Modules without I/O, timers, clocks, randomness or promises. The simulator runs them unchanged. */
-export const pureModules: readonly string[] = ["base", "protocol", "raft", "rdb", "lua", "engine"];
+export const pureModules: readonly string[] = ["base", "protocol", "raft", "rdb", "lua", "json", "engine"];
 
 /** The only modules that the client and its adapters may import, so that an application which uses them loads no server code. */
 const clientDependencies: Readonly<Record<string, readonly string[]>> = {

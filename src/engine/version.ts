@@ -110,6 +110,8 @@ export const introducedIn = {
   layoutIndependentSteps: 9,
   /** A large string that is edited is stored in chunks, and can grow to `limits.stringBytesMax`. */
   chunkedStrings: 9,
+  /** JSON documents, with their commands and DUMP payloads. */
+  jsonDocuments: 9,
   /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
   backlogReports: 9,
   /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */

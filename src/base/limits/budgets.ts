@@ -20,6 +20,8 @@ export const memoryDivisors = {
   dumpBytesMax: 16,
   multipliedBytesMax: 16,
   dumpElementsMax: 512,
+  documentBytesMax: 16,
+  jsonMatchesMax: 512,
 
   /** Enough for the largest request that `maxmemory-clients` allows. */
   longArgumentsBytesMax: 8,
@@ -44,6 +46,7 @@ export const heapDivisors = {
   /** Compiling takes several hundred bytes per token. A longer source is accepted if it has no more tokens. */
   scriptBytesMax: 1024,
   compiledBytesMax: 64,
+  jsonPathBytesMax: 512,
   /** A pending keyspace notification takes about 200 bytes. */
   transactionChangesMax: 512,
 

@@ -198,6 +198,23 @@ export const dataLimits = {
    */
   multipliedBytesMax: 1_073_741_824, // 1 GiB
 
+  /**
+   * Maximum stored size of a JSON document, which is usually a little less than its compact text. It equals
+   * `valueBytesMax`, because a document is one record that a write may have to copy.
+   */
+  documentBytesMax: 67_108_864, // 64 MiB
+  /** Maximum nesting of arrays and objects in a JSON document, as in Redis. It bounds the recursion. */
+  jsonDepthMax: 127,
+  /**
+   * Maximum number of values that a JSON path selects at a time. A path such as `$..*..*` multiplies them, and each
+   * needs up to about 100 bytes while a write is planned.
+   */
+  jsonMatchesMax: 16_777_216, // 2^24
+  /** Maximum length of a JSON path, enough for a union of 100,000 indexes. Parsing needs about 100 bytes for each byte. */
+  jsonPathBytesMax: 1_048_576, // 1 MiB
+  /** Maximum nesting of filters and parentheses in a JSON path. It bounds the recursion. */
+  jsonFilterDepthMax: 32,
+
   /** Maximum for maxmemory-samples. More samples would make eviction slow. */
   evictionSamplesMax: 64,
   /** Maximum number of keys that one command may evict when memory is full (under 1 ms of work). */
