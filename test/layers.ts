@@ -25,6 +25,7 @@ const engineLayers: Layers = [
   ["costs.ts", "replicated-limits.ts"],
   ["storage"],
   ["structures"],
+  ["types"],
   ["state"],
   ["executor"],
   ["snapshot", "etcd", "scripts"],

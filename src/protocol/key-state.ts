@@ -4,7 +4,7 @@ import type { ReplyWriter } from "./reply-writer.ts";
 /** A key's value and metadata at one revision. */
 export interface KeyState {
   readonly value: Buffer;
-  /** The key's data type. For any type other than "string", `value` is empty. */
+  /** The key's data type. `value` is a string, the text of a JSON document, or empty for any other type. */
   readonly type: string;
   readonly created: number;
   readonly modified: number;

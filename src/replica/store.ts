@@ -1,4 +1,3 @@
-import { encodingOf } from "../engine/commands/keys/introspect.ts";
 import type { Engine } from "../engine/engine.ts";
 import { Growth } from "../engine/executor/growth.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
@@ -14,6 +13,7 @@ import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/encodings.ts";
+import { valueTypeOf } from "../engine/types/index.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { commandOf } from "../protocol/commands/table.ts";
@@ -216,7 +216,7 @@ export class EngineStore implements Store {
     const keyspace = this.#engine.keyspaces[db]!;
     const place = keyspace.peek(key, 0, key.length);
     if (place === 0) return undefined;
-    const encoding = encodingOf(keyspace, place, this.#engine.forms);
+    const encoding = valueTypeOf(keyspace.arena, place).encoding(keyspace, place, this.#engine.forms);
     const idleSeconds = Number(this.#firstReplyLine(db, "OBJECT", "IDLETIME", key).slice(1)) || 0;
     const { accesses } = this.#engine;
     const { isMuted } = accesses;

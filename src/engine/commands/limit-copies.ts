@@ -8,8 +8,8 @@ import { callWriter } from "../scripts/call-writer.ts";
 import { overCopyLimit } from "../state/scripts/growth-limit.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { countOf, isTree, kindOf, kinds } from "../storage/trees/head.ts";
-import { storedBytesAt, treeBytesOf } from "../structures/collections/size.ts";
 import { chunkNodeBytes } from "../structures/strings/string-reader.ts";
+import { storedBytesAt, treeBytesOf } from "../types/size.ts";
 
 /**
  * Returns a handler that applies the log entry's `GrowthLimit` if the command copies stored data. The source can be

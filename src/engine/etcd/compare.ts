@@ -24,7 +24,7 @@ export function* holdsForRange(reader: RangeReader, compare: Compare): Steps<boo
   let isAny = false;
   let areAll = true;
   const visit = (_key: unknown, version: KeyVersion): boolean => {
-    reader.spend(compare.bytes.length);
+    reader.spend(compare.bytes.length + version.value.stepsToFormat(compare.bytes.length));
     isAny = true;
     areAll = isTrue(compare, version);
     return areAll;

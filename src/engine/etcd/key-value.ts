@@ -23,7 +23,7 @@ export function writeKeyValue(
   writer.number(3, version.modified);
   writer.number(4, version.version);
   if (!keysOnly) {
-    if (version.kind === 0) writer.bytes(5, value.bytes, value.from, value.to);
+    if (version.hasText) writer.bytes(5, value.bytes, value.from, value.to);
     else writer.text(5, `(${version.typeName})`);
   }
   if (lease !== undefined) writer.int64(6, viewOf(lease).getInt32(0), viewOf(lease).getInt32(4));

@@ -4,6 +4,7 @@ import type { Budget, Steps } from "../executor/long/budget.ts";
 import type { KeyRange, VisitKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
+import { kinds } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import { keyAfter, RangeReader, stepsPerKeyRead } from "./range-reader.ts";
 import type { PutRequest } from "./requests.ts";
@@ -95,7 +96,7 @@ export class PendingWrites {
     if (!into.exists) into.created = into.modified;
     into.version = into.exists ? into.version + 1 : 1;
     into.exists = true;
-    into.kind = 0;
+    into.kind = kinds.string;
     if (!ignoresValue) into.value.set(value, 0, value.length);
     if (!ignoresLease) into.lease = lease;
   }

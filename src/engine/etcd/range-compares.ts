@@ -49,6 +49,7 @@ export function* evaluateRanges(
     if (open.size === 0 || key === undefined) continue;
     const range = { from: key, to: bounds[segment + 1]!.key };
     yield* reader.forEach(range, false, (_, version) => {
+      spend(version.value.stepsToFormat(operandBytes));
       for (const [target, column] of columns) {
         const actual = actualOf(target, version, operandBytes);
         spend(typeof actual === "number" ? stepsPerComparedNumber : stepsPerComparedValue + actual.length);

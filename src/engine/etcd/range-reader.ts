@@ -53,15 +53,16 @@ export class RangeReader {
     const { budget, spend } = this;
     const state = this.#state;
     let rest: KeyRange | undefined = range;
-    const charge = (key: Span, valueBytes: number): boolean => {
-      if (!budget.spend(stepsPerKeyRead + key.length + valueBytes)) return true;
+    const charge = (key: Span, valueSteps: number): boolean => {
+      if (!budget.spend(stepsPerKeyRead + key.length + valueSteps)) return true;
       const last = key.copy();
       rest = isReversed ? { from: range.from, to: last } : { from: keyAfter(last), to: range.to };
       return false;
     };
     const visitUntilSpent: VisitKey = (key, version) => {
       this.#checkValue(version);
-      return visit(key, version) && charge(key, version.value.length);
+      const { value } = version;
+      return visit(key, version) && charge(key, value.storedLength + value.stepsToFormat());
     };
     const skip = (key: Span): boolean => {
       this.skippedKeys++;

@@ -53,7 +53,7 @@ export function writeRange(
   checkRevision(state, request.revision, revision);
   if (request.rangeEnd !== undefined) return writeKeys(state, request, revision, writer, options);
   // Most requests read a single key, which needs no generator.
-  writeSingleKey(state, request, isPastOf(request, revision), writer, options.pending);
+  writeSingleKey(state, request, isPastOf(request, revision), writer, options);
   return noSteps;
 }
 
@@ -94,8 +94,11 @@ function* writeKeys(
     let last: Buffer | undefined;
     yield* reader.forEach(range, sortOrder === descending, (each, version) => {
       if (!isWanted(request, version)) return true;
+      hasMore = written > 0 && written === limit;
+      if (hasMore) return false;
+      if (!keysOnly) spend(version.value.stepsToFormat());
       const bytes = each.length + (keysOnly ? 0 : version.value.length) + keyOverheadBytes;
-      hasMore = written > 0 && (written === limit || (mayEndEarly && writer.size + bytes > writer.bytesMax));
+      hasMore = written > 0 && mayEndEarly && writer.size + bytes > writer.bytesMax;
       if (hasMore) return false;
       spend(stepsPerKeyValue);
       writeKeyValue(writer, 2, each, version, keysOnly);
@@ -125,12 +128,15 @@ export function isLongRange(state: State, request: RangeRequest): boolean {
   return isLarge(keys, 0) || keys * sampleValueBytes(state, request) > limits.etcdSpareBytesMax;
 }
 
-/** Returns the average size of the first values of a range. The ordered index must be complete. */
+/**
+ * Returns the average size of the first values of a range, where a step of formatting counts as a byte. The ordered
+ * index must be complete.
+ */
 function sampleValueBytes({ etcdKeyspace }: State, { key, rangeEnd }: RangeRequest): number {
   let sampled = 0;
   let bytes = 0;
   forEachRecord(etcdKeyspace, keyRangeOf(key, rangeEnd), false, true, (_, { value }) => {
-    bytes += value.length;
+    bytes += value.storedLength + value.stepsToFormat();
     return ++sampled < sampledKeys;
   });
   return bytes / Math.max(1, sampled);
@@ -182,7 +188,7 @@ function writeSingleKey(
   request: RangeRequest,
   isPast: boolean,
   writer: ProtobufWriter,
-  pending: PendingWrites | undefined,
+  { pending, spend = uncounted }: RangeOptions,
 ): void {
   const { key } = request;
   const keyspace = state.etcdKeyspace;
@@ -191,8 +197,10 @@ function writeSingleKey(
   else if (pending !== undefined) pending.read(key, present);
   else present.readRecord(keyspace, keyspace.find(key, 0, key.length));
   if (!present.exists) return;
-  if (!request.countOnly && isWanted(request, present))
+  if (!request.countOnly && isWanted(request, present)) {
+    if (!request.keysOnly) spend(present.value.stepsToFormat());
     writeKeyValue(writer, 2, named, present, request.keysOnly);
+  }
   writer.number(4, 1);
 }
 

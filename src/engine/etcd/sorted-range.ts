@@ -34,6 +34,7 @@ export function* writeSorted(
   yield* reader.forEach(range, false, (key, version) => {
     if (!isWanted(request, version)) return true;
     if (sortTarget === targets.value && version.isValueOmitted) throw compacted();
+    if (countsValues) spend(version.value.stepsToFormat());
     const valueBytes = countsValues ? version.value.length : 0;
     spend(stepsPerCopiedKeyValue + valueBytes);
     bytes += key.length + valueBytes + keyOverheadBytes;
@@ -49,11 +50,13 @@ export function* writeSorted(
   const [key, version] = [new Span(), new KeyVersion()];
   for (const index of order.subarray(0, limit || count)) {
     reader.read(found.readKey(index, key), version);
+    const formatSteps = keysOnly ? 0 : version.value.stepsToFormat();
+    spend(formatSteps);
     const valueBytes = keysOnly ? 0 : version.value.length;
     if (!countsValues) spend(valueBytes);
     writeKeyValue(writer, 2, key, version, keysOnly);
     writer.checkSize();
-    if (budget.spend(stepsPerKeyRead + key.length + valueBytes)) yield;
+    if (budget.spend(stepsPerKeyRead + key.length + valueBytes + formatSteps)) yield;
   }
   return limit > 0 && count > limit;
 }

@@ -5,7 +5,7 @@ import { countRecords, forEachKey, type KeyRange } from "../state/history/key-ra
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { markEtcdKey, valueLength } from "../storage/memory/record.ts";
-import { isChunked } from "../storage/trees/head.ts";
+import { isChunked, kinds } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import { EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
@@ -93,11 +93,13 @@ export class EtcdWrites {
     if ((ignoresValue || ignoresLease) && !before.exists)
       throw new EtcdFault("invalidArgument", "key not found");
     if (lacksLease) throw noLease();
-    if (before.exists && before.kind !== 0)
+    if (before.exists && before.kind !== kinds.string) {
+      const held = before.hasText ? `a value of the type ${before.typeName}` : "a collection of Redis";
       throw new EtcdFault(
         "failedPrecondition",
-        "the key holds a collection of Redis, which a put does not replace: delete it first",
+        `the key holds ${held}, which a put does not replace: delete it first`,
       );
+    }
   }
 
   /** Under engine versions before 8, throws EtcdFault if the request deletes too many keys. */
@@ -160,7 +162,7 @@ export class EtcdWrites {
   #countChange(key: Span, previous: KeyVersion): void {
     this.changed = true;
     this.#scannedKeys++;
-    this.#changedBytes += key.length + (previous.exists ? previous.value.length : 0);
+    this.#changedBytes += key.length + (previous.exists ? previous.value.storedLength : 0);
   }
 
   /** Applies the pending writes. */

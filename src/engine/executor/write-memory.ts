@@ -3,7 +3,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import { valueLength } from "../storage/memory/record.ts";
-import { treeBytesOf } from "../structures/collections/size.ts";
+import { treeBytesOf } from "../types/size.ts";
 import type { Execution } from "./execution.ts";
 import { keysOf } from "./work.ts";
 

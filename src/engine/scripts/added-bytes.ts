@@ -4,7 +4,7 @@ import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { keyLength, valueLength } from "../storage/memory/record.ts";
 import { slotBytes } from "../storage/memory/size-classes.ts";
-import { treeBytesOf } from "../structures/collections/size.ts";
+import { treeBytesOf } from "../types/size.ts";
 
 /** Returns the size of the keys that a command writes, for `bytesAdded`. It is the same on all members. */
 export function bytesOfTargets(keyspace: Keyspace, command: Command, args: Arguments): number {

@@ -148,7 +148,7 @@ test("an impossible record is refused, and the error says where", () => {
   const cases: readonly (readonly [Buffer, RegExp])[] = [
     [Buffer.alloc(0), /kind undefined/],
     [corrupted(3, 0), /at byte 0: a chunk of kind 3, which this version does not know/],
-    [corrupted(239, 1), /a collection of no known kind/],
+    [corrupted(239, 1), /a damaged value, or one of an unknown type/],
     [corrupted(3, 8), /revisions 1 to 3 in a state of revision 2/],
     [corrupted(3, 22), /revisions 3 to 2/],
     [corrupted(0, 22), /revisions 0 to 2/],

@@ -20,8 +20,9 @@ import {
   valueLength,
   versionOf,
 } from "../storage/memory/record.ts";
-import { isCollectionHead, isTree, kindOf, savedTreeBytes, treeBit } from "../storage/trees/head.ts";
+import { isTree, kindOf, savedTreeBytes, treeBit } from "../storage/trees/head.ts";
 import { appendElements, restoreTree } from "../structures/collections/load.ts";
+import { isSavedValue } from "../types/index.ts";
 import { loadHistoryRows } from "./history-rows.ts";
 import { journalKind, loadJournalChunk, readJournalChunk } from "./journal-chunk.ts";
 
@@ -46,6 +47,7 @@ import { journalKind, loadJournalChunk, readJournalChunk } from "./journal-chunk
  *            └    u48  version                 ┘ so created equals modified and the version is 1
  *                 …    key, then value. A collection has its in-memory format (storage/trees/head.ts). For a tree, that is only
  *                      its first byte, its element count and a stream's metadata. The elements follow in separate chunks.
+ *                      A JSON document counts as a collection here, and is stored whole.
  *
  *     elements 1  u8   database
  *              2  u16  length of the key
@@ -340,8 +342,8 @@ function readRecord(chunk: Buffer, at: number, revision: number): void {
   if (valueTo > chunk.length) refuse(at, "the chunk ends within a record");
   const history = keyFrom - historyBytes;
   metadata.flags = (flags & rawBit ? rawFlag : 0) | (flags & collectionBit ? collectionFlag : 0);
-  if (metadata.flags === collectionFlag && !isCollectionHead(chunk, keyTo, valueTo))
-    refuse(at, "a collection of no known kind");
+  if (metadata.flags === collectionFlag && !isSavedValue(chunk, keyTo, valueTo))
+    refuse(at, "a damaged value, or one of an unknown type");
   metadata.modified = getU48(view, at + 7);
   metadata.created = hasHistory ? getU48(view, history) : metadata.modified;
   metadata.version = hasHistory ? getU48(view, history + 6) : 1;

@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart } from "../storage/memory/record.ts";
-import { kindNames, typeOf } from "../storage/trees/head.ts";
+import { valueTypeOf } from "../types/index.ts";
 import { ScriptMessages } from "./scripts/script-messages.ts";
 
 /** A change of a key or of a whole database, as a listener receives it. */
@@ -181,5 +181,5 @@ function changeOf(
 }
 
 function typeName({ arena }: Keyspace, handle: number): string {
-  return kindNames[typeOf(arena, handle)]!;
+  return valueTypeOf(arena, handle).name;
 }

@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { copyForQueue } from "../../base/memory/allocations.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { KeyChange, KeyState } from "../../engine/state/history/change-reader.ts";
+import { hasText } from "../../engine/types/index.ts";
 import type { ChangeBatch, PartEncoder } from "../../watches/contract.ts";
 import type { ResponseEncoder } from "../calls/answers.ts";
 import { jsonEventsOf, watchLineOf } from "./json-events.ts";
@@ -201,7 +202,7 @@ function writeKeyValue(out: ProtobufWriter, key: Buffer, state: KeyState): void 
   out.number(2, state.created);
   out.number(3, state.modified);
   out.number(4, state.version);
-  if (state.type === "string") out.bytes(5, state.value);
+  if (hasText(state.type)) out.bytes(5, state.value);
   else out.text(5, `(${state.type})`);
   if (state.lease !== undefined) out.int64(6, state.lease.readUInt32BE(0), state.lease.readUInt32BE(4));
 }

@@ -4,8 +4,8 @@ import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import type { Span } from "../../storage/trees/item.ts";
-import { treeBytesOf } from "../../structures/collections/size.ts";
 import { StringReader } from "../../structures/strings/string-reader.ts";
+import { treeBytesOf } from "../../types/size.ts";
 
 /** An inclusive range of bit offsets. */
 interface BitRange {

@@ -5,6 +5,7 @@ import { type Condition, readConditions } from "../../../protocol/conditions.ts"
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { KeyVersion } from "../../state/history/key-version.ts";
+import { kinds } from "../../storage/trees/head.ts";
 import { findKey } from "../shared/lookup.ts";
 
 /** IF and ELSE, which decide which commands of a transaction are executed. */
@@ -51,23 +52,25 @@ function isFulfilled(x: Execution, condition: Condition): boolean {
  * Compares a property of the key that was read into `version` with the condition's operand. Returns a
  * negative number, 0 or a positive number if the property is less, equal or greater, and undefined if the key
  * lacks the property. A missing key has no value, but counts as the number 0, as for INCR. A collection has
- * neither a value nor a number.
+ * neither a value nor a number. The value of a JSON document is its text, and it has no number.
  */
-function orderOf({ args }: Execution, { attribute, operand, number }: Condition): number | undefined {
+function orderOf(x: Execution, { attribute, operand, number }: Condition): number | undefined {
+  const { args } = x;
   const { exists, value, lease } = version;
   const from = args.start[operand]!;
   const to = args.end[operand]!;
   if (attribute === "number") {
     const operandNumber = numberIn(args.bytes, from, to);
     // A chunked string is too long to be a number, and yields only a prefix here.
-    const isWhole = version.kind === 0 && value.comparable(0).length === value.length;
+    const isWhole = version.kind === kinds.string && value.comparable(0).length === value.length;
     const actual = !exists ? 0 : isWhole ? numberIn(value.bytes, value.from, value.to) : undefined;
     return actual === undefined || operandNumber === undefined ? undefined : compare(actual, operandNumber);
   }
-  if (attribute === "value")
-    return exists && version.kind === 0
-      ? value.comparable(to - from).compare(args.bytes, from, to)
-      : undefined;
+  if (attribute === "value") {
+    if (!exists || !version.hasText) return undefined;
+    x.work += value.stepsToFormat(to - from);
+    return value.comparable(to - from).compare(args.bytes, from, to);
+  }
   if (!exists) return compare(0, number);
   if (attribute === "lease") return compare(lease === undefined ? 0 : viewOf(lease).getBigInt64(0), number);
   return compare(attribute === "revision" ? version.modified : version[attribute], number);

@@ -1,5 +1,6 @@
 import { writeKeyStateFromRange } from "../../../protocol/key-state.ts";
 import { stepsPerLookup, stepsPerWalkedKey } from "../../costs.ts";
+import { refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
@@ -76,15 +77,21 @@ function range(x: Execution): void {
   let count = 0;
   let hasMore = false;
   let lacksValue = false;
+  let isRefused = false;
   visit(x, options, isPast, (key, version) => {
     hasMore = count === options.limit;
     if (hasMore || scratch.bulkBytes > x.state.limits.listingBytesMax) return false;
     lacksValue = version.isValueOmitted && answer !== "keys";
     if (lacksValue) return false;
+    const steps = answer === "keys" ? 0 : version.value.stepsToFormat();
+    isRefused = steps > 0 && refusesWork(x, steps);
+    if (isRefused) return false;
+    x.work += steps;
     writeKey(x, answer, key, version);
     count++;
     return true;
   });
+  if (isRefused) return;
   x.work += count * stepsPerWalkedKey + scratch.bulkBytes;
   if (lacksValue) {
     out.error(
@@ -140,7 +147,7 @@ function writeKey(
   if (answer === "full") writeKeyStateFromRange(scratch, version.typeName, version.value, version);
   else if (answer === "values") {
     const { value } = version;
-    if (version.kind === 0) scratch.bulk(value.bytes, value.from, value.to, value.view);
+    if (version.hasText) scratch.bulk(value.bytes, value.from, value.to, value.view);
     else scratch.bulkText(`(${version.typeName})`);
   }
 }

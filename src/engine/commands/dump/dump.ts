@@ -16,7 +16,7 @@ import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isLarge, runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
-import { isChunked, kindOf, kinds, mayHaveFieldTtls, stringLength } from "../../storage/trees/head.ts";
+import { kindOf, kinds, mayHaveFieldTtls, stringLength } from "../../storage/trees/head.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -29,8 +29,10 @@ import {
   emitElements,
   emitString,
   hasFieldDeadlines,
+  isDumpedByElement,
   openDumped,
   tooLarge,
+  writeContiguous,
   writeLongString,
 } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
@@ -74,17 +76,16 @@ function dump(x: Execution): void {
     x.out.null();
     return;
   }
-  if (kindOf(x.keyspace.arena, handle) === kinds.stream) {
-    dumpWith(x, writeStream);
-    return;
-  }
-  if (
-    isChunked(x.keyspace.arena, handle) &&
-    stringLength(x.keyspace.arena, handle) > limits.rdbPackedBytesMax
-  ) {
+  const { arena } = x.keyspace;
+  const kind = kindOf(arena, handle);
+  if (kind === kinds.stream) dumpWith(x, writeStream);
+  else if (kind === kinds.chunked && stringLength(arena, handle) > limits.rdbPackedBytesMax)
     dumpWith(x, writeLongString);
-    return;
-  }
+  else if (isDumpedByElement(kind)) dumpElements(x, handle);
+  else dumpWith(x, writeContiguous);
+}
+
+function dumpElements(x: Execution, handle: number): void {
   const hasDeadlines = hasFieldDeadlines(x, handle);
   const collection = openDumped(x, handle);
   runJob(x, {

@@ -11,7 +11,6 @@ import {
   stepsPerOrderedDelivery,
 } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { StreamEncoder } from "../../snapshot/rdb/stream.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { defaultEncodingSizes } from "../../structures/encoding-sizes.ts";
@@ -22,6 +21,7 @@ import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { entriesUpTo, Group, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { Stream } from "../../structures/streams/stream.ts";
+import { StreamEncoder } from "../../types/stream-encoder.ts";
 import { noSuchKey, wrongType } from "../shared/errors.ts";
 import { checkElementBytes, tooLarge } from "./dumped-value.ts";
 import { GatheredEntries } from "./gathered-entries.ts";

@@ -4,20 +4,23 @@ import type { Output } from "../../../rdb/output.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import { valueTypes } from "../../../rdb/value.ts";
 import type { RdbVersion } from "../../../rdb/version.ts";
+import { ValueWriter } from "../../../rdb/write-value.ts";
 import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
-import { encodedBytesOf, writeChunked } from "../../snapshot/rdb/chunked-string.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
-import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
+import { valueLength } from "../../storage/memory/record.ts";
+import { type Kind, kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openString } from "../../structures/strings/string-reader.ts";
+import { textFormatOf, valueTypeOf } from "../../types/index.ts";
+import { encodedBytesOf, writeChunked } from "../../types/string-encoder.ts";
 import { peekKey } from "../shared/peek.ts";
 
 const hash = new Hash();
@@ -26,6 +29,11 @@ const value = new Span();
 
 /** A collection that DUMP encodes element by element. */
 export type Dumped = List | MemberSet | Hash | SortedSet;
+
+/** Whether values of a kind are encoded by `emitString` or `emitElements`. */
+export function isDumpedByElement(kind: Kind): boolean {
+  return kind === kinds.string || kind === kinds.chunked || kind in collections;
+}
 
 /** Opens the collection at the first key, whose record is `handle`. Returns undefined for a string. */
 export function openDumped(x: Execution, handle: number): Dumped | undefined {
@@ -62,6 +70,28 @@ export function writeLongString(x: Execution, out: Output): RdbVersion {
   out.byte(valueTypes.string);
   for (const _ of writeChunked(out, string));
   return 9;
+}
+
+/**
+ * Encodes the contiguous value at the first key with the encoder of its type, and returns the RDB version. Throws
+ * KvorumError if it is too large.
+ */
+export function writeContiguous(x: Execution, out: Output): RdbVersion {
+  const { keyspace } = x;
+  const { arena } = keyspace;
+  const handle = peekKey(x, 1);
+  const size = new DumpSize();
+  let counted = valueLength(arena, handle);
+  x.work += counted * (textFormatOf(kindOf(arena, handle))?.stepsPerByte ?? 0);
+  size.begins(x);
+  size.add(counted);
+  const value = valueTypeOf(arena, handle).openRdb(keyspace, handle, x.state.wallAheadMs);
+  // The encoding may be longer than the stored value.
+  for (const _ of value.write(new ValueWriter(out, value.version))) {
+    size.addBytes(Math.max(0, out.end - counted));
+    counted = Math.max(counted, out.end);
+  }
+  return value.version;
 }
 
 /** Enough for the type, the lengths and the footer of a string's payload. */

@@ -2,7 +2,6 @@ import { parseInt64 } from "../../../base/int64.ts";
 import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
   bytesOf,
   deadlineOf,
@@ -20,12 +19,9 @@ import {
 import { slotBytes } from "../../storage/memory/size-classes.ts";
 import { countOf, kindOf, kinds } from "../../storage/trees/head.ts";
 import { addWork } from "../../structures/added-work.ts";
-import {
-  defaultEncodingLimits,
-  encodingNameOf,
-  type FormLimits,
-} from "../../structures/collections/encodings.ts";
-import { treeBytesOf } from "../../structures/collections/size.ts";
+import { defaultEncodingLimits } from "../../structures/collections/encodings.ts";
+import { valueTypeOf } from "../../types/index.ts";
+import { treeBytesOf } from "../../types/size.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { inspectKey, peekKey } from "../shared/peek.ts";
@@ -39,8 +35,6 @@ export const introspectCommands: EngineCommands = {
   "memory|usage": { run: memoryUsage, since: 1, allocates: "none", event: "none" },
 };
 
-/** The longest value for which Redis replies with the encoding "embstr". */
-const embeddedBytesMax = 44;
 /** Redis shares one object for each integer below this. */
 const sharedIntegers = 10_000;
 /** The reference count that Redis reports for a shared integer. */
@@ -55,7 +49,8 @@ function encoding(x: Execution): void {
   }
   if (kindOf(keyspace.arena, handle) === kinds.list)
     addWork(x, Math.min(countOf(keyspace.arena, handle), measuredElementsMax) * stepsPerElement);
-  x.out.bulkText(encodingOf(keyspace, handle, state.isInTransaction ? defaultEncodingLimits : state.forms));
+  const thresholds = state.isInTransaction ? defaultEncodingLimits : state.forms;
+  x.out.bulkText(valueTypeOf(keyspace.arena, handle).encoding(keyspace, handle, thresholds));
 }
 
 /**
@@ -63,17 +58,6 @@ function encoding(x: Execution): void {
  * matter, and no more elements than this fit in them.
  */
 const measuredElementsMax = 4_096;
-
-/** The name of the encoding that Redis would use for a value. */
-export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
-  const { arena } = keyspace;
-  if (isCollection(arena, handle)) return encodingNameOf(keyspace, handle, forms);
-  if (isRaw(arena, handle)) return "raw";
-  const size = valueLength(arena, handle);
-  const start = valueStart(arena, handle);
-  if (parseInt64(bytesOf(arena, handle), start, start + size) !== undefined) return "int";
-  return size <= embeddedBytesMax ? "embstr" : "raw";
-}
 
 /**
  * OBJECT FREQ. Only an LFU policy counts accesses. The counts differ between cluster members, so inside a

@@ -1,6 +1,6 @@
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { kindNames, typeOf } from "../../storage/trees/head.ts";
+import { valueTypeOf } from "../../types/index.ts";
 import { sameArguments } from "../shared/arguments.ts";
 import { noSuchKey } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -75,7 +75,7 @@ function countKeys(x: Execution, find: typeof readKey): void {
 
 function type(x: Execution): void {
   const handle = inspectKey(x, 1);
-  x.out.simple(handle === 0 ? "none" : kindNames[typeOf(x.keyspace.arena, handle)]!);
+  x.out.simple(handle === 0 ? "none" : valueTypeOf(x.keyspace.arena, handle).name);
 }
 
 function rename(x: Execution): void {

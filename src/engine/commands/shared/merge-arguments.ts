@@ -6,10 +6,10 @@
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Budget, withoutPauses } from "../../executor/long/budget.ts";
-import { kindNames } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
+import { typesByKind } from "../../types/index.ts";
 import { GatheredMembers, stepsToGather } from "../set/gathered-members.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
 import { readArgument } from "./arguments.ts";
@@ -25,7 +25,7 @@ export function shouldMerge(x: Execution, elements: Elements, first: number, ste
     shouldRebuild(x, elements, (x.args.count - first) / step) &&
     x.changed &&
     // A hash that has had field TTLs has another encoding.
-    elements.encoding === encodings[kindNames[elements.kind] as keyof typeof encodings]
+    elements.encoding === encodings[typesByKind[elements.kind].name as keyof typeof encodings]
   );
 }
 

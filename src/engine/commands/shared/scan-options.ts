@@ -1,7 +1,7 @@
 import type { Glob } from "../../../base/glob.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { kindNames } from "../../storage/trees/head.ts";
+import { kindNamed } from "../../types/index.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { readInteger } from "./arguments.ts";
 import { reject, rejectSyntax } from "./errors.ts";
@@ -60,7 +60,7 @@ export function readScanOptions(
       found.glob = readPattern(x, ++i);
       if (found.glob === undefined) return undefined;
     } else if (hasNext && own === "type" && args.is(i, "type")) {
-      found.kind = kindNames.indexOf(args.text(++i).toLowerCase());
+      found.kind = kindNamed(args.text(++i));
     } else if ((own === "novalues" || own === "noscores") && args.is(i, own)) {
       found.hasValues = false;
     } else if (x.state.rules.redis8Replies && args.is(i, "novalues")) {

@@ -4,8 +4,9 @@ import { ValueWriter } from "../../../rdb/write-value.ts";
 import type { State } from "../../state/state.ts";
 import { modifiedOf } from "../../storage/memory/record.ts";
 import { isTree } from "../../storage/trees/head.ts";
+import { valueTypeOf } from "../../types/index.ts";
+import { chunksOf } from "./chunks.ts";
 import { ExpiryTimes } from "./expiry-times.ts";
-import { chunksOf, openRdbValue } from "./value.ts";
 
 /** One version of a key, which stays readable until `close` while writes continue. */
 export interface KeyDump {
@@ -34,7 +35,7 @@ export function dumpKey(
   const times = new ExpiryTimes(state);
   const expiresMs = times.of(db, arena, handle);
   times.close();
-  const value = openRdbValue(keyspace, handle, state.wallAheadMs);
+  const value = valueTypeOf(arena, handle).openRdb(keyspace, handle, state.wallAheadMs);
   const versionForValkey = value.version === redis7Version ? valkeyVersion : value.version;
   const encode = (version: RdbVersion): Iterable<Buffer> => {
     const out = new Output();

@@ -7,14 +7,16 @@ import { bytesOf } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { isTree } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { valueTypeOf } from "../../types/index.ts";
+import type { RdbValue } from "../../types/value-type.ts";
+import { chunksOf, split } from "./chunks.ts";
 import type { ExpiryTimes } from "./expiry-times.ts";
-import { chunksOf, openRdbValue, type RdbValue, split } from "./value.ts";
 
 /** Complete keys, which begin by selecting their database. */
 interface Entry {
   readonly chunks: Iterator<Buffer, void>;
   readonly bytes: number;
-  /** The buffer of a large string that is read in place. */
+  /** The buffer of a large record that is read in place. */
   readonly borrowed?: Buffer | undefined;
 }
 
@@ -23,10 +25,10 @@ const cursorBytes = 4_096;
 
 /**
  * The keys of an RDB export that have not been read yet. Small values are encoded when they are added. Trees and
- * large strings are encoded as they are read.
+ * large records are encoded as they are read.
  */
 export class RdbQueue {
-  /** The memory of the entries, without the tree nodes and the large strings that are still stored. */
+  /** The memory of the entries, without the tree nodes and the large records that are still stored. */
   bytes = 0;
   readonly #version: RdbVersion;
   readonly #times: ExpiryTimes;
@@ -52,7 +54,7 @@ export class RdbQueue {
     const { arena } = keyspace;
     const expiresMs = this.#times.of(db, arena, handle);
     if (expiresMs !== 0 && expiresMs <= this.#times.nowMs) return false;
-    const value = openRdbValue(keyspace, handle, this.#times.wallAheadMs);
+    const value = valueTypeOf(arena, handle).openRdb(keyspace, handle, this.#times.wallAheadMs);
     readKeyOf(arena, handle, key);
     const borrowed = arena.isLarge(handle) ? bytesOf(arena, handle) : undefined;
     if (borrowed !== undefined || isTree(arena, handle)) {
@@ -65,7 +67,7 @@ export class RdbQueue {
     return borrowed !== undefined;
   }
 
-  /** Whether a queued large string is read from this buffer. */
+  /** Whether a queued large record is read from this buffer. */
   borrows(bytes: Buffer): boolean {
     return this.#borrowed.has(bytes);
   }

@@ -15,7 +15,7 @@ import {
 } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { treeBytesOf } from "../../structures/collections/size.ts";
+import { treeBytesOf } from "../../types/size.ts";
 import type { ActiveSnapshot, State } from "../state.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";

@@ -22,7 +22,7 @@ export interface KeyChange {
    * `limits.historyValueBytesMax` that was not saved, which reads as empty.
    */
   readonly isPreviousOmitted: boolean;
-  /** The bytes of the new value that take no memory in the store, because they are gaps of a sparse string. */
+  /** The bytes of both values that take no memory in the store: the gaps of a sparse string, or what formatting adds. */
   readonly gapBytes?: number;
 }
 
@@ -165,14 +165,19 @@ export class ChangeReader {
     const changes = this.#state.history.of(db);
     const { revision, previous: replaced } = changes.journal.at(position);
     version.read(replaced);
+    const previousGapBytes = gapBytesOf(version);
     const previous = stateOf(version);
     const isPreviousOmitted = isValueCompacted(replaced);
     changes.readResult(this.#state.keyspaces[db]!, position, keySpan.set(key, 0, key.length), version);
-    const gapBytes = version.exists ? version.value.gapBytes : 0;
+    const gapBytes = previousGapBytes + gapBytesOf(version);
     const state = stateOf(version);
     const isValueOmitted = state !== undefined && version.isValueOmitted;
     return { revision, key, state, previous, isValueOmitted, isPreviousOmitted, gapBytes };
   }
+}
+
+function gapBytesOf({ exists, value }: KeyVersion): number {
+  return exists ? value.gapBytes : 0;
 }
 
 /** Soft limit on the value bytes that one `read` returns, since clients receive them in one reply. */

@@ -6,8 +6,9 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { isCollection, isEtcdKey, keyLength, modifiedOf, valueLength } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
-import { stringLength } from "../../storage/trees/head.ts";
+import { kindOf, stringLength } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { textFormatOf } from "../../types/index.ts";
 import type { EngineRules } from "../../version.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -229,7 +230,7 @@ export class History {
     const { arena, db } = keyspace;
     const { revision } = this.#context;
     before.readRecord(keyspace, handle);
-    if (before.value.length > limits.historyValueBytesMax && !this.#keepsLarge(keyspace, handle)) {
+    if (before.value.storedLength > limits.historyValueBytesMax && !this.#keepsLarge(keyspace, handle)) {
       before.value.clear();
       if (this.#parts.rules.historyJournal) before.isValueOmitted = true;
       else this.forget(db, revision);
@@ -240,7 +241,7 @@ export class History {
       before.value.clear();
       before.isValueOmitted = true;
     }
-    this.#savedValue(before.value.length);
+    this.#savedValue(before.value.storedLength);
     const { length } = before;
     before.write(this.of(db).append(revision, isRemoval, readKeyOf(arena, handle, key), length));
     this.#recorded(key.length + length);
@@ -251,7 +252,7 @@ export class History {
    * `limits.historyEntryBytesMax`. Small values and those of keys written through the etcd API are exempt.
    */
   #mayOmit({ arena }: Keyspace, handle: number): boolean {
-    const isLarge = before.value.length > smallValueBytesMax;
+    const isLarge = before.value.storedLength > smallValueBytesMax;
     return isLarge && this.#parts.rules.historyJournal && !isEtcdKey(arena, handle);
   }
 
@@ -340,7 +341,7 @@ export class History {
 }
 
 /**
- * Returns the total bytes of a database's keys and string values. Under engine versions (rules for applying
+ * Returns the total bytes of a database's keys and of the values that its history saves. Under engine versions (rules for applying
  * log entries) before 8, returns their memory usage instead, which can differ between members.
  */
 function clearedBytes(keyspace: Keyspace, rules: EngineRules): number {
@@ -348,7 +349,8 @@ function clearedBytes(keyspace: Keyspace, rules: EngineRules): number {
   if (!rules.exactFlushedBytes) return arena.usedBytes;
   let bytes = 0;
   keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
-    bytes += keyLength(arena, handle) + stringLength(arena, handle);
+    const isFormatted = textFormatOf(kindOf(arena, handle)) !== undefined;
+    bytes += keyLength(arena, handle) + (isFormatted ? valueLength : stringLength)(arena, handle);
   });
   return bytes;
 }

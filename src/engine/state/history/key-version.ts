@@ -11,8 +11,9 @@ import {
   versionOf,
   viewOfPage,
 } from "../../storage/memory/record.ts";
-import { kindNames, kindOf, kinds, stringLength } from "../../storage/trees/head.ts";
+import { type Kind, kindOf, kinds, stringLength } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
+import { isKind, textFormatOf, typesByKind } from "../../types/index.ts";
 import type { LeaseId } from "../leases.ts";
 import { readNumber, writeNumberAt } from "../tables/row-key.ts";
 import { VersionValue } from "./version-value.ts";
@@ -23,16 +24,14 @@ import { VersionValue } from "./version-value.ts";
  */
 export class KeyVersion {
   exists = false;
-  /**
-   * 0 for a string; otherwise the collection's type number (list 1, set 2, hash 3, zset 4, stream 5). `value`
-   * is empty for a collection. A string over `limits.valueBytesMax` is treated like one, with the number 6.
-   */
-  kind = 0;
+  /** A chunked string counts as `kinds.string` unless it is longer than `limits.valueBytesMax`. */
+  kind: Kind = kinds.string;
   created = 0;
   modified = 0;
   version = 0;
   /** The lease that the key is attached to. */
   lease: LeaseId | undefined;
+  /** Empty unless `hasText`. */
   readonly value: VersionValue = new VersionValue();
   /** Whether the history has not saved the value, because it is too large. `value` is then empty. */
   isValueOmitted = false;
@@ -48,40 +47,46 @@ export class KeyVersion {
     this.modified = modifiedOf(arena, handle);
     this.version = versionOf(arena, handle);
     const start = valueStart(arena, handle);
-    const size = this.kind === 0 ? valueLength(arena, handle) : 0;
+    const size = this.hasText ? valueLength(arena, handle) : 0;
     const bytes = bytesOf(arena, handle);
-    this.value.set(bytes, start, start + size, viewOfPage(arena, handle));
+    this.#setValue(bytes, start, start + size, viewOfPage(arena, handle));
     this.lease = leases.ownerOf(db, bytes, keyStart(arena, handle), start);
     if (this.kind === kinds.chunked && stringLength(arena, handle) <= limits.valueBytesMax) {
-      this.kind = 0;
+      this.kind = kinds.string;
       this.value.setChunked(keyspace, handle);
     }
   }
 
   get typeName(): string {
-    return this.kind === kinds.chunked ? "large-string" : kindNames[this.kind]!;
+    return this.kind === kinds.chunked ? "large-string" : typesByKind[this.kind].name;
+  }
+
+  /** Whether readers see a value. Otherwise they see only `typeName`. */
+  get hasText(): boolean {
+    return this.kind === kinds.string || typesByKind[this.kind].text !== "none";
   }
 
   /** The number of bytes that `write` needs. */
   get length(): number {
-    return metadataBytes + (this.lease === undefined ? 0 : leaseBytes) + this.value.length;
+    return metadataBytes + (this.lease === undefined ? 0 : leaseBytes) + this.value.storedLength;
   }
 
   /**
    * Serializes this version, which must exist, for the history. A key that does not exist has no bytes there.
    *
-   *      0  u8   kind 3 bits | has a lease 1 bit | value omitted 1 bit | value compacted 1 bit
+   *      0  u8   kind, low 3 bits | has a lease 1 bit | value omitted 1 bit | value compacted 1 bit | kind, high 2 bits
    *      1  u48  created revision
    *      7  u48  modified revision
    *     13  u48  version
-   *     19  …    lease ID (8 bytes, if any), then the value
+   *     19  …    lease ID (8 bytes, if any), then the value as its record stores it
    */
   write({ bytes, view, from }: Span): void {
     const { value, lease } = this;
-    const form = this.kind | (lease === undefined ? 0 : leaseBit) | (this.isValueOmitted ? omittedBit : 0);
+    const form =
+      formOfKind(this.kind) | (lease === undefined ? 0 : leaseBit) | (this.isValueOmitted ? omittedBit : 0);
     writeMetadata(view, from, form, this.created, this.modified, this.version);
     const at = from + metadataBytes + (lease?.copy(bytes, from + metadataBytes) ?? 0);
-    value.copyTo(bytes, view, at);
+    value.copyStored(bytes, view, at);
   }
 
   /** Reads a version that `write` has serialized. */
@@ -90,7 +95,7 @@ export class KeyVersion {
     this.exists = row.length > 0;
     if (!this.exists) return;
     const form = row.bytes[row.from]!;
-    this.kind = form & (leaseBit - 1);
+    this.kind = kindOfForm(form) as Kind;
     this.isValueOmitted = (form & omittedBit) !== 0;
     this.created = readNumber(row, 1);
     this.modified = readNumber(row, 7);
@@ -98,8 +103,21 @@ export class KeyVersion {
     const start = row.from + metadataBytes;
     const hasLease = (form & leaseBit) !== 0;
     this.lease = hasLease ? Buffer.from(row.bytes.subarray(start, start + leaseBytes)) : undefined;
-    this.value.set(row.bytes, hasLease ? start + leaseBytes : start, row.to, row.view);
+    this.#setValue(row.bytes, hasLease ? start + leaseBytes : start, row.to, row.view);
   }
+
+  #setValue(bytes: Buffer, from: number, to: number, view: DataView): void {
+    const format = this.kind === kinds.string || this.isValueOmitted ? undefined : textFormatOf(this.kind);
+    this.value.set(bytes, from, to, view, format);
+  }
+}
+
+function formOfKind(kind: Kind): number {
+  return (kind & 7) | ((kind >>> 3) << 6);
+}
+
+function kindOfForm(form: number): number {
+  return (form & 7) | ((form >>> 6) << 3);
 }
 
 const leaseBit = 8;
@@ -143,9 +161,15 @@ export function isValueCompacted({ bytes, from, length }: Span): boolean {
   return length > 0 && (bytes[from]! & compactedBit) !== 0;
 }
 
-/** Whether bytes from a snapshot are long enough for `KeyVersion.read`. */
-export function isVersion({ bytes, from, length }: Span): boolean {
-  return length === 0 || length >= lengthWithoutValue(bytes, from);
+/** Whether bytes from a snapshot are valid for `KeyVersion.read`. */
+export function isVersion({ bytes, from, to, length }: Span): boolean {
+  if (length === 0) return true;
+  const form = bytes[from]!;
+  const kind = kindOfForm(form);
+  const valueFrom = from + lengthWithoutValue(bytes, from);
+  if (valueFrom > to || !isKind(kind)) return false;
+  if ((form & omittedBit) !== 0 || textFormatOf(kind) === undefined) return true;
+  return typesByKind[kind].contiguous!.isValid(bytes, valueFrom, to);
 }
 
 /**

@@ -3,16 +3,21 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { countOf, stringLength } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { chunkBytes, openString } from "../../structures/strings/string-reader.ts";
+import type { TextFormat } from "../../types/value-type.ts";
 
 /**
- * The value of a `KeyVersion`, as a range of bytes. A chunked string is copied into one buffer only when `bytes` or
- * `view` is read, because most readers need only its length.
+ * The value of a `KeyVersion`, as a range of bytes. Many readers need only its size, so the bytes are produced on
+ * demand: a chunked string is copied into one buffer when `bytes` or `view` is read, and a value with a `TextFormat`
+ * is formatted when these, `from`, `to` or `length` are read.
  */
 export class VersionValue {
-  readonly #span = new Span();
+  readonly #stored = new Span();
   /** The keyspace of a chunked string that has not been copied yet. */
   #keyspace: Keyspace | undefined;
   #handle = 0;
+  #format: TextFormat | undefined;
+  /** The result of `#format`, once it is needed. */
+  #formatted: Span | undefined;
 
   get bytes(): Buffer {
     return this.#contiguous().bytes;
@@ -23,60 +28,96 @@ export class VersionValue {
   }
 
   get from(): number {
-    return this.#span.from;
+    return this.#text().from;
   }
 
   get to(): number {
-    return this.#span.to;
+    return this.#text().to;
   }
 
   get length(): number {
-    return this.#span.length;
+    return this.#text().length;
   }
 
-  /** Approximately how much larger a copy is than the stored string. 0 once the string has been copied. */
+  /** The number of bytes that the history saves. For a string, it equals `length`. */
+  get storedLength(): number {
+    return this.#stored.length;
+  }
+
+  /** Approximately how much larger a copy is than the stored value. 0 once a chunked string has been copied. */
   get gapBytes(): number {
-    if (this.#keyspace === undefined) return 0;
-    return Math.max(0, this.length - countOf(this.#keyspace.arena, this.#handle) * chunkBytes);
+    const keyspace = this.#keyspace;
+    const stored =
+      keyspace === undefined ? this.storedLength : countOf(keyspace.arena, this.#handle) * chunkBytes;
+    return Math.max(0, this.length - stored);
   }
 
-  set(bytes: Buffer, from: number, to: number, view?: DataView): void {
-    this.#keyspace = undefined;
-    this.#span.set(bytes, from, to, view);
+  /** The steps to format the value, or its first `prefixBytes`, whether or not that has been done. 0 for a string. */
+  stepsToFormat(prefixBytes: number = Number.POSITIVE_INFINITY): number {
+    return this.#format === undefined
+      ? 0
+      : Math.min(this.storedLength, prefixBytes) * this.#format.stepsPerByte;
+  }
+
+  /** Sets the stored bytes. Without `format`, they are the value itself. */
+  set(bytes: Buffer, from: number, to: number, view?: DataView, format?: TextFormat): void {
+    this.#reset(undefined, format);
+    this.#stored.set(bytes, from, to, view);
   }
 
   setChunked(keyspace: Keyspace, handle: number): void {
-    this.#keyspace = keyspace;
+    this.#reset(keyspace, undefined);
     this.#handle = handle;
-    this.#span.from = 0;
-    this.#span.to = stringLength(keyspace.arena, handle);
+    this.#stored.from = 0;
+    this.#stored.to = stringLength(keyspace.arena, handle);
   }
 
   clear(): void {
-    this.#keyspace = undefined;
-    this.#span.to = this.#span.from;
+    this.#reset(undefined, undefined);
+    this.#stored.to = this.#stored.from;
   }
 
-  /** Returns a copy, which stays valid after later writes. */
+  /** Returns the value in a buffer that stays valid after later writes. */
   copy(): Buffer {
-    return this.#keyspace === undefined ? this.#span.copy() : this.bytes;
+    return this.#keyspace === undefined && this.#format === undefined ? this.#stored.copy() : this.bytes;
   }
 
-  copyTo(target: Buffer, targetView: DataView, at: number): void {
-    const { bytes, view, from, to } = this.#span;
+  /** Copies the `storedLength` bytes that the history saves. */
+  copyStored(target: Buffer, targetView: DataView, at: number): void {
+    const { bytes, view, from, to } = this.#stored;
     if (this.#keyspace === undefined) copyRange(bytes, view, from, to, target, targetView, at);
     else openString(this.#keyspace, this.#handle).copyTo(target, at, from, to);
   }
 
   /** Returns enough of the value to compare it with any operand of up to `operandBytes`. */
   comparable(operandBytes: number): Buffer {
-    if (this.#keyspace === undefined) return this.bytes.subarray(this.from, this.to);
-    return openString(this.#keyspace, this.#handle).bytes(0, Math.min(this.length, operandBytes + 1));
+    const { bytes, from, to } = this.#stored;
+    const prefixBytes = operandBytes + 1;
+    if (this.#format !== undefined)
+      return this.#format.format(bytes, from, prefixBytes).subarray(0, prefixBytes);
+    if (this.#keyspace === undefined) return bytes.subarray(from, to);
+    return openString(this.#keyspace, this.#handle).bytes(0, Math.min(to, prefixBytes));
+  }
+
+  #reset(keyspace: Keyspace | undefined, format: TextFormat | undefined): void {
+    this.#keyspace = keyspace;
+    this.#format = format;
+    this.#formatted = undefined;
+  }
+
+  /** Returns the bounds of the value. A chunked string has no bytes in the result until it is copied. */
+  #text(): Span {
+    if (this.#format === undefined) return this.#stored;
+    if (this.#formatted === undefined) {
+      const text = this.#format.format(this.#stored.bytes, this.#stored.from);
+      this.#formatted = new Span().set(text, 0, text.length);
+    }
+    return this.#formatted;
   }
 
   #contiguous(): Span {
     if (this.#keyspace !== undefined)
       this.set(openString(this.#keyspace, this.#handle).bytes(), 0, this.length);
-    return this.#span;
+    return this.#text();
   }
 }

@@ -2,7 +2,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { parseKeyCount } from "../../../protocol/commands/keys.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { storedBytesAt } from "../../structures/collections/size.ts";
+import { storedBytesAt } from "../../types/size.ts";
 
 /**
  * Remembers how much memory script calls have allocated on this member, to predict it for similar calls. It is

@@ -1,6 +1,6 @@
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { keyLength, valueLength } from "../../storage/memory/record.ts";
-import { treeBytesOf } from "../../structures/collections/size.ts";
+import { treeBytesOf } from "../../types/size.ts";
 import { slotOfRecord } from "./foreign-size.ts";
 import type { Ownership } from "./ownership.ts";
 

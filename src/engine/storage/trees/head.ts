@@ -1,19 +1,25 @@
 import type { Keyspace } from "../keys/keyspace.ts";
 import type { Arena } from "../memory/arena.ts";
-import { isCollection, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
+import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
 import type { Shape } from "./item.ts";
 import type { Nodes } from "./nodes.ts";
 import type { Tree } from "./tree.ts";
 
 /**
- * The kinds of value other than a contiguous string. Memory and snapshots store 1 to 6 in the 3 bits of a tag,
- * and higher kinds in a type byte after `typedTag`.
+ * The kinds of value, which ../../types defines. A contiguous string has no header. The header of any other value
+ * stores 1 to 6 in the 3 bits of a tag, and 8 to 31 in a type byte after `typedTag`.
  */
-export const kinds = { list: 1, set: 2, hash: 3, zset: 4, stream: 5, chunked: 6, json: 8 } as const;
+export const kinds = {
+  string: 0,
+  list: 1,
+  set: 2,
+  hash: 3,
+  zset: 4,
+  stream: 5,
+  chunked: 6,
+  json: 8,
+} as const;
 export type Kind = (typeof kinds)[keyof typeof kinds];
-
-/** The type names that TYPE returns and SCAN … TYPE accepts, indexed by `typeOf`. */
-export const kindNames: readonly string[] = ["string", "list", "set", "hash", "zset", "stream"];
 
 /**
  * The size of a small collection's header. The header layouts, by byte offset in the record's value:
@@ -156,17 +162,22 @@ function formOf(arena: Arena, handle: number): number {
   return viewOfPage(arena, handle).getUint8(valueStart(arena, handle));
 }
 
-/** Returns the kind of a record's value: 0 for a contiguous string, otherwise one of `kinds`. */
-export function kindOf(arena: Arena, handle: number): number {
-  if (!isCollection(arena, handle)) return 0;
-  const tag = formOf(arena, handle) & 7;
-  return tag === typedTag ? viewOfPage(arena, handle).getUint8(valueStart(arena, handle) + 1) : tag;
+/** Returns the kind of a record's value. */
+export function kindOf(arena: Arena, handle: number): Kind {
+  if (!isCollection(arena, handle)) return kinds.string;
+  return kindAt(bytesOf(arena, handle), valueStart(arena, handle)) as Kind;
 }
 
-/** Returns the type that clients see: like `kindOf`, but 0 for every string. */
-export function typeOf(arena: Arena, handle: number): number {
+/** Returns the kind in the header at `start`. */
+export function kindAt(bytes: Buffer, start: number): number {
+  const tag = bytes[start]! & 7;
+  return tag === typedTag ? bytes[start + 1]! : tag;
+}
+
+/** Returns the type that clients see: like `kindOf`, but `kinds.string` for every string. */
+export function typeOf(arena: Arena, handle: number): Kind {
   const kind = kindOf(arena, handle);
-  return kind === kinds.chunked ? 0 : kind;
+  return kind === kinds.chunked ? kinds.string : kind;
 }
 
 /** Whether a record holds a chunked string. False for handle 0. */
@@ -205,28 +216,6 @@ export function itemBytesOf(arena: Arena, handle: number): number {
   return viewOfPage(arena, handle).getFloat64(at, true);
 }
 
-/**
- * Returns Redis' reply to OBJECT ENCODING under its default thresholds. Lists always get "listpack" here;
- * structures/collections/encodings.ts decides which are "quicklist".
- */
-export function collectionEncodingOf(arena: Arena, handle: number): string {
-  const form = formOf(arena, handle);
-  return encodings[form & 7]![form >>> encodingShift]!;
-}
-
-/**
- * Redis' encoding names, by kind and stored encoding number. `Hash`, `MemberSet` and `SortedSet` set that
- * number by Redis' thresholds.
- */
-const encodings: readonly (readonly string[])[] = [
-  [],
-  ["listpack"],
-  ["intset", "listpack", "hashtable"],
-  ["listpack", "hashtable", "listpackex", "hashtable"],
-  ["listpack", "skiplist"],
-  ["stream"],
-];
-
 /** The bit of a hash's encoding that is set when a field gets a TTL. As in Redis, it is never cleared. */
 export const timedEncoding = 2;
 
@@ -240,15 +229,6 @@ export function mayHaveFieldTtls(arena: Arena, handle: number): boolean {
 /** Whether a key holds a collection whose elements are in a tree. */
 export function isTree(arena: Arena, handle: number): boolean {
   return isCollection(arena, handle) && (formOf(arena, handle) & treeBit) !== 0;
-}
-
-/** Whether bytes from a snapshot have a valid collection header. */
-export function isCollectionHead(bytes: Buffer, from: number, to: number): boolean {
-  const form = bytes[from]!;
-  const kind = form & 7;
-  if (kind < kinds.list || kind > kinds.chunked) return false;
-  if ((form & treeBit) !== 0) return to - from === savedTreeBytes(kind);
-  return kind < kinds.stream && to - from > smallHeadBytes;
 }
 
 /**

@@ -1,9 +1,8 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { ListpackWriter } from "../../../rdb/packed/write-listpack.ts";
-import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { collectionEncodingOf, type Kind, kindOf, kinds, timedEncoding } from "../../storage/trees/head.ts";
+import { kinds, timedEncoding } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { Elements } from "./elements.ts";
+import type { Elements } from "./elements.ts";
 
 /**
  * Redis' thresholds for the compact encodings of collections, such as hash-max-listpack-entries. Here they do
@@ -37,55 +36,60 @@ export const defaultEncodingLimits: Readonly<FormLimits> = {
   listSize: -2,
 };
 
-/** The name of the encoding that Redis would give a collection under these thresholds. */
-export function encodingNameOf(keyspace: Keyspace, handle: number, thresholds: Readonly<FormLimits>): string {
-  const { arena } = keyspace;
-  const kind = kindOf(arena, handle) as Kind;
-  if (kind === kinds.stream) return "stream";
-  if (kind === kinds.chunked) return "raw";
-  const elements = elementsByKind[kind]!;
-  elements.openRecord(keyspace, handle);
-  if (kind === kinds.list) return isLong(elements, thresholds.listSize) ? "quicklist" : "listpack";
-  const byDefault = collectionEncodingOf(arena, handle);
-  const own = limitsOf(kind, thresholds);
-  const [entries, bytes, intsetEntries] = limitsOf(kind, defaultEncodingLimits);
-  if (own[0] === entries && own[1] === bytes && own[2] === intsetEntries) return byDefault;
-  const names = encodingNames[kind]!;
+/** The encoding that Redis would give a list under these thresholds. */
+export function listEncodingOf(list: Elements, { listSize }: Readonly<FormLimits>): string {
+  return isLong(list, listSize) ? "quicklist" : "listpack";
+}
+
+/** The encoding that Redis would give a set under these thresholds. */
+export function setEncodingOf(set: Elements, thresholds: Readonly<FormLimits>): string {
+  return setEncodings[sizeClassOf(set, set.encoding, setLimits, thresholds)]!;
+}
+
+/** The encoding that Redis would give a hash under these thresholds. */
+export function hashEncodingOf(hash: Elements, thresholds: Readonly<FormLimits>): string {
+  const byDefault = listpack + (hash.encoding & ~timedEncoding);
+  if (sizeClassOf(hash, byDefault, hashLimits, thresholds) !== listpack) return "hashtable";
+  return (hash.encoding & timedEncoding) === 0 ? "listpack" : "listpackex";
+}
+
+/** The encoding that Redis would give a sorted set under these thresholds. */
+export function sortedSetEncodingOf(sorted: Elements, thresholds: Readonly<FormLimits>): string {
+  const sizeClass = sizeClassOf(sorted, listpack + sorted.encoding, sortedSetLimits, thresholds);
+  return sizeClass === listpack ? "listpack" : "skiplist";
+}
+
+/** The size classes of collections, most compact first. Only a set can be an intset. */
+const [intset, listpack, general] = [0, 1, 2];
+const setEncodings: readonly string[] = ["intset", "listpack", "hashtable"];
+
+/** The thresholds of one type. */
+type Limits = readonly [entriesMax: number, bytesMax: number, intsetEntriesMax: number];
+type LimitsOf = (thresholds: Readonly<FormLimits>) => Limits;
+
+const setLimits: LimitsOf = (all) => [all.setEntries, all.setBytes, all.intsetEntries];
+const hashLimits: LimitsOf = (all) => [all.hashEntries, all.hashBytes, 0];
+const sortedSetLimits: LimitsOf = (all) => [all.zsetEntries, all.zsetBytes, 0];
+
+/** Returns the size class of a collection. `byDefault` is the one that its record stores for the default thresholds. */
+function sizeClassOf(
+  elements: Elements,
+  byDefault: number,
+  limitsOf: LimitsOf,
+  thresholds: Readonly<FormLimits>,
+): number {
+  const [own, defaults] = [limitsOf(thresholds), limitsOf(defaultEncodingLimits)];
+  if (own.every((limit, i) => limit === defaults[i])) return byDefault;
   // A collection that has outgrown the defaults has also outgrown lower thresholds, even if it has shrunk
   // since.
-  const least =
-    own[0] <= entries && own[1] <= bytes && own[2] <= intsetEntries ? names.indexOf(byDefault) : 0;
-  const name = names[Math.max(least, encodingIndex(elements, own))]!;
-  return name === "listpack" && kind === kinds.hash && (elements.encoding & timedEncoding) !== 0
-    ? "listpackex"
-    : name;
+  const least = own.every((limit, i) => limit <= defaults[i]!) ? byDefault : intset;
+  return Math.max(least, smallestClassOf(elements, own));
 }
 
-/** Returns a kind's thresholds: maximum listpack entries, element bytes, and intset entries. */
-function limitsOf(kind: Kind, thresholds: Readonly<FormLimits>): readonly [number, number, number] {
-  if (kind === kinds.hash) return [thresholds.hashEntries, thresholds.hashBytes, 0];
-  if (kind === kinds.zset) return [thresholds.zsetEntries, thresholds.zsetBytes, 0];
-  return [thresholds.setEntries, thresholds.setBytes, thresholds.intsetEntries];
-}
-
-/**
- * The encoding names of each collection type, most compact first. The outer index is the type's number in
- * `kinds`.
- */
-const encodingNames: readonly (readonly string[])[] = [
-  [],
-  [],
-  ["intset", "listpack", "hashtable"],
-  ["", "listpack", "hashtable"],
-  ["", "listpack", "skiplist"],
-];
-
-/** The index in `encodingNames` of the smallest encoding that fits. */
-function encodingIndex(elements: Elements, limits: readonly [number, number, number]): number {
-  const [entriesMax, bytesMax, intsetEntriesMax] = limits;
+function smallestClassOf(elements: Elements, [entriesMax, bytesMax, intsetEntriesMax]: Limits): number {
   if (elements.kind === kinds.set && elements.count <= intsetEntriesMax && hasOnlyIntegers(elements))
-    return 0;
-  return fits(elements, entriesMax, bytesMax) ? 1 : 2;
+    return intset;
+  return fits(elements, entriesMax, bytesMax) ? listpack : general;
 }
 
 /** Whether a collection has at most `entriesMax` elements, none longer than `bytesMax`. */
@@ -138,10 +142,3 @@ const safeBytesMax = 8_192;
 /** Scratch listpack for measuring how many bytes the elements would take in Redis. */
 const packed: ListpackWriter = new ListpackWriter();
 const current: Span = new Span();
-const elementsByKind: readonly (Elements | undefined)[] = [
-  undefined,
-  new Elements(kinds.list),
-  new Elements(kinds.set),
-  new Elements(kinds.hash),
-  new Elements(kinds.zset),
-];

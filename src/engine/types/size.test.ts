@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../../test/support/chance.ts";
-import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
-import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
-import { SnapshotImage } from "../../snapshot/image.ts";
+import { Chance } from "../../../test/support/chance.ts";
+import { EngineClient, newestClient, type Word } from "../../../test/support/engine/harness.ts";
+import { loadedCopy } from "../../../test/support/engine/snapshot-chunks.ts";
+import { SnapshotImage } from "../snapshot/image.ts";
 
 const adders: Readonly<Record<string, (element: string, i: number) => Word[]>> = {
   RPUSH: (element) => [element],

@@ -1,21 +1,16 @@
-import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
-import type { Output } from "../../../rdb/output.ts";
-import { valueTypes } from "../../../rdb/value.ts";
-import { type RdbVersion, redis8Version } from "../../../rdb/version.ts";
-import { writeId, writeInt64, writeNoIdempotentIds } from "../../../rdb/write-stream.ts";
-import { Span } from "../../storage/trees/item.ts";
-import { Consumer, never } from "../../structures/streams/consumer.ts";
-import {
-  ranksInOrder,
-  readIdInOrder,
-  releasedAt,
-  releasedOf,
-} from "../../structures/streams/delivery-order.ts";
-import { Group, pendingOf, readFirstId } from "../../structures/streams/group.ts";
-import { Pending } from "../../structures/streams/pending.ts";
-import { readGroups } from "../../structures/streams/references.ts";
-import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts";
-import type { Stream } from "../../structures/streams/stream.ts";
+import { StreamId, streamIdBytes } from "../../base/stream-id.ts";
+import type { Output } from "../../rdb/output.ts";
+import { valueTypes } from "../../rdb/value.ts";
+import { type RdbVersion, redis8Version } from "../../rdb/version.ts";
+import { writeId, writeInt64, writeNoIdempotentIds } from "../../rdb/write-stream.ts";
+import { Span } from "../storage/trees/item.ts";
+import { Consumer, never } from "../structures/streams/consumer.ts";
+import { ranksInOrder, readIdInOrder, releasedAt, releasedOf } from "../structures/streams/delivery-order.ts";
+import { Group, pendingOf, readFirstId } from "../structures/streams/group.ts";
+import { Pending } from "../structures/streams/pending.ts";
+import { readGroups } from "../structures/streams/references.ts";
+import { blocksPart, groupsPart, IdKey } from "../structures/streams/rows.ts";
+import type { Stream } from "../structures/streams/stream.ts";
 
 /** Called before a row is encoded. It may throw to enforce a limit. */
 type RowListener = (kind: "node" | "group" | "pending" | "consumer", bytes: number) => void;

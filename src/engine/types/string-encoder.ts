@@ -1,6 +1,17 @@
-import { literalBytes, writeLiterals, writeZeros, zeroRunBytes } from "../../../rdb/lzf-runs.ts";
-import type { Output } from "../../../rdb/output.ts";
-import type { StringReader } from "../../structures/strings/string-reader.ts";
+import { limits } from "../../base/limits.ts";
+import { literalBytes, writeLiterals, writeZeros, zeroRunBytes } from "../../rdb/lzf-runs.ts";
+import type { Output } from "../../rdb/output.ts";
+import type { StringReader } from "../structures/strings/string-reader.ts";
+
+/** Writes bytes[from, to) as a string in RDB format, and yields after each part. */
+export function* writeString(out: Output, bytes: Buffer, from: number, to: number): Iterable<void> {
+  if (to - from <= limits.rdbPackedBytesMax) return out.text(bytes, from, to);
+  out.length(to - from);
+  for (let at = from; at < to; at += limits.rdbChunkBytes) {
+    out.raw(bytes, at, Math.min(at + limits.rdbChunkBytes, to));
+    yield;
+  }
+}
 
 /** Returns the size of a chunked string in RDB format, without its lengths. Only gaps are compressed. */
 export function encodedBytesOf(string: StringReader): number {
