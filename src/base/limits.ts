@@ -5,6 +5,7 @@ import { dataLimits } from "./limits/data.ts";
 import { lockLimits } from "./limits/locks.ts";
 import { memberLimits } from "./limits/members.ts";
 import { programLimits } from "./limits/programs.ts";
+import { regexLimits } from "./limits/regex.ts";
 import { scriptLimits } from "./limits/scripts.ts";
 import { shardLimits } from "./limits/shards.ts";
 import { storageLimits } from "./limits/storage.ts";
@@ -18,6 +19,7 @@ export const limits: typeof commandLimits &
   typeof clientLimits &
   typeof lockLimits &
   typeof memberLimits &
+  typeof regexLimits &
   typeof scriptLimits &
   typeof shardLimits &
   typeof programLimits = {
@@ -28,6 +30,7 @@ export const limits: typeof commandLimits &
   ...clientLimits,
   ...lockLimits,
   ...memberLimits,
+  ...regexLimits,
   ...scriptLimits,
   ...shardLimits,
   ...programLimits,
