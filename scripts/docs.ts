@@ -22,6 +22,7 @@ const titles: Readonly<Record<CommandGroup, string>> = {
   "sorted-set": "Sorted sets",
   geo: "Geospatial indexes",
   stream: "Streams",
+  json: "JSON",
   generic: "Keys",
   transactions: "Transactions",
   pubsub: "Pub/Sub",

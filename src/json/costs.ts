@@ -17,11 +17,13 @@ export const stepsPerSkip = 6;
 export const stepsPerSelector = 20;
 /** Steps per byte of a name that is hashed or compared. */
 export const stepsPerNameByte = 2;
-/** Steps to allocate the hash table for the members of an object. */
-export const stepsPerIndex = 300;
+/** Steps to allocate a buffer or typed array. */
+export const stepsPerAllocation = 300;
 /** Steps to convert a double or a long integer from or to text. */
 export const stepsPerConversion = 400;
-/** Steps to plan, sort and apply one change of a document. */
+/** Steps to sort one match or change by its offset. */
+export const stepsPerSortedRow = 100;
+/** Steps to plan and apply one change of a document. */
 export const stepsPerChange = 200;
 /** Number of bytes that one step moves within a document. */
 export const movedBytesPerStep = 8;

@@ -1,4 +1,4 @@
-import { stepsPerIndex, stepsPerNameByte, stepsPerValue } from "./costs.ts";
+import { stepsPerAllocation, stepsPerNameByte, stepsPerValue } from "./costs.ts";
 import type { Meter } from "./meter.ts";
 import { countOf, endOf, payloadOf } from "./node.ts";
 
@@ -24,7 +24,7 @@ export class MemberIndex {
     const size = 1 << (32 - this.#shift);
     if (size <= this.#slots.length) for (let i = 0; i < size; i++) this.#slots[i] = 0;
     else {
-      this.#meter.spend(stepsPerIndex + size);
+      this.#meter.spend(stepsPerAllocation + size);
       this.#slots = new Int32Array(Math.max(size, 16));
     }
     let isUnique = true;

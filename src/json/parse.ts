@@ -1,7 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { type Builder, needsEscape } from "./builder.ts";
-import { stepsPerIndex, stepsPerParsedByte, stepsPerValue } from "./costs.ts";
+import { stepsPerAllocation, stepsPerParsedByte, stepsPerValue } from "./costs.ts";
 import { MemberIndex } from "./member-index.ts";
 import { endOf, type Form, forms, payloadOf, tags } from "./node.ts";
 import { exactDigits, writeNumberText } from "./numbers.ts";
@@ -116,7 +116,7 @@ class Parser {
   /** Writes the last object again, with each name at its first position and with its last value. */
   #removeDuplicates(at: number, index: MemberIndex): void {
     const out = this.#out;
-    out.meter.spend(2 * stepsPerIndex + out.length - at);
+    out.meter.spend(2 * stepsPerAllocation + out.length - at);
     const old = Buffer.from(out.bytes.subarray(at, out.length));
     const isWritten = new Uint8Array(old.length);
     index.open(old, 0);

@@ -12,6 +12,7 @@ const letterByClass: Readonly<Record<EventClass, string | undefined>> = {
   expired: "x",
   evicted: "e",
   stream: "t",
+  module: "d",
   silent: undefined,
 };
 

@@ -33,6 +33,7 @@ import { sessionCommands } from "./internal/sessions.ts";
 import { settingCommands } from "./internal/settings.ts";
 import { userCommands } from "./internal/users.ts";
 import { waitCommands } from "./internal/waits.ts";
+import { jsonCommands } from "./json/index.ts";
 import { databaseCommands } from "./keys/databases.ts";
 import { evictionCommands } from "./keys/eviction.ts";
 import { expiryCommands } from "./keys/expiry.ts";
@@ -142,6 +143,7 @@ const engineCommands: EngineCommands = {
   ...streamReleaseCommands,
   ...streamPendingCommands,
   ...streamInfoCommands,
+  ...jsonCommands,
   ...rangeCommands,
   ...leaseCommands,
   ...etcdCommands,

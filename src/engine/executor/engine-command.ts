@@ -87,6 +87,7 @@ export type EventClass =
   | "hash"
   | "zset"
   | "stream"
+  | "module"
   | "expired"
   | "evicted"
   | "silent";

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { repeatsMax } from "../../json/path/path.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf, parseKeyCount } from "../../protocol/commands/keys.ts";
@@ -13,7 +14,7 @@ import { chunkNodeBytes } from "../structures/strings/string-reader.ts";
 import { storedBytesAt } from "../types/size.ts";
 import type { CommandTable } from "./execution.ts";
 import { forEachQueued } from "./transaction.ts";
-import { deliveryOptionsOf } from "./write-memory.ts";
+import { addsData, deliveryOptionsOf } from "./write-memory.ts";
 
 /**
  * Estimates the memory that pending writes (submitted, but not applied yet) will allocate beyond the size of
@@ -89,6 +90,7 @@ export class Growth {
     const allocates = this.#table.commandsById[command.id]?.allocates;
     if (command.isPlain && (allocates === "request" || allocates === "elements")) return 0;
     if (allocates === "script") return this.#ofScript(command, args, keyspace);
+    if (command.group === "json") return command.isWrite ? this.#ofDocuments(command, args, keyspace) : 0;
     switch (command.fullName) {
       case "append":
         return this.#ofString(keyspace, args, 0, args.lengthOf(2));
@@ -172,6 +174,27 @@ export class Growth {
     if (handle !== 0 && recordLength(arena, handle) + after - before <= arena.capacityOf(handle)) return 0;
     // The new slot has up to an eighth of spare capacity.
     return this.#creates(after * 1.125) - before;
+  }
+
+  /** Estimates a JSON write. Its path may select every value of a document, and each then grows by the request's values. */
+  #ofDocuments(command: Command, args: Arguments, keyspace: Keyspace): number {
+    if (!addsData(command)) return 0;
+    const { arena } = keyspace;
+    const step = command.lastKey === 1 ? args.count : command.keyStep;
+    let bytes = 0;
+    for (let key = 1; key + 1 < args.count; key += step) {
+      const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);
+      const size = handle === 0 ? 0 : recordLength(arena, handle);
+      const added = args.end[Math.min(key + step, args.count) - 1]! - args.end[key]! + numberGrowthMax;
+      const repeats = repeatsMax(args.bytes, args.start[key + 1]!, args.end[key + 1]!);
+      if (repeats > 0) {
+        const before = size + this.#largestBytes + this.#requestBytes + this.#incomingAt(args, key) + bytes;
+        const growth = Math.min(before * added * repeats, this.#state.limits.documentBytesMax);
+        this.#addIncoming(args, key, growth + this.#incomingAt(args, key));
+        bytes += growth;
+      } else if (handle !== 0 && size + added > arena.capacityOf(handle)) bytes += size / 4;
+    }
+    return bytes;
   }
 
   /** Estimates what BITOP NOT stores for the gaps of a chunked string. */
@@ -298,6 +321,8 @@ function bitfieldEnd(args: Arguments): number {
   return Math.ceil(bits / 8);
 }
 
+/** The bytes by which arithmetic can lengthen a number in a document. */
+const numberGrowthMax = 24;
 const hashBits = 16;
 const unknown: number = Number.POSITIVE_INFINITY;
 /** LZF expands a payload up to 88 times, and its elements take more space in a tree than in a listpack. */

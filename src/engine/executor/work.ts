@@ -18,7 +18,9 @@ const costlyWrites: ReadonlySet<string> = new Set([
  * Whether a write, by ID, can repeatedly create, copy or search values of any size. The work of other writes is in
  * proportion to their request or to the data that they remove. A change requires a new engine version.
  */
-export const isCostly: readonly boolean[] = commands.map(({ fullName }) => costlyWrites.has(fullName));
+export const isCostly: readonly boolean[] = commands.map(
+  ({ fullName, group, isWrite }) => costlyWrites.has(fullName) || (group === "json" && isWrite),
+);
 
 /**
  * Whether a command, by ID, can be slow to replay inside a transaction. A transaction executes its reads again, copies

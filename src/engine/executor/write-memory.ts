@@ -107,6 +107,7 @@ const copyingCommands: ReadonlySet<string> = new Set([
 const growingAboveMaxmemory: ReadonlySet<string> = new Set([
   ...["rename", "renamenx", "smove", "xreadgroup", "xclaim", "xautoclaim", "xnack"],
   ...["hexpire", "hpexpire", "hexpireat", "hpexpireat", "hgetex"],
+  ...["json.numincrby", "json.nummultby"],
 ]);
 const copies: ReadonlySet<string> = new Set(["copy", "move"]);
 /** Bytes that a write may copy without counting steps: a small collection, or a few tree nodes. */

@@ -33,12 +33,14 @@ const rules: readonly Rule[] = [
   ["pubsub", (c) => c.flags.includes("pubsub")],
   ["admin", isAdmin],
   ["fast", (c) => c.flags.includes("fast")],
-  ["slow", (c) => !c.flags.includes("fast")],
+  // Redis gives the commands of modules neither category.
+  ["slow", (c) => !c.flags.includes("fast") && c.group !== "json"],
   ["blocking", (c) => c.flags.includes("blocking")],
   ["dangerous", (c) => isAdmin(c) || isDeclared(c, "dangerous")],
   ["connection", isOfConnection],
   ["transaction", (c) => c.group === "transactions"],
   ["scripting", (c) => c.group === "scripting" && !isContainer(c)],
+  ["json", (c) => c.group === "json"],
 ];
 
 /** All ACL categories. */

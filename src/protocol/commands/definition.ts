@@ -194,6 +194,7 @@ export type CommandGroup =
   | "sorted-set"
   | "geo"
   | "stream"
+  | "json"
   | "generic"
   | "transactions"
   | "pubsub"

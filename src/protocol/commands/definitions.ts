@@ -11,6 +11,7 @@ import { geoDefinitions } from "./families/geo.ts";
 import { hashDefinitions } from "./families/hash.ts";
 import { hyperloglogDefinitions } from "./families/hyperloglog.ts";
 import { introspectionDefinitions } from "./families/introspection.ts";
+import { jsonDefinitions } from "./families/json.ts";
 import { kvorumDefinitions } from "./families/kvorum.ts";
 import { listDefinitions } from "./families/list.ts";
 import { lockDefinitions } from "./families/lock.ts";
@@ -36,6 +37,7 @@ export const commandDefinitions: readonly CommandDefinition[] = [
   ...sortedSetDefinitions,
   ...geoDefinitions,
   ...streamDefinitions,
+  ...jsonDefinitions,
   ...genericDefinitions,
   ...orderedDefinitions,
   ...lockDefinitions,

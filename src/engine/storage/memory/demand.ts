@@ -89,7 +89,9 @@ export class Demand {
       this.#elements += args.count;
       this.#elementBytes += bytes;
     } else {
-      this.#copies++;
+      // JSON.MSET has three arguments for each key. A document that shrinks may be copied twice.
+      this.#copies +=
+        command.group === "json" ? 2 * (command.keyStep === 3 ? Math.ceil(args.count / 3) : 1) : 1;
       if (allocates === "result" || command.group === "bitmap" || command.name === "setrange")
         this.#hasResult = true;
     }

@@ -1,0 +1,150 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { Edit } from "../../../json/edit.ts";
+import { mergePatch } from "../../../json/merge.ts";
+import { endOf, typeAt } from "../../../json/node.ts";
+import { isStatic, type Path } from "../../../json/path/path.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { orMoreMemory } from "../../replicated-limits.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { MemberTable } from "../set/member-table.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { findKey } from "../shared/lookup.ts";
+import { readPath, readValue, wrongArgumentCount } from "./arguments.ts";
+import type { Workspace } from "./execute.ts";
+import { jsonWrite } from "./registration.ts";
+import { commitEdit, openDocument, putDocument, replaceDocument, select } from "./stored.ts";
+import { forEachDistinct } from "./update.ts";
+
+/** The commands that create documents, and set or merge values in them. */
+export const jsonSetCommands: EngineCommands = {
+  "json.set": jsonWrite("json.set", set),
+  "json.merge": jsonWrite("json.merge", merge),
+  "json.mset": jsonWrite("json.mset", mset),
+};
+
+function set(x: Execution, w: Workspace): void {
+  const { args } = x;
+  const isNx = args.count === 5 && args.is(4, "nx");
+  const isXx = args.count === 5 && args.is(4, "xx");
+  if (args.count > 4 && !isNx && !isXx) throw syntaxError();
+  const handle = openDocument(x, w);
+  const path = readPath(x, w, 2);
+  const value = readValue(x, w, 3);
+  if (handle === 0) {
+    if (!isXx) putDocument(x, 1, newDocument(w, path, value), 0);
+  } else {
+    if (!isNx) planSet(w, path, value, !isXx);
+    else if (!isStatic(path) || select(w, path).length === 0) planNewMember(w, path, value);
+    commitEdit(x, w, handle);
+  }
+  if (x.changed) x.out.ok();
+  else x.out.null();
+}
+
+function merge(x: Execution, w: Workspace): void {
+  if (x.args.count > 4) throw syntaxError();
+  const { edit, added } = w;
+  const handle = openDocument(x, w);
+  const path = readPath(x, w, 2);
+  const patch = readValue(x, w, 3);
+  let isMatched = false;
+  if (handle === 0) putDocument(x, 1, newDocument(w, path, patch), 0);
+  else {
+    forEachDistinct(w, select(w, path), (at) => {
+      isMatched = true;
+      // If the value contains other matches, merge into their result.
+      const inner = edit.preview(at);
+      if (inner === undefined) return mergePatch(edit, at, patch);
+      const outer = new Edit(added).open(inner, 0);
+      mergePatch(outer, 0, patch);
+      edit.replace(at, added.node(outer.result(), 0));
+    });
+    if (!isMatched) planNewMember(w, path, patch);
+    commitEdit(x, w, handle);
+  }
+  if (x.changed || isMatched) x.out.ok();
+  else x.out.null();
+}
+
+/** JSON.MSET key path value …: executes the updates in order on copies, and stores those only if all succeed. */
+function mset(x: Execution, w: Workspace): void {
+  const { args, keyspace, state } = x;
+  const { edit, added } = w;
+  if (args.count % 3 !== 1) throw wrongArgumentCount(x.command.name);
+  /** For each distinct key, its first argument and its new document. */
+  const copies: { readonly index: number; document: Buffer | undefined }[] = [];
+  let copiedBytes = 0;
+  try {
+    for (let index = 1; index < args.count; index += 3) {
+      readArgument(x, index, key);
+      const number = keys.addNew(key, keyspace.hashElement(args.bytes, key.from, key.to));
+      copies[number] ??= { index, document: undefined };
+      const copy = copies[number];
+      added.length = 0;
+      const path = readPath(x, w, index + 1);
+      const value = readValue(x, w, index + 2);
+      copiedBytes -= copy.document?.length ?? 0;
+      if (copy.document !== undefined) edit.open(copy.document, 0);
+      if (copy.document === undefined && openDocument(x, w, index) === 0)
+        copy.document = Buffer.from(newDocument(w, path, value));
+      else {
+        planSet(w, path, value, true);
+        if (!edit.isEmpty) copy.document = edit.result();
+      }
+      copiedBytes += copy.document?.length ?? 0;
+      if (copiedBytes > state.limits.multipliedBytesMax)
+        throw new KvorumError(
+          "TOO_LARGE",
+          `JSON.MSET may change documents of ${state.limits.multipliedBytesMax} bytes in total: use several commands${orMoreMemory(state.limits, "multipliedBytesMax")}`,
+        );
+    }
+  } finally {
+    keys.clear();
+  }
+  for (const { index, document } of copies) {
+    if (document === undefined) continue;
+    const handle = findKey(x, index);
+    if (handle === 0) putDocument(x, index, document, 0);
+    else replaceDocument(x, handle, document);
+  }
+  x.out.ok();
+}
+
+const keys = new MemberTable();
+const key = new Span();
+
+/** Returns the document for a key that does not exist: the node of `w.added` at `value`. */
+function newDocument({ added: { bytes } }: Workspace, path: Path, value: number): Buffer {
+  if (path.segments.length > 0) throw new KvorumError("ERR", "new objects must be created at the root");
+  return bytes.subarray(value, endOf(bytes, value));
+}
+
+/** Plans to replace the matches of a path, or with `mayAdd` to add a member if there are none. */
+function planSet(w: Workspace, path: Path, value: number, mayAdd: boolean): void {
+  const matches = select(w, path);
+  for (let i = 0; i < matches.length; i++) w.edit.replace(matches.at(i), value);
+  if (matches.length === 0 && mayAdd) planNewMember(w, path, value);
+}
+
+/** Plans to add the member that the last segment of a path names. Does nothing if its object does not exist. */
+function planNewMember(w: Workspace, path: Path, value: number): void {
+  const { edit, added } = w;
+  if (!isStatic(path))
+    throw new KvorumError(
+      "ERR",
+      "wrong static path: only a path of single names and indexes can add a member",
+    );
+  const last = path.segments.at(-1)!.selectors[0]!;
+  if (last.kind !== "name") throw new KvorumError("ERR", "array index out of range");
+  const parents = select(w, { isLegacy: false, segments: path.segments.slice(0, -1) });
+  if (parents.length === 0 || typeAt(edit.bytes, parents.at(0)) !== "object") return;
+  const end = endOf(edit.bytes, parents.at(0));
+  const name = added.string(last.name);
+  edit.splice(parents.at(0), end, end, 1, name, added.length);
+  edit.splice(parents.at(0), end, end, 0, value, endOf(added.bytes, value));
+}
+
+function syntaxError(): KvorumError {
+  return new KvorumError("ERR", "syntax error");
+}

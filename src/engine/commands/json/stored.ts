@@ -1,0 +1,84 @@
+import { copyBytes } from "../../../base/words.ts";
+import type { IntList } from "../../../json/int-list.ts";
+import type { Path } from "../../../json/path/path.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
+import { kindOf, kinds, typedHeadBytes, writeTypedHead } from "../../storage/trees/head.ts";
+import { findKey, readKey } from "../shared/lookup.ts";
+import { wrongKeyType } from "./errors.ts";
+import type { Workspace } from "./execute.ts";
+
+/**
+ * Opens the document at argument `index` in `w.edit`, also for a read. Returns its record handle, or 0 if the key does not
+ * exist. Throws KvorumError if it holds another type.
+ */
+export function openDocument(x: Execution, w: Workspace, index: number = 1): number {
+  const handle = x.command.isWrite ? findKey(x, index) : readKey(x, index);
+  if (handle !== 0 && !openRecord(x, w, handle)) throw wrongKeyType();
+  return handle;
+}
+
+/** Opens a record in `w.edit`. Returns false if it holds no document. */
+export function openRecord({ keyspace: { arena } }: Execution, w: Workspace, handle: number): boolean {
+  if (kindOf(arena, handle) !== kinds.json) return false;
+  w.edit.open(bytesOf(arena, handle), valueStart(arena, handle) + typedHeadBytes);
+  return true;
+}
+
+/** Returns the offsets of the values that a path selects in the open document. */
+export function select({ selection, edit }: Workspace, { segments }: Path): IntList {
+  return selection.select(edit.bytes, edit.root, segments);
+}
+
+/** Applies `w.edit` to the record `handle`, which keeps its TTL. Throws like `Edit.prepare`, before any change. */
+export function commitEdit(
+  x: Execution,
+  { edit }: Workspace,
+  handle: number,
+  size: number = edit.prepare(),
+): void {
+  if (!edit.isEmpty) resize(x, handle, size, (bytes, root) => edit.apply(bytes, root));
+}
+
+/** Replaces the document in the record `handle`, which keeps its TTL. */
+export function replaceDocument(x: Execution, handle: number, encoded: Buffer): void {
+  x.work += encoded.length;
+  resize(x, handle, encoded.length, (bytes, root) => copyBytes(encoded, 0, encoded.length, bytes, root));
+}
+
+/** Creates the next version of a record. `write` gets the old document, with space for one of `size` bytes. */
+function resize(
+  x: Execution,
+  handle: number,
+  size: number,
+  write: (bytes: Buffer, root: number) => void,
+): void {
+  const { keyspace } = x;
+  const { arena } = keyspace;
+  const before = valueLength(arena, handle);
+  const after = typedHeadBytes + size;
+  if (keyspace.copiesForUndo(handle)) x.work += before;
+  x.changed = true;
+  const touched = keyspace.touchCollection(handle, Math.max(before, after), after);
+  write(bytesOf(arena, touched), valueStart(arena, touched) + typedHeadBytes);
+  if (after < before) keyspace.resizeCollection(touched, after, after);
+}
+
+/** Sets the key in argument `index` to a document, whatever it holds. `deadline` is its expiry time, or 0 for none. */
+export function putDocument(x: Execution, index: number, encoded: Buffer, deadline: number): void {
+  const { args, keyspace } = x;
+  const { arena } = keyspace;
+  const size = typedHeadBytes + encoded.length;
+  const handle = keyspace.putCollection(
+    args.bytes,
+    args.start[index]!,
+    args.end[index]!,
+    size,
+    size,
+    deadline,
+  );
+  writeTypedHead(arena, handle, kinds.json);
+  copyBytes(encoded, 0, encoded.length, bytesOf(arena, handle), valueStart(arena, handle) + typedHeadBytes);
+  x.work += size;
+  x.changed = true;
+}

@@ -1,0 +1,279 @@
+import { KvorumError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
+import { allocatePooled } from "../base/memory/allocations.ts";
+import { copyBytes } from "../base/words.ts";
+import type { Builder } from "./builder.ts";
+import { movedBytesPerStep, stepsPerAllocation, stepsPerChange, stepsPerSkip } from "./costs.ts";
+import { IntList } from "./int-list.ts";
+import { countOf, depthOf, endOf, formAt, forms, payloadOf } from "./node.ts";
+
+/**
+ * A row of `Edit.#changes` replaces the bytes [from, to) with the bytes [addedFrom, addedTo) of `Edit.added`. They are the
+ * whole `node`, or children of it, whose number then grows by `count`. A count of -1 for a whole node removes it.
+ */
+const change = { node: 0, from: 1, to: 2, addedFrom: 3, addedTo: 4, count: 5, width: 6 } as const;
+/** A row of `Edit.#patches`, which lists all byte ranges to replace in ascending order, including headers. */
+const patch = { from: 0, to: 1, addedFrom: 2, addedTo: 3, width: 4 } as const;
+
+/**
+ * A set of changes to one document, in three phases:
+ *
+ * 1. `replace`, `remove` and `splice` collect changes, in terms of the unchanged document. A change within a value that
+ *    is replaced or removed is dropped.
+ * 2. `prepare` adds the new headers of the enclosing arrays and objects, and checks the limits.
+ * 3. `apply` cannot fail. It works in place, and moves each byte at most once, however many changes there are.
+ */
+export class Edit {
+  /** Holds the nodes that the changes insert. Its meter counts the work. */
+  readonly added: Builder;
+  /** The buffer of the unchanged document. */
+  bytes: Buffer = none;
+  root = 0;
+  #size = 0;
+  readonly #changes = new IntList();
+  readonly #patches = new IntList();
+  /** The order of the changes by node, if it differs from that of the list, and the rank of the next one. */
+  #order: Float64Array | undefined;
+  #next = 0;
+
+  constructor(added: Builder) {
+    this.added = added;
+  }
+
+  /** Begins an edit of the node at `root`. Without arguments, it only releases the memory of the last one. */
+  open(bytes: Buffer = none, root: number = 0): this {
+    this.bytes = bytes;
+    this.root = root;
+    this.#changes.clear();
+    this.#patches.clear();
+    this.#order = undefined;
+    return this;
+  }
+
+  get isEmpty(): boolean {
+    return this.#changes.length === 0;
+  }
+
+  /** Replaces the value at `at` with the node of `added` at `value`. */
+  replace(at: number, value: number): void {
+    this.#add(at, at, endOf(this.bytes, at), value, endOf(this.added.bytes, value), 0);
+  }
+
+  /** Removes the value at `at`, which must not be the root, from its array or object. */
+  remove(at: number): void {
+    this.#add(at, at, endOf(this.bytes, at), 0, 0, -1);
+  }
+
+  /**
+   * Replaces the children [from, to) of the array or object at `at` with the nodes [addedFrom, addedTo) of `added`, so
+   * that it has `count` more elements or members. The calls for one container must be in ascending order.
+   */
+  splice(
+    at: number,
+    from: number,
+    to: number,
+    count: number,
+    addedFrom: number = 0,
+    addedTo: number = 0,
+  ): void {
+    this.#add(at, from, to, addedFrom, addedTo, count);
+  }
+
+  #add(node: number, from: number, to: number, addedFrom: number, addedTo: number, count: number): void {
+    const changes = this.#changes;
+    this.added.meter.spend(stepsPerChange);
+    this.added.meter.checkMatches(changes.length / change.width + 1);
+    changes.push(node);
+    changes.push(from);
+    changes.push(to);
+    changes.push(addedFrom);
+    changes.push(addedTo);
+    changes.push(count);
+  }
+
+  /**
+   * Returns a copy of the value at `at` with the changes within it, or undefined if there are none. The values after it
+   * must have been changed first.
+   */
+  preview(at: number): Buffer | undefined {
+    const changes = this.#changes;
+    const end = endOf(this.bytes, at);
+    let first = changes.length;
+    while (first > 0 && changes.at(first - change.width) < end) first -= change.width;
+    this.added.meter.spend(changes.length - first);
+    let part: Edit | undefined;
+    for (let row = first; row < changes.length; row += change.width) {
+      if (changes.at(row) < at) continue;
+      part ??= new Edit(this.added).open(this.bytes, at);
+      for (let i = 0; i < change.width; i++) part.#changes.push(changes.at(row + i));
+      this.added.meter.spend(stepsPerChange);
+    }
+    return part?.result();
+  }
+
+  /** Returns a changed copy of the document. Throws like `prepare`. */
+  result(): Buffer {
+    const size = this.prepare();
+    const end = endOf(this.bytes, this.root);
+    this.added.meter.spend(stepsPerAllocation + end - this.root);
+    const copy = allocatePooled(Math.max(size, end - this.root));
+    copyBytes(this.bytes, this.root, end, copy, 0);
+    this.apply(copy, 0);
+    return copy.subarray(0, size);
+  }
+
+  /** Returns the size of the changed document. Throws KvorumError if it exceeds a limit. */
+  prepare(): number {
+    const { meter } = this.added;
+    this.#size = endOf(this.bytes, this.root) - this.root;
+    this.#order = this.#changes.sortedRows(change.width, meter);
+    this.#next = 0;
+    this.#patches.length = 0;
+    const size = this.#size + (this.isEmpty ? 0 : this.#visit(this.root, 0));
+    // A document can already be above the limit, if a member with less memory has joined.
+    if (size > this.#size) meter.checkDocument(size);
+    let shift = 0;
+    let steps = 0;
+    for (let row = 0; row < this.#patches.length; row += patch.width) {
+      shift += this.#growthOf(row);
+      steps += this.#patches.at(row + patch.addedTo) - this.#patches.at(row + patch.addedFrom);
+      if (shift !== 0) steps += (this.#keptEnd(row) - this.#patches.at(row + patch.to)) / movedBytesPerStep;
+    }
+    meter.spend(Math.ceil(steps));
+    return size;
+  }
+
+  /** Changes the document, or a copy of it, at offset `root` of `target`, which must have space for both versions. */
+  apply(target: Buffer, root: number): void {
+    const patches = this.#patches;
+    const offset = root - this.root;
+    // Bytes that move towards the start go first and in ascending order, so that none is overwritten before it has moved.
+    let shift = 0;
+    for (let row = 0; row < patches.length; row += patch.width) {
+      shift += this.#growthOf(row);
+      if (shift < 0) this.#moveKept(row, target, offset, shift);
+    }
+    for (let row = patches.length - patch.width; row >= 0; row -= patch.width) {
+      if (shift > 0) this.#moveKept(row, target, offset, shift);
+      shift -= this.#growthOf(row);
+    }
+    for (let row = 0; row < patches.length; row += patch.width) {
+      const at = patches.at(row + patch.from) + offset + shift;
+      copyBytes(
+        this.added.bytes,
+        patches.at(row + patch.addedFrom),
+        patches.at(row + patch.addedTo),
+        target,
+        at,
+      );
+      shift += this.#growthOf(row);
+    }
+  }
+
+  /** Moves the unchanged bytes after a patch. */
+  #moveKept(row: number, target: Buffer, offset: number, shift: number): void {
+    const from = this.#patches.at(row + patch.to) + offset;
+    const to = this.#keptEnd(row) + offset;
+    if (from < to) target.copyWithin(from + shift, from, to);
+  }
+
+  /** The end of the unchanged bytes after a patch. */
+  #keptEnd(row: number): number {
+    const next = row + patch.width;
+    return next < this.#patches.length ? this.#patches.at(next + patch.from) : this.root + this.#size;
+  }
+
+  #growthOf(row: number): number {
+    const patches = this.#patches;
+    const removed = patches.at(row + patch.to) - patches.at(row + patch.from);
+    return patches.at(row + patch.addedTo) - patches.at(row + patch.addedFrom) - removed;
+  }
+
+  /** Adds the patches for the node at `at`, which is or contains that of the next change. Returns its growth in bytes. */
+  #visit(at: number, depth: number): number {
+    const { bytes, added } = this;
+    const end = endOf(bytes, at);
+    let own = this.#next;
+    if (this.#field(own, change.from) === at) {
+      this.#dropChangesBefore(end);
+      return this.#insert(own, depth);
+    }
+    this.#dropChangesBefore(at + 1);
+    const ownEnd = this.#next;
+    const form = formAt(bytes, at);
+    const payload = payloadOf(bytes, at);
+    const header = this.#patches.length;
+    this.#patch(at, at, 0, 0);
+    let growth = 0;
+    let count = 0;
+    for (let child = payload; ; ) {
+      const inner = this.#field(this.#next, change.node);
+      if (own < ownEnd && this.#field(own, change.from) <= inner) {
+        child = this.#field(own, change.to);
+        count += this.#field(own, change.count);
+        growth += this.#insert(own++, depth + 1);
+        this.#dropChangesBefore(child);
+        continue;
+      }
+      if (inner >= end) break;
+      let previous = child;
+      let skipped = 0;
+      for (let next = endOf(bytes, child); next <= inner; next = endOf(bytes, child), skipped++) {
+        previous = child;
+        child = next;
+      }
+      added.meter.spend((skipped + 4) * stepsPerSkip);
+      const childEnd = endOf(bytes, child);
+      if (
+        this.#field(this.#next, change.from) === child &&
+        inner === child &&
+        this.#field(this.#next, change.count) < 0
+      ) {
+        growth += this.#patch(form === forms.object ? previous : child, childEnd, 0, 0);
+        count--;
+        this.#dropChangesBefore(childEnd);
+      } else growth += this.#visit(child, depth + 1);
+      child = childEnd;
+    }
+    if (growth === 0 && count === 0) return 0;
+    added.meter.checkDocument(growth);
+    const written = added.header(form, end - payload + growth, countOf(bytes, at, added.meter) + count);
+    this.#patches.set(header + patch.to, payload);
+    this.#patches.set(header + patch.addedFrom, written);
+    this.#patches.set(header + patch.addedTo, added.length);
+    return growth + this.#growthOf(header);
+  }
+
+  /** Adds the patch for the change with this rank, whose nodes will be within `depth` containers. Returns its growth. */
+  #insert(rank: number, depth: number): number {
+    const from = this.#field(rank, change.addedFrom);
+    const to = this.#field(rank, change.addedTo);
+    if (depth > 0 && depth + depthOf(this.added.bytes, from, to, this.added.meter) > limits.jsonDepthMax)
+      throw new KvorumError(
+        "ERR",
+        `recursion limit exceeded: the document would have more than ${limits.jsonDepthMax} levels`,
+      );
+    return this.#patch(this.#field(rank, change.from), this.#field(rank, change.to), from, to);
+  }
+
+  #patch(from: number, to: number, addedFrom: number, addedTo: number): number {
+    this.#patches.push(from);
+    this.#patches.push(to);
+    this.#patches.push(addedFrom);
+    this.#patches.push(addedTo);
+    return addedTo - addedFrom - (to - from);
+  }
+
+  #dropChangesBefore(offset: number): void {
+    while (this.#field(this.#next, change.node) < offset) this.#next++;
+  }
+
+  /** Returns a field of the change with this rank, or an offset beyond any document if there is no such change. */
+  #field(rank: number, field: number): number {
+    if (rank * change.width >= this.#changes.length) return beyond;
+    return this.#changes.at((this.#order === undefined ? rank : this.#order[rank]!) * change.width + field);
+  }
+}
+
+const none: Buffer = Buffer.alloc(0);
+const beyond = 2 ** 30 - 1;

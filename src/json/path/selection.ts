@@ -1,0 +1,178 @@
+import { compare, isEqual } from "../compare.ts";
+import { stepsPerSelector, stepsPerSkip, stepsPerValue } from "../costs.ts";
+import { IntList } from "../int-list.ts";
+import { Meter } from "../meter.ts";
+import { countOf, endOf, findMember, isContainer, payloadOf, skip, typeAt } from "../node.ts";
+import { compileRegex, type Regex } from "../regex/regex.ts";
+import type { Comparison, Filter, Segment, Selector, Term } from "./path.ts";
+
+/** Evaluates paths. The object is reusable. */
+export class Selection {
+  /**
+   * The offsets of the selected values, in the order of the path. A value can occur several times, and within another.
+   * During the evaluation, the list is a stack that also holds the input of the current segment and the operands of filters.
+   */
+  readonly matches: IntList = new IntList();
+  #bytes: Buffer = none;
+  #root = 0;
+  #meter: Meter = new Meter();
+  readonly #regexes = new Map<string, Regex>();
+
+  /** Forgets the last document, and counts later work with `meter`. */
+  reset(meter: Meter): void {
+    this.matches.clear();
+    this.#bytes = none;
+    this.#meter = meter;
+    if (this.#regexes.size > 0) this.#regexes.clear();
+  }
+
+  /** Replaces `matches` with the values that `segments` select in the document at `root`. */
+  select(bytes: Buffer, root: number, segments: readonly Segment[]): IntList {
+    this.#bytes = bytes;
+    this.#root = root;
+    this.matches.length = 0;
+    this.#pushMatches(root, segments);
+    return this.matches;
+  }
+
+  #pushMatches(start: number, segments: readonly Segment[]): void {
+    const { matches } = this;
+    const first = matches.length;
+    matches.push(start);
+    for (let i = 0; i < segments.length && matches.length > first; i++) {
+      const end = matches.length;
+      for (let input = first; input < end; input++) this.#applySegment(matches.at(input), segments[i]!);
+      matches.remove(first, end);
+    }
+  }
+
+  #applySegment(at: number, segment: Segment): void {
+    const bytes = this.#bytes;
+    this.#meter.spend(stepsPerSkip);
+    if (!isContainer(bytes, at)) return;
+    for (const selector of segment.selectors) this.#applySelector(at, selector);
+    if (!segment.isRecursive) return;
+    for (let child = payloadOf(bytes, at), end = endOf(bytes, at); child < end; child = endOf(bytes, child))
+      this.#applySegment(child, segment);
+  }
+
+  #applySelector(at: number, selector: Selector): void {
+    const bytes = this.#bytes;
+    const meter = this.#meter;
+    const isObject = typeAt(bytes, at) === "object";
+    meter.spend(stepsPerSelector);
+    if (selector.kind === "name") {
+      const value = isObject ? findMember(bytes, at, selector.name, meter) : -1;
+      if (value >= 0) this.#push(value);
+    } else if (selector.kind === "all" || selector.kind === "filter") {
+      for (
+        let child = payloadOf(bytes, at), end = endOf(bytes, at);
+        child < end;
+        child = endOf(bytes, child)
+      ) {
+        if (isObject) child = endOf(bytes, child);
+        if (selector.kind === "all" || this.#holds(selector.filter, child)) this.#push(child);
+      }
+    } else if (!isObject) {
+      const count = countOf(bytes, at, meter);
+      if (selector.kind === "slice")
+        this.#pushElements(at, clamp(selector.start, count), clamp(selector.end, count), selector.step);
+      else if (selector.index >= -count && selector.index < count) {
+        const index = clamp(selector.index, count);
+        this.#pushElements(at, index, index + 1, 1);
+      }
+    }
+  }
+
+  #pushElements(array: number, start: number, end: number, step: number): void {
+    let element = payloadOf(this.#bytes, array);
+    for (let index = start; index < end; index += step) {
+      element = skip(this.#bytes, element, index === start ? start : step, this.#meter);
+      this.#push(element);
+    }
+  }
+
+  #push(at: number): void {
+    this.#meter.spend(stepsPerSelector);
+    this.#meter.checkMatches(this.matches.length);
+    this.matches.push(at);
+  }
+
+  /** Whether a filter accepts the value at `at`. A comparison holds if it does for any values of its two operands. */
+  #holds(filter: Filter, at: number): boolean {
+    this.#meter.spend(stepsPerValue);
+    if ("operands" in filter) {
+      const decisive = filter.kind === "||";
+      for (const operand of filter.operands) if (this.#holds(operand, at) === decisive) return decisive;
+      return !decisive;
+    }
+    const { matches } = this;
+    const first = matches.length;
+    let holds = false;
+    if (filter.kind === "exists") {
+      this.#pushTerm(filter.term, at);
+      holds = matches.length > first;
+    } else {
+      const left = this.#pushTerm(filter.left, at);
+      const middle = matches.length;
+      const right = this.#pushTerm(filter.right, at);
+      for (let i = first; i < middle && !holds; i++)
+        for (let j = middle; j < matches.length && !holds; j++)
+          holds = this.#compares(filter.kind, left, matches.at(i), right, matches.at(j));
+    }
+    matches.length = first;
+    return holds !== (filter.kind === "!=");
+  }
+
+  /** Pushes the values of an operand, and returns their buffer. */
+  #pushTerm(term: Term, at: number): Buffer {
+    if (term.kind === "literal") {
+      this.matches.push(term.at);
+      return term.bytes;
+    }
+    this.#pushMatches(term.kind === "@" ? at : this.#root, term.segments);
+    return this.#bytes;
+  }
+
+  /** Treats != like ==. The caller negates the result, so that != holds for a missing member. */
+  #compares(operator: Comparison, a: Buffer, aAt: number, b: Buffer, bAt: number): boolean {
+    const meter = this.#meter;
+    if (operator === "==" || operator === "!=") return isEqual(a, aAt, b, bAt, false, meter);
+    if (operator === "=~") {
+      meter.spend(stepsPerValue);
+      if (typeAt(a, aAt) !== "string" || typeAt(b, bAt) !== "string") return false;
+      return this.#regexOf(b, bAt).test(a, payloadOf(a, aAt), endOf(a, aAt), meter);
+    }
+    const order = compare(a, aAt, b, bAt, meter);
+    return operator === "<"
+      ? order < 0
+      : operator === "<="
+        ? order <= 0
+        : operator === ">"
+          ? order > 0
+          : order >= 0;
+  }
+
+  #regexOf(bytes: Buffer, at: number): Regex {
+    const from = payloadOf(bytes, at);
+    const to = endOf(bytes, at);
+    this.#meter.spend(4 * stepsPerValue + 2 * (to - from));
+    const pattern = bytes.toString("latin1", from, to);
+    let regex = this.#regexes.get(pattern);
+    if (regex === undefined) {
+      regex = compileRegex(bytes, from, to, this.#meter);
+      if (this.#regexes.size === cachedRegexesMax) this.#regexes.clear();
+      this.#regexes.set(pattern, regex);
+    }
+    return regex;
+  }
+}
+
+/** Converts an index that may count from the end to a position from 0 to `count`. */
+export function clamp(index: number, count: number): number {
+  return index < 0 ? Math.max(0, count + index) : Math.min(index, count);
+}
+
+/** The compiled patterns that one command retains. A document can supply any number of them. */
+const cachedRegexesMax = 16;
+const none: Buffer = Buffer.alloc(0);
