@@ -4,7 +4,7 @@ import { stringCommands } from "../../src/engine/commands/string/strings.ts";
 import type { Execution } from "../../src/engine/executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../src/engine/storage/memory/record.ts";
 import type { CommandDefinition } from "../../src/protocol/commands/definition.ts";
-import { stringDefinitions } from "../../src/protocol/commands/families/string.ts";
+import { stringDefinitions } from "../../src/protocol/commands/families/types/string.ts";
 
 /**
  * SHOUT key: converts the value to upper case. This example shows all that a new command needs: a definition

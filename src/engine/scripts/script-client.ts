@@ -14,7 +14,7 @@ import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { isFieldExpiry } from "../../protocol/commands/families/hash.ts";
+import { isFieldExpiry } from "../../protocol/commands/families/types/hash.ts";
 import { originalName } from "../../protocol/commands/renames.ts";
 import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";

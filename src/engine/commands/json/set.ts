@@ -27,7 +27,7 @@ function set(x: Execution, w: Workspace): void {
   const { args } = x;
   const isNx = args.count === 5 && args.is(4, "nx");
   const isXx = args.count === 5 && args.is(4, "xx");
-  if (args.count > 4 && !isNx && !isXx) throw syntaxError();
+  if (args.count > 4 && !isNx && !isXx) throw new KvorumError("ERR", "syntax error");
   const handle = openDocument(x, w);
   const path = readPath(x, w, 2);
   const value = readValue(x, w, 3);
@@ -43,7 +43,6 @@ function set(x: Execution, w: Workspace): void {
 }
 
 function merge(x: Execution, w: Workspace): void {
-  if (x.args.count > 4) throw syntaxError();
   const { edit, added } = w;
   const handle = openDocument(x, w);
   const path = readPath(x, w, 2);
@@ -143,8 +142,4 @@ function planNewMember(w: Workspace, path: Path, value: number): void {
   const name = added.string(last.name);
   edit.splice(parents.at(0), end, end, 1, name, added.length);
   edit.splice(parents.at(0), end, end, 0, value, endOf(added.bytes, value));
-}
-
-function syntaxError(): KvorumError {
-  return new KvorumError("ERR", "syntax error");
 }

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
-import { isFieldExpiry } from "../../../protocol/commands/families/hash.ts";
+import { isFieldExpiry } from "../../../protocol/commands/families/types/hash.ts";
 import { type PagePool, pageBytes } from "./pages.ts";
 import { classes } from "./size-classes.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CommandDefinition } from "../../../protocol/commands/definition.ts";
-import { stringDefinitions } from "../../../protocol/commands/families/string.ts";
+import { stringDefinitions } from "../../../protocol/commands/families/types/string.ts";
 import { stringCommands } from "../../commands/string/strings.ts";
 import type { Execution } from "../../executor/execution.ts";
 

@@ -1,6 +1,6 @@
-import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
-import { keyUseOfBitfield } from "../key-use.ts";
+import type { CommandDefinition } from "../../definition.ts";
+import { family } from "../../family.ts";
+import { keyUseOfBitfield } from "../../key-use.ts";
 
 /** Commands on single bits of strings. */
 export const bitmapDefinitions: readonly CommandDefinition[] = family("bitmap", [

@@ -1,6 +1,6 @@
-import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
-import { keyUseOfDelex, keyUseOfSet } from "../key-use.ts";
+import type { CommandDefinition } from "../../definition.ts";
+import { family } from "../../family.ts";
+import { keyUseOfDelex, keyUseOfSet } from "../../key-use.ts";
 
 /** The fields shared by INCR and its variants. */
 const increments = {

@@ -1,5 +1,5 @@
-import type { CommandDefinition } from "../definition.ts";
-import { container, family, help } from "../family.ts";
+import type { CommandDefinition } from "../../definition.ts";
+import { container, family, help } from "../../family.ts";
 
 const common = {
   keys: [1, 1, 1],
@@ -51,7 +51,7 @@ export const jsonDefinitions: readonly CommandDefinition[] = family("json", [
   {
     ...growingWrite,
     name: "json.merge",
-    arity: -4,
+    arity: 4,
     summary: "Applies a JSON merge patch to the values at a path",
     syntax: "key path value",
   },
@@ -184,6 +184,7 @@ export const jsonDefinitions: readonly CommandDefinition[] = family("json", [
   {
     ...container,
     name: "json.debug",
+    queuedSince: 9,
     since: common.since,
     summary: "Inspects JSON documents",
     subcommands: [

@@ -1,5 +1,5 @@
-import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import type { CommandDefinition } from "../../definition.ts";
+import { family } from "../../family.ts";
 
 /** Commands that estimate the number of distinct elements. */
 export const hyperloglogDefinitions: readonly CommandDefinition[] = family("hyperloglog", [

@@ -1,5 +1,5 @@
-import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import type { CommandDefinition } from "../../definition.ts";
+import { family } from "../../family.ts";
 
 /** The fields shared by ZRANGE and its variants. */
 const readsRange = {

@@ -1,5 +1,5 @@
-import type { CommandDefinition } from "../definition.ts";
-import { container, family, help } from "../family.ts";
+import type { CommandDefinition } from "../../definition.ts";
+import { container, family, help } from "../../family.ts";
 
 export const streamDefinitions: readonly CommandDefinition[] = family("stream", [
   {

@@ -1,5 +1,5 @@
-import type { Command, CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import type { Command, CommandDefinition } from "../../definition.ts";
+import { family } from "../../family.ts";
 
 /** The fields shared by the commands that return a whole hash. */
 const listsHash = {
