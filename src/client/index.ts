@@ -13,6 +13,8 @@ export type {
 } from "./api/conditional.ts";
 export type { KvClientEvent, KvClientEvents, Listener } from "./api/events.ts";
 export type { Hash } from "./api/hash.ts";
+export type { JsonDocuments, JsonPatch, JsonPath, PathConditions } from "./api/json.ts";
+export type { JsonValue } from "./api/json-text.ts";
 export type {
   As,
   AsBytes,

@@ -14,6 +14,30 @@ function exact<T>(_promise: Promise<T>): { is<U extends T>(..._: [T] extends [U]
   return { is: () => {} };
 }
 
+export async function typesOfDocuments({ json }: KvClient, client: KvClient): Promise<void> {
+  interface User {
+    name: string;
+    home: { city: string; zip: string };
+  }
+  exact(json.get<User>("u")).is<User | null>();
+  exact(json.getAll<string>("u", "$..city")).is<string[]>();
+  exact(json.getMany<User>(["u"])).is<(User | null)[]>();
+  exact(json.increment("u", "$.visits")).is<number | null>();
+  exact(
+    client
+      .transaction()
+      .add((keys) => keys.json.get<User>("u"))
+      .commit(),
+  ).is<[User | null]>();
+  await json.merge<User>("u", "$", { home: { zip: null } });
+  // @ts-expect-error: a user has no such member
+  await json.merge<User>("u", "$", { home: { town: "Köln" } });
+  // @ts-expect-error: the home is missing
+  await json.set<User>("u", "$", { name: "Ada" });
+  // @ts-expect-error: a path starts with $
+  await json.get("u", "name");
+}
+
 export async function typesOf(client: KvClient): Promise<void> {
   exact(client.get("a")).is<string | null>();
   exact(client.get("a", { as: "bytes" })).is<Buffer | null>();

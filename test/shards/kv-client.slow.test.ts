@@ -86,6 +86,18 @@ for (const redirect of ["forward", "moved"]) {
     assert.equal(await observer.get(high), "1");
   });
 
+  test(`redirect ${redirect}: JSON.MGET is divided by its keys, and every part gets the path`, async () => {
+    await using cluster = await ShardedCluster.start(1, { redirect });
+    await using stale = await unaware(cluster);
+    for (const key of [low, high, high2]) await stale.json.set(key, "$", { key });
+    await cluster.split(0);
+    await using client = await unaware(cluster);
+    for (const { json } of [stale, client]) {
+      assert.deepEqual(await json.getMany([high, low, low2, high2], "$.key"), [high, low, null, high2]);
+      assert.deepEqual(await json.getMany([high]), [{ key: high }]);
+    }
+  });
+
   test(`redirect ${redirect}: commands cover all shards, also for a client that has missed the split`, async () => {
     await using cluster = await ShardedCluster.start(1, { redirect });
     await using stack = new Clients();

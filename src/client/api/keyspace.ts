@@ -8,6 +8,7 @@ import { type RedisSetWord, setOptionsIn } from "../options/set-options.ts";
 import type { Bulk, Command, Conditions, Key, Revised, SetConditions, Value } from "./commands.ts";
 import * as commands from "./commands.ts";
 import { Hash } from "./hash.ts";
+import { JsonDocuments } from "./json.ts";
 import { List } from "./list.ts";
 import { MemberSet } from "./member-set.ts";
 import { scan } from "./pages.ts";
@@ -61,6 +62,8 @@ export interface ScanOptions extends ReadOptions {
 
 /** Executes the commands of a `Keyspace` or a `Transaction`. */
 export interface Runner {
+  /** Set if commands are only queued. Nobody awaits them, so an invalid argument must throw instead of rejecting. */
+  readonly isQueuing?: true;
   run<T>(command: Command<T>, options: OperationOptions | undefined): Promise<T>;
   runAll(list: readonly Command<unknown>[], options: OperationOptions | undefined): Promise<unknown[]>;
 }
@@ -283,6 +286,16 @@ export class Keyspace {
   /** Returns a handle to the stream at `key`. To read it in a consumer group, use `KvClient.consume`. */
   stream<T extends { readonly [F in keyof T]: Value } = AnyFields>(key: Key): Stream<T> {
     return new Stream(this.#runner, this.#key(key));
+  }
+
+  /**
+   * The operations on JSON documents:
+   *
+   *     await client.json.set("user:1", "$", { name: "Ada", visits: 1 });
+   *     await client.json.increment("user:1", "$.visits");
+   */
+  get json(): JsonDocuments {
+    return new JsonDocuments(this.#runner, this.#prefix);
   }
 
   #key(key: Key): Key {

@@ -128,7 +128,7 @@ export class Transaction<R extends readonly unknown[] = []> {
   }
 
   /**
-   * Adds one operation that this class has no method for, such as those of hashes, lists and sets:
+   * Adds one operation that this class has no method for, such as those of hashes, lists and documents:
    *
    *     client.transaction().add((keys) => keys.hash("user:1").increment("visits")).commit()
    */
@@ -141,7 +141,7 @@ export class Transaction<R extends readonly unknown[] = []> {
       added = new Promise(() => {});
       return added;
     };
-    const returned = operation(this.#inside({ run, runAll: () => Promise.resolve([]) }));
+    const returned = operation(this.#inside({ isQueuing: true, run, runAll: () => Promise.resolve([]) }));
     if (this.#commands.length === length + 1 && returned === added) return this as never;
     this.#commands.length = length;
     throw new KvClientError(

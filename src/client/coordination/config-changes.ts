@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
+import { isJson } from "../api/json-text.ts";
 import { KvClientError } from "../errors.ts";
+import { type DocumentWrite, documentAt, writesInto } from "./config-documents.ts";
 import {
   isWithin,
   type Setting,
@@ -34,6 +36,8 @@ export type ConfigField<T, Path> = unknown extends T
 export interface ConfigWrites {
   /** The texts to store, by path. */
   readonly texts: ReadonlyMap<string, string>;
+  /** The writes for the fields that are part of a JSON document. */
+  readonly documents: readonly DocumentWrite[];
   /** The paths of the keys nested under a changed path, which would override its new value. */
   readonly deleted: readonly string[];
 }
@@ -65,7 +69,18 @@ export async function writesFor(
         `${change.path}: the schema has no such field; nested fields are separated by a slash, as in limits/burst`,
       );
   for (const [path, text] of await plainTexts(schema, kept, exact)) texts.set(path, text);
-  return { texts, deleted };
+  // A field of a document is changed in place, because a key of its own would hide later JSON.SET calls.
+  const owners = exact.map(({ path }) => documentAt(stored, path));
+  for (const [i, path] of paths.entries()) if (owners[i] !== undefined) texts.delete(path);
+  const documents = [...new Set(owners)].flatMap((document) =>
+    document === undefined
+      ? []
+      : writesInto(
+          document,
+          exact.filter((_, i) => owners[i] === document),
+        ),
+  );
+  return { texts, documents, deleted };
 }
 
 /**
@@ -124,15 +139,6 @@ function jsonOf(path: string, value: unknown): string {
   });
   if (JSON.stringify(configValue(json)) !== json) throw unstorable("an integer beyond 2^53");
   return json;
-}
-
-function isJson(value: unknown): boolean {
-  if (typeof value !== "object")
-    return ["string", "boolean"].includes(typeof value) || Number.isFinite(value);
-  if (value === null || Array.isArray(value)) return true;
-  // A plain object from another realm, as in Jest, has a different `Object.prototype`.
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 /**

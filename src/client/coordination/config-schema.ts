@@ -1,3 +1,4 @@
+import { parseJson } from "../api/json-text.ts";
 import { configValue, spelledNumber } from "./config-value.ts";
 
 /**
@@ -28,6 +29,8 @@ export interface Setting {
   readonly value: unknown;
   /** A second interpretation of the stored text, which is used if the schema rejects `value`. */
   readonly alternative?: string | number | undefined;
+  /** Set if the key holds a JSON document. */
+  readonly isDocument?: true;
 }
 
 /**
@@ -37,6 +40,11 @@ export interface Setting {
 export function settingOf(path: string, text: string): Setting {
   const value = configValue(text);
   return { path, value, alternative: typeof value === "string" ? spelledNumber(text) : text };
+}
+
+/** Interprets a document, whose types are unambiguous. Unsafe integers become strings, as in `settingOf`. */
+export function documentSettingOf(path: string, text: string): Setting {
+  return { path, value: parseJson(text, String), isDocument: true };
 }
 
 /** The result of validating a configuration. */

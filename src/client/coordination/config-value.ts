@@ -1,3 +1,5 @@
+import { isUnsafeInteger, parseJson } from "../api/json-text.ts";
+
 /**
  * Parses a configuration value as JSON, falling back to the raw string. A number that would not round-trip
  * stays a string, because it may be a version (1.10) or an ID with too many digits for a JavaScript number.
@@ -5,7 +7,7 @@
 export function configValue(text: string): unknown {
   const value = parsed(text);
   if (typeof value === "number") return String(value) === text.trim() ? value : text;
-  return typeof value === "object" && /\d{16}/.test(text) ? parsed(withLongNumbersQuoted(text)) : value;
+  return typeof value === "object" && /\d{16}/.test(text) ? parseJson(text, String) : value;
 }
 
 /**
@@ -14,16 +16,7 @@ export function configValue(text: string): unknown {
  */
 export function spelledNumber(text: string): number | undefined {
   const value = parsed(text);
-  return typeof value === "number" && !isTooLong(text.trim()) ? value : undefined;
-}
-
-function withLongNumbersQuoted(json: string): string {
-  const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-  return json.replace(stringsAndNumbers, (word) => (isTooLong(word) ? `"${word}"` : word));
-}
-
-function isTooLong(word: string): boolean {
-  return /^-?\d+$/.test(word) && !Number.isSafeInteger(Number(word));
+  return typeof value === "number" && !isUnsafeInteger(text.trim()) ? value : undefined;
 }
 
 function parsed(text: string): unknown {

@@ -54,6 +54,8 @@ export interface KeyEntry<V = string> extends NamedKey {
   readonly value: V;
   /** The data type, present only if the key holds a collection. `value` is then empty. */
   readonly collection?: CollectionType;
+  /** Present only if the key holds a JSON document. `value` is then its compact text. */
+  readonly isDocument?: true;
   /** The revision that created the key. It increases each time the key is recreated. */
   readonly created: number;
   /** The revision that set the current value. */
@@ -115,7 +117,7 @@ function rangeWords(prefix: Prefix, keys: Key | Bounds): RequestArgument[] {
   return to === undefined ? ["FROM", from] : ["FROM", from, "TO", to];
 }
 
-function readingOf<V extends Bulk>(prefix: Prefix, reply: Reply, as: "text" | "bytes"): Reading<V> {
+export function readingOf<V extends Bulk>(prefix: Prefix, reply: Reply, as: "text" | "bytes"): Reading<V> {
   type Keys = readonly (readonly [Buffer, KeyRecord])[];
   const [revision, hasMore, keys, total] = reply as unknown as readonly [number, number, Keys, number?];
   const entries = keys.map(([key, record]) => entryOf<V>(unprefixed(prefix, key), record, as));
@@ -126,6 +128,8 @@ function readingOf<V extends Bulk>(prefix: Prefix, reply: Reply, as: "text" | "b
 /** A key's state as sent by the server: type, value, create revision, mod revision, version and lease ID. */
 export type KeyRecord = readonly [Buffer, Buffer, number, number, number, number | bigint];
 
+const documentType = Buffer.from("ReJSON-RL");
+
 export function entryOf<V extends Bulk>(key: Buffer, record: KeyRecord, as: "text" | "bytes"): KeyEntry<V> {
   const [type, , created, revision, , lease] = record;
   const entry = namedKey(key) as { -readonly [Field in keyof KeyEntry<V>]: KeyEntry<V>[Field] };
@@ -133,6 +137,7 @@ export function entryOf<V extends Bulk>(key: Buffer, record: KeyRecord, as: "tex
   // Collections have an empty value, so the type only needs decoding for empty values.
   const collection = record[1].length === 0 ? type.toString() : "string";
   if (collection !== "string") entry.collection = collection as CollectionType;
+  if (type.equals(documentType)) entry.isDocument = true;
   entry.created = created;
   entry.revision = revision;
   entry.lease = lease === 0 ? undefined : lease;

@@ -1,12 +1,20 @@
+import type { Reply } from "../../protocol/reply.ts";
 import * as commands from "../api/commands.ts";
 import type { OperationOptions } from "../api/keyspace.ts";
 import { type Prefix, prefixed } from "../api/prefix.ts";
 import { KvClientError } from "../errors.ts";
 import { optionsOfKind } from "../options/operation-options.ts";
 import { type ConfigField, type ConfigPath, validValue, writesFor } from "./config-changes.ts";
-import { type Setting, type StandardSchema, settingOf, validate } from "./config-schema.ts";
+import type { DocumentWrite } from "./config-documents.ts";
+import {
+  documentSettingOf,
+  type Setting,
+  type StandardSchema,
+  settingOf,
+  validate,
+} from "./config-schema.ts";
 import { awaitHistory } from "./history.ts";
-import { type Coordinator, either, identityOf, type KeyEntry, type Reading } from "./keys.ts";
+import { type Coordinator, either, identityOf, type KeyEntry, type Reading, readingOf } from "./keys.ts";
 import { readAllKeys } from "./listing.ts";
 import { KeyWatch, type WatchOptions } from "./watch.ts";
 
@@ -24,6 +32,7 @@ export interface ConfigOptions<T, Input = unknown> extends Pick<WatchOptions, "o
  * A configuration object that tracks the keys under a prefix. See `KvClient.config`. With the prefix "app/",
  * the key "app/limits/burst" becomes the field `limits.burst`. Values are parsed as JSON. A value stays a
  * string if it is not JSON, if it is a number that would lose digits, or if the schema expects a string.
+ * A JSON document supplies the field at its key and everything nested in it.
  */
 export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
   /** The current configuration. Each write or transaction produces a new object. */
@@ -141,20 +150,27 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
     do {
       const read = { ...options, consistency: "linearizable" } as const;
       const { entries } = await readAllKeys<string>(client, prefix, read);
-      const { texts, deleted } = await writesFor(prefix, this.#schema, settingsOf(prefix, entries), changes);
-      // The schema has accepted the changes only in combination with the other keys.
-      const others = entries.filter(({ key }) => !texts.has(key.slice(prefix.length)));
+      const stored = settingsOf(prefix, entries);
+      const { texts, documents, deleted } = await writesFor(prefix, this.#schema, stored, changes);
+      // The schema has accepted the changes only in combination with the other keys, and the writes to a
+      // document depend on its structure.
+      const premises = entries.filter(({ key }) => {
+        const path = key.slice(prefix.length);
+        return this.#schema === undefined ? documents.some((write) => write.path === path) : !texts.has(path);
+      });
       const pairs = [...texts].map(([path, text]) => [keyOf(path), text] as const);
       const results = await client.runAll(
         [
-          ...(this.#schema === undefined || others.length === 0 ? [] : [ifUnchanged(client.prefix, others)]),
+          ...(premises.length === 0 ? [] : [ifUnchanged(client.prefix, premises)]),
           ...deleted.map((path) => commands.remove(keyOf(path), {})),
-          commands.setMany(pairs),
-          commands.getWithRevision(pairs[0]![0], "text"),
+          ...documents.map((write) => setInDocument(keyOf(write.path), write)),
+          ...(pairs.length === 0
+            ? [documentRevision(keyOf(documents[0]!.path))]
+            : [commands.setMany(pairs), commands.getWithRevision(pairs[0]![0], "text")]),
         ],
         options,
       );
-      const written = results.at(-1) as commands.Revised<string> | null;
+      const written = results.at(-1) as Revision | null;
       if (written !== null) return written.revision;
     } while (client.monotonicMs() < untilMs);
     throw new KvClientError(
@@ -236,12 +252,16 @@ interface Read<T> {
 /** The type that `set` accepts: the schema's input type if it is known, and otherwise the configuration's. */
 type Accepted<Output, Input> = unknown extends Input ? Output : Input;
 
-type StoredKey = Pick<KeyEntry, "key" | "value" | "collection">;
+type StoredKey = Pick<KeyEntry, "key" | "value" | "collection" | "isDocument">;
+
+type Revision = Pick<KeyEntry, "revision">;
 
 function settingsOf(prefix: string, keys: readonly StoredKey[]): Setting[] {
   return keys
     .filter(({ key, collection }) => key !== prefix && collection === undefined)
-    .map(({ key, value }) => settingOf(key.slice(prefix.length), value));
+    .map(({ key, value, isDocument }) =>
+      (isDocument ? documentSettingOf : settingOf)(key.slice(prefix.length), value),
+    );
 }
 
 /** Builds the condition under which the rest of a transaction is executed: none of these keys has changed. */
@@ -250,6 +270,17 @@ function ifUnchanged(prefix: Prefix, entries: readonly KeyEntry[]): commands.Com
     return ["AND", prefixed(prefix, keyBytes), "REVISION", "=", revision];
   });
   return { kind: "read", words: ["IF", ...conditions.slice(1)], convert: commands.isSome };
+}
+
+function setInDocument(key: commands.Key, { jsonPath, json }: DocumentWrite): commands.Command<boolean> {
+  return { kind: "write", words: ["JSON.SET", key, jsonPath, json], convert: commands.isDone };
+}
+
+/** Builds the command that reads the revision of an existing document. GETREV accepts only strings. */
+function documentRevision(key: commands.Key): commands.Command<Revision | null> {
+  const convert = (reply: Reply): Revision | null =>
+    reply === null ? null : readingOf("", reply, "bytes").entries[0]!;
+  return { kind: "read", words: ["RANGE", "PREFIX", key, "FULL", "LIMIT", 1], bulkForm: "bytes", convert };
 }
 
 /** Returns how long `set` retries after conflicts, and how long it waits for its change to arrive. */

@@ -49,6 +49,8 @@ export interface KeyChange<V = string> extends NamedKey {
   readonly value: V | null;
   /** The data type, present only if the key now holds a collection. `value` is then empty. */
   readonly collection?: CollectionType;
+  /** Present only if the key now holds a JSON document. `value` is then its compact text. */
+  readonly isDocument?: true;
   /** The previous value, or null if there was none or it is unknown. */
   readonly previous: V | null;
   /** The revision of the change. All changes in one transaction share a revision. */
@@ -186,10 +188,15 @@ function changeOf<V extends Bulk>(
 }
 
 function settingOf<V>(entry: KeyEntry<V>, previous: V | null, revision: number): KeyChange<V> {
-  const { key, keyBytes, value, collection } = entry;
+  const { key, keyBytes, value, collection, isDocument } = entry;
   const change = { type: "set", key, value, previous, revision } as const;
-  if (keyBytes === undefined && collection === undefined) return change;
-  return { ...change, ...(keyBytes && { keyBytes }), ...(collection && { collection }) };
+  if (keyBytes === undefined && collection === undefined && isDocument === undefined) return change;
+  return {
+    ...change,
+    ...(keyBytes && { keyBytes }),
+    ...(collection && { collection }),
+    ...(isDocument && { isDocument }),
+  };
 }
 
 function deletionOf<V>({ key, keyBytes }: NamedKey, previous: V | null, revision: number): KeyChange<V> {

@@ -1,5 +1,6 @@
 import type { Conditions, SetConditions } from "../api/commands.ts";
 import type { FieldConditions } from "../api/hash.ts";
+import type { PathConditions } from "../api/json.ts";
 import type { As, OperationOptions, ScanOptions } from "../api/keyspace.ts";
 import type { AcquireOptions } from "../api/lease.ts";
 import type { RangeOptions, ScoreConditions } from "../api/sorted-set.ts";
@@ -34,6 +35,7 @@ const ofScan: NamesOf<Omit<ScanOptions, keyof OperationOptions | "as" | "MATCH" 
   count: 0,
 };
 const ofFields: NamesOf<FieldConditions> = { ifAbsent: 0, ifPresent: 0, ttl: 0, keepTtl: 0 };
+const ofPath: NamesOf<PathConditions> = { ifAbsent: 0, ifPresent: 0 };
 const ofScores: NamesOf<ScoreConditions> = { ifAbsent: 0, ifPresent: 0, ifGreater: 0, ifLess: 0 };
 const ofRange: NamesOf<RangeOptions<unknown>> = { min: 0, max: 0, reverse: 0, offset: 0, limit: 0 };
 const ofStream: NamesOf<Omit<AddOptions, keyof OperationOptions>> = { maxLength: 0 };
@@ -82,6 +84,7 @@ export const optionsOfEval: OptionNames = options(common);
 export const optionsOfScan: OptionNames = options({ ...ofRead, ...ofScan }, ["MATCH", "COUNT", ...setNames]);
 export const optionsOfElements: OptionNames = ofCollection({});
 export const optionsOfFields: OptionNames = ofCollection(ofFields);
+export const optionsOfDocument: OptionNames = ofCollection(ofPath);
 export const optionsOfScores: OptionNames = ofCollection(ofScores);
 export const optionsOfStream: OptionNames = ofCollection(ofStream);
 export const optionsOfStreamRange: OptionNames = options({ ...ofRead, ...ofStreamRange });

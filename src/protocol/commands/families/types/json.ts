@@ -18,6 +18,7 @@ export const jsonDefinitions: readonly CommandDefinition[] = family("json", [
     ...read,
     name: "json.get",
     arity: -2,
+    isCacheable: true,
     summary: "Returns values of a JSON document as JSON text",
     syntax: "key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]",
   },

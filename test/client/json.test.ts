@@ -1,0 +1,166 @@
+import assert from "node:assert/strict";
+import { after, before, beforeEach, test } from "node:test";
+import { z } from "zod";
+import { KvClient } from "../../src/client/api/client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
+
+/** JSON documents in the client's operations, watches, ranges and live configuration, against a real node. */
+let node: SpawnedNode;
+let client: KvClient;
+
+before(async () => {
+  node = await SpawnedNode.start("--loglevel", "error");
+  client = new KvClient(`127.0.0.1:${node.port}`);
+});
+beforeEach(() => client.call("FLUSHALL"));
+after(async () => {
+  await client.close();
+  await node[Symbol.asyncDispose]();
+});
+
+test("documents are read and changed by path, under a view's prefix", async () => {
+  const { json } = client.prefix("app:");
+  assert.deepEqual([await json.get("u"), await json.getAll("u", "$.*")], [null, []]);
+  assert.equal(await json.set("u", "$", { name: "Ada", visits: 1, admin: false, tags: [] }), true);
+  assert.equal(await json.set("u", "$.name", "Bob", { ifAbsent: true }), false);
+  assert.equal(await json.set("u", "$.age", 36, { ifPresent: true }), false);
+  assert.equal(await json.set("u", "$.no.parent", 1), false);
+  assert.deepEqual(
+    [await json.increment("u", "$.visits"), await json.increment("u", "$.visits", 0.5)],
+    [2, 2.5],
+  );
+  assert.deepEqual([await json.toggle("u", "$.admin"), await json.toggle("u", "$.admin")], [true, false]);
+  assert.deepEqual([await json.push("u", "$.tags", "a"), await json.push("u", "$.tags", ["b"])], [1, 2]);
+  assert.deepEqual(await json.getAll("u", "$.tags[*]"), ["a", ["b"]]);
+  for (const last of [["b"], "a", null]) assert.deepEqual(await json.pop("u", "$.tags"), last);
+  for (const path of ["$.name", "$.absent"] as const) {
+    const results = [
+      json.increment("u", path),
+      json.toggle("u", path),
+      json.push("u", path, 1),
+      json.pop("u", path),
+    ];
+    assert.deepEqual(await Promise.all(results), [null, null, null, null]);
+  }
+  assert.equal(await json.merge("u", "$", { visits: null, home: { city: "Köln" } }), true);
+  assert.equal(await json.delete("u", "$.tags"), 1);
+  assert.deepEqual(await client.json.get("app:u"), { name: "Ada", admin: false, home: { city: "Köln" } });
+  assert.deepEqual([await json.get("u", "$.admin"), await json.get("u", "$.absent")], [false, null]);
+  await client.set("app:text", "{}");
+  assert.deepEqual(await json.getMany(["absent", "u", "text"], "$.name"), [null, "Ada", null]);
+  assert.deepEqual(await json.getMany([]), []);
+});
+
+test("64-bit integers survive a read-modify-write", async () => {
+  const text = '{"id":9007199254740993,"min":-9223372036854775808,"double":1e16,"n":1}';
+  await client.call("JSON.SET", "d", "$", text);
+  const read = await client.json.get<object>("d");
+  assert.deepEqual(read, { id: 9007199254740993n, min: -(2n ** 63n), double: 1e16, n: 1 });
+  await client.json.set("d", "$", { ...read, n: 2 });
+  assert.equal(await client.call("JSON.GET", "d"), text.replace('"n":1', '"n":2'));
+  assert.equal(await client.json.increment<bigint>("d", "$.id", 2n), 9007199254740995n);
+});
+
+test("an invalid path, value or option rejects and changes nothing", async () => {
+  const { json } = client;
+  await json.set("d", "$", { a: 1 });
+  const refusal = (message: RegExp): object => ({ code: "ERR", applied: "no", message });
+  await assert.rejects(json.merge("d", "$", { a: undefined }), refusal(/cannot hold undefined/));
+  await assert.rejects(json.increment("d", "$.a", Number.NaN), refusal(/cannot hold NaN/));
+  await assert.rejects(json.get("d", ".a" as never), refusal(/^path: expected "\$"/));
+  await assert.rejects(json.set("d", { a: 2 } as never, undefined), refusal(/^path: .* got an object/));
+  await assert.rejects(json.set("d", "$", 1, { ttl: 5 } as never), refusal(/^ttl: there is no such option/));
+  assert.throws(
+    () => client.transaction().add(({ json }) => json.set("d", "$", [undefined])),
+    refusal(/undefined/),
+  );
+  assert.deepEqual(await json.get("d"), { a: 1 });
+});
+
+test("a transaction can contain operations on documents", async () => {
+  const results = await client
+    .transaction()
+    .add(({ json }) => json.set("d", "$", { n: 1, list: ["ü"] }, { ifAbsent: true }))
+    .expire("d", 60_000)
+    .add(({ json }) => json.increment("d", "$.n"))
+    .add(({ json }) => json.pop("d", "$.list"))
+    .add(({ json }) => json.get("d"))
+    .get("absent", { as: "bytes" })
+    .commit();
+  assert.deepEqual(results, [true, true, 2, "ü", { n: 2, list: [] }, null]);
+});
+
+test("the cache serves a new object for each read, until the document changes", async () => {
+  await using cached = new KvClient(`127.0.0.1:${node.port}`, { cache: true });
+  const served = async (): Promise<string | undefined> =>
+    /json\.get:calls=(\d+)/i.exec(String(await client.call("INFO", "commandstats")))?.[1];
+  await client.json.set("d", "$", { n: 1 });
+  await until(async () => {
+    const before = await served();
+    (await cached.json.get<{ n: number }>("d"))!.n++;
+    return before !== undefined && before === (await served());
+  });
+  assert.deepEqual([await cached.json.get("d"), await cached.json.get("d", "$.n")], [{ n: 1 }, 1]);
+  await cached.json.increment("d", "$.n");
+  assert.deepEqual(await cached.json.get("d"), { n: 2 });
+  await client.json.increment("d", "$.n");
+  await until(async () => (await cached.json.get("d", "$.n")) === 3);
+});
+
+test("watches and ranges deliver the text of a document", async () => {
+  await client.json.set("w/d", "$", { n: 1 });
+  await client.set("w/s", "{}");
+  const entries = await client.range("w/").toArray();
+  assert.deepEqual(
+    entries.map(({ value, isDocument, collection }) => [value, isDocument, collection]),
+    [
+      ['{"n":1}', true, undefined],
+      ["{}", undefined, undefined],
+    ],
+  );
+  await using watch = client.watch("w/d", { initial: true });
+  await watch.ready;
+  await client.json.increment("w/d", "$.n");
+  await client.json.delete("w/d", "$");
+  for (const expected of [
+    ['{"n":1}', null, true],
+    ['{"n":2}', '{"n":1}', true],
+    [null, '{"n":2}', undefined],
+  ]) {
+    const { value, previous, isDocument } = (await watch.next()).value!;
+    assert.deepEqual([value, previous, isDocument], expected);
+  }
+});
+
+test("a configuration follows documents, whose types are exact", async () => {
+  await client.call("JSON.SET", "c/load", "$", "2.0");
+  await client.json.set("c/pool", "$", { max: 8, id: 2n ** 60n });
+  await using config = await client.config("c");
+  assert.deepEqual({ ...config.current }, { load: 2, pool: { max: 8, id: String(2n ** 60n) } });
+  const changed = config.changes().next();
+  await client.json.merge("c/pool", "$", { max: 9, id: null });
+  assert.deepEqual((await changed).value!.pool, { max: 9 });
+  await assert.rejects(client.config("c", { schema: z.object({ load: z.string() }) }), /refused: load/);
+});
+
+test("a configuration sets a field inside its document", async () => {
+  await client.call("JSON.SET", "c/d", "$", '{"load":2.0,"hosts":["a"],"off":null}');
+  await using config = await client.config<{ d: Record<string, unknown> }>("c");
+  const set = (values: Record<string, unknown>): Promise<void> => config.set(values);
+  await set({ "d/hosts/0": "b", "d/new/x": 1, "d/new/y": "2", 'd/off/a."b': true });
+  const text = '{"load":2.0,"hosts":["b"],"off":{"a.\\"b":true},"new":{"x":1,"y":"2"}}';
+  assert.equal(await client.call("JSON.GET", "c/d"), text);
+  assert.deepEqual(config.current.d, JSON.parse(text));
+  await assert.rejects(set({ "d/hosts/1": "c" }), /the array has no index 1/);
+  assert.deepEqual(await client.call("KEYS", "*"), ["c/d"]);
+
+  await client.set("c/d/load", "3");
+  await set({ "d/load": 4, "d/off": false });
+  assert.deepEqual(
+    [await client.get("c/d/load"), await client.json.getAll("c/d", "$['load','off']")],
+    ["4", [2, false]],
+  );
+  await set({ d: { only: 1 } });
+  assert.deepEqual([await client.json.get("c/d"), config.current.d], [{ only: 1 }, { only: 1 }]);
+});
