@@ -17,13 +17,15 @@ export class Selection {
   #root = 0;
   #meter: Meter = new Meter();
   readonly #regexes = new Map<string, Regex>();
+  /** The steps that compiling `#regexes` took, as a measure of their memory. */
+  #compileSteps = 0;
 
   /** Forgets the last document, and counts later work with `meter`. */
   reset(meter: Meter): void {
     this.matches.clear();
     this.#bytes = none;
     this.#meter = meter;
-    if (this.#regexes.size > 0) this.#regexes.clear();
+    if (this.#regexes.size > 0) this.#forgetRegexes();
   }
 
   /** Replaces `matches` with the values that `segments` select in the document at `root`. */
@@ -160,11 +162,18 @@ export class Selection {
     const pattern = bytes.toString("latin1", from, to);
     let regex = this.#regexes.get(pattern);
     if (regex === undefined) {
+      if (this.#compileSteps > cachedStepsMax) this.#forgetRegexes();
+      const { steps } = this.#meter;
       regex = compileRegex(bytes, from, to, this.#meter);
-      if (this.#regexes.size === cachedRegexesMax) this.#regexes.clear();
+      this.#compileSteps += this.#meter.steps - steps;
       this.#regexes.set(pattern, regex);
     }
     return regex;
+  }
+
+  #forgetRegexes(): void {
+    this.#regexes.clear();
+    this.#compileSteps = 0;
   }
 }
 
@@ -173,6 +182,6 @@ export function clamp(index: number, count: number): number {
   return index < 0 ? Math.max(0, count + index) : Math.min(index, count);
 }
 
-/** The compiled patterns that one command retains. A document can supply any number of them. */
-const cachedRegexesMax = 16;
+/** Bounds the compiled patterns that one command retains to a few MiB. A document can supply any number of them. */
+const cachedStepsMax = 5_000_000;
 const none: Buffer = Buffer.alloc(0);
