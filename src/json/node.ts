@@ -103,20 +103,19 @@ export function skip(bytes: Buffer, at: number, count: number, meter: Meter): nu
 /** Returns the value of a member of the object at `at`, or -1. `name` has one character per byte. */
 export function findMember(bytes: Buffer, at: number, name: string, meter: Meter): number {
   const { length } = name;
+  const end = endOf(bytes, at);
   let steps = 0;
   let found = -1;
-  for (let key = payloadOf(bytes, at), end = endOf(bytes, at); key < end; ) {
-    const value = endOf(bytes, key);
-    const start = payloadOf(bytes, key);
+  for (let key = payloadOf(bytes, at); key < end && found < 0; ) {
+    const tag = bytes[key]!;
+    const value = tag < tags.integer ? key + 1 + tag : endOf(bytes, key);
     steps += 2 * stepsPerSkip;
-    if (value - start === length) {
-      let same = 0;
-      while (same < length && bytes[start + same] === name.charCodeAt(same)) same++;
-      steps += same * stepsPerNameByte;
-      if (same === length) {
-        found = value;
-        break;
-      }
+    if (tag < tags.integer ? tag === length : value - payloadOf(bytes, key) === length) {
+      // Names often share a prefix, so compare from the end.
+      let left = length;
+      while (left > 0 && bytes[value - length + left - 1] === name.charCodeAt(left - 1)) left--;
+      steps += (length - left) * stepsPerNameByte;
+      if (left === 0) found = value;
     }
     key = endOf(bytes, value);
   }
