@@ -11,9 +11,9 @@ export function newestWithin(command: Command, args: Arguments): { since: number
   let newest = { since: sinceOf(command), what: command.fullName };
   forEachWithin(command, args, (each, eachArgs) => {
     if (sinceOf(each) > newest.since) newest = { since: sinceOf(each), what: each.fullName };
-    const newArguments = commandsById[each.id]?.newArguments;
-    if (newArguments !== undefined && newArguments.since > newest.since && newArguments.areIn(eachArgs))
-      newest = { since: newArguments.since, what: `${each.fullName} with these arguments` };
+    for (const { since, areIn } of [commandsById[each.id]?.newArguments ?? []].flat())
+      if (since > newest.since && areIn(eachArgs))
+        newest = { since, what: `${each.fullName} with these arguments` };
   });
   return newest;
 }

@@ -23,10 +23,7 @@ interface Registration {
    * Recognizes arguments that need a later engine version than the command, such as a new option. The handler
    * must also reject them under earlier versions, because scripts and old log entries may contain them.
    */
-  readonly newArguments?: {
-    readonly since: Registration["since"];
-    readonly areIn: (args: Arguments) => boolean;
-  };
+  readonly newArguments?: NewArguments | readonly NewArguments[];
   readonly allocates: Allocation;
   /** The keyspace event for the keys that the command sets, or "none" if it changes no key. */
   readonly event: KeyspaceEvent | "none";
@@ -94,3 +91,9 @@ export type EventClass =
 
 /** Registrations by the full name of the command. */
 export type EngineCommands = Readonly<Record<string, EngineCommand>>;
+
+/** Arguments of a command that need the engine version `since`. */
+export interface NewArguments {
+  readonly since: Registration["since"];
+  readonly areIn: (args: Arguments) => boolean;
+}

@@ -17,6 +17,7 @@ import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isLarge, runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
 import { kindOf, kinds, mayHaveFieldTtls, stringLength } from "../../storage/trees/head.ts";
+import { putDocument } from "../json/stored.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -36,8 +37,8 @@ import {
   writeLongString,
 } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
-import { isTooRecent, recentPayloadAt } from "./recent-payloads.ts";
-import { RestoredValue, ValueCheck } from "./restored-value.ts";
+import { isModulePayloadAt, isTooRecent, modulePayloadAt, recentPayloadAt } from "./recent-payloads.ts";
+import { documentAt, RestoredValue, ValueCheck } from "./restored-value.ts";
 
 /** Commands that serialize and deserialize values in the RDB format of Redis. */
 export const dumpCommands: EngineCommands = {
@@ -45,7 +46,7 @@ export const dumpCommands: EngineCommands = {
   restore: {
     run: restore,
     since: 4,
-    newArguments: recentPayloadAt(3),
+    newArguments: [recentPayloadAt(3), modulePayloadAt(3)],
     allocates: "result",
     event: ["generic", "restore"],
   },
@@ -153,10 +154,12 @@ function restore(x: Execution): void {
     check.begins(x);
     if (x.state.rules.applications && isStreamDump(args.bytes, from, to)) {
       const value = streamAt(x, 3);
-      if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
-      else if (old !== 0) removeRecord(x, old);
-      if (x.changed) recordRestore(x);
-      x.out.ok();
+      putDecoded(x, old, deadline, () => putStream(x, value, deadline));
+      return;
+    }
+    if (x.state.rules.jsonDocuments && isModulePayloadAt(args, 3)) {
+      const document = documentAt(x, 3);
+      putDecoded(x, old, deadline, () => putDocument(x, 1, document, deadline));
       return;
     }
     decodeDump(args.bytes, from, to, check, dumpBytesMaxOf(x, "string"), roundsIntegers(x));
@@ -167,6 +170,14 @@ function restore(x: Execution): void {
     check.forget();
   }
   putChecked(x, old, deadline);
+}
+
+/** Replaces the record `old` (0 if the key is absent) by calling `put`, or removes it if `deadline` has passed. */
+function putDecoded(x: Execution, old: number, deadline: number, put: () => void): void {
+  if (deadline === 0 || !hasPassed(x, deadline)) put();
+  else if (old !== 0) removeRecord(x, old);
+  if (x.changed) recordRestore(x);
+  x.out.ok();
 }
 
 /** XRESTORE key payload: appends one more part of a stream that is too large for a single RESTORE. */

@@ -1,5 +1,7 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
+import { encodeDocument } from "../../../json/text.ts";
+import { decodeDump } from "../../../rdb/dump.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
@@ -9,10 +11,11 @@ import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { ChunkWriter } from "../../structures/strings/chunk-writer.ts";
+import { meterOf } from "../json/execute.ts";
 import { MemberTable } from "../set/member-table.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { putBytes } from "../shared/values.ts";
-import { checkElementBytes, checkFieldsWithDeadlines, DumpSize } from "./dumped-value.ts";
+import { checkElementBytes, checkFieldsWithDeadlines, DumpSize, dumpBytesMaxOf } from "./dumped-value.ts";
 
 /**
  * Validates a value for RESTORE: checks its size, and that no field or member is duplicated. Throws
@@ -92,6 +95,40 @@ export class ValueCheck implements ValueSink {
     const hash = this.#x.keyspace.hashElement(bytes, from, to);
     if (names.addNew(this.#name.set(bytes, from, to), hash) < count)
       throw new KvorumError("ERR", "Bad data format: an element comes twice");
+  }
+}
+
+/**
+ * Returns the stored form of the JSON document in argument `index`, which is the payload of a module's value. Throws
+ * KvorumError if it is corrupt, too large or of another module.
+ */
+export function documentAt(x: Execution, index: number): Buffer {
+  const { bytes, start, end } = x.args;
+  const parser = new DocumentParser(x);
+  decodeDump(bytes, start[index]!, end[index]!, parser, dumpBytesMaxOf(x));
+  return parser.encoded!;
+}
+
+/** Unlike `ValueCheck`, it accepts documents, which engine versions before 9 must reject. */
+class DocumentParser extends ValueCheck {
+  encoded: Buffer | undefined;
+  readonly #x: Execution;
+
+  constructor(x: Execution) {
+    super();
+    this.#x = x;
+  }
+
+  document(text: Buffer, from: number, to: number): void {
+    const size = new DumpSize();
+    size.begins(this.#x);
+    size.add(to - from);
+    const meter = meterOf(this.#x);
+    try {
+      this.encoded = encodeDocument(text, from, to, meter);
+    } finally {
+      this.#x.work += meter.steps;
+    }
   }
 }
 
