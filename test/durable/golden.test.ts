@@ -78,6 +78,16 @@ const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] =
   [0, ["ETCD", "PUT", Buffer.concat([Buffer.from("\n\x06leased\x12\x01v"), Buffer.from([24, 7])])]],
   [0, ["SET", "leased twice", "before"]],
   [0, ["SET", "leased twice", "behind"]],
+  [
+    0,
+    [
+      "JSON.SET",
+      "document",
+      "$",
+      JSON.stringify({ n: 1, all: [0.5, true, false, null, "é\n"], long: numbered(30) }),
+    ],
+  ],
+  [0, ["JSON.SET", "document", "$.text", JSON.stringify("x".repeat(300))]],
 ];
 /** Commands from a client of another member that has not got its reply yet. */
 const waiting: readonly (readonly string[])[] = [
@@ -96,6 +106,8 @@ const inLog: readonly (readonly [number, readonly (string | Buffer)[]])[] = [
   [1, ["SMOVE", "large set", "small set", "element 9"]],
   [1, ["ZINCRBY", "large sorted set", "1000", "element 1"]],
   [1, ["BITFIELD", "large bitmap", "INCRBY", "u8", "0", "2", "SET", "u8", "4294967288", "1"]],
+  [0, ["JSON.NUMINCRBY", "document", "$.n", "9007199254740992"]],
+  [0, ["JSON.DEL", "document", "$.long[?(@ =~ '2$')]"]],
   [33, ["COPY", "high database", "copied", "DB", "16"]],
   [0, storeReceivers("receivers with a pattern", "1", "n*", "3")],
   [
@@ -159,6 +171,9 @@ async function stateOf(run: DurableRun): Promise<string[]> {
   if ((await client.call("EXISTS", "large bitmap")) === ":1\r\n")
     for (const [name, ...args] of bitmapReads)
       state.push(`large bitmap ${name} ${await client.call(name!, "large bitmap", ...args)}`);
+  client.db = 0;
+  if ((await client.call("EXISTS", "document")) === ":1\r\n")
+    state.push(await client.call("JSON.GET", "document"));
   return [...state, ...rowsOf(run.engine)];
 }
 
