@@ -3,6 +3,7 @@ import { after, test } from "node:test";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 const front = await Front.start();
 const client = await GrpcClient.connect(front.port);
@@ -49,6 +50,22 @@ test("a watch reports the changes after its creation revision, in order", async 
     `PUT w/a 1@${first}`,
     `PUT w/a 2@${first + 2n} was 1`,
     `DELETE w/a @${first + 3n} was 2`,
+  ]);
+  call.cancel();
+});
+
+test("a watch delivers the text of a JSON document, and the type of a collection", async () => {
+  const { call, next } = await watch({ key: bytes("j/"), range_end: bytes("j0"), prev_kv: true });
+  using redis = await RawClient.connect(front.redis.port);
+  await redis.call("JSON.SET", "j/flags", "$", '{ "dark": false }');
+  await redis.call("JSON.TOGGLE", "j/flags", "$.dark");
+  await redis.call("SADD", "j/set", "a");
+  const received: string[] = [];
+  while (received.length < 3) received.push(...shown(await next()).map((line) => line.replace(/@\d+/, "")));
+  deepEqual(received, [
+    'PUT j/flags {"dark":false}',
+    'PUT j/flags {"dark":true} was {"dark":false}',
+    "PUT j/set (set)",
   ]);
   call.cancel();
 });

@@ -156,3 +156,16 @@ test("a refused watch starts the history, so the next one is accepted while writ
   );
   assert.deepEqual(await changes(client, 1), [`${id} a 1 1`]);
 });
+
+test("a watch delivers the whole text of a JSON document after each change by path", async () => {
+  using client = await connect();
+  const [id] = await watch(client, "PREFIX", "json/");
+  await writer.call("JSON.SET", "json/a", "$", '{ "n": 1 }');
+  await writer.call("JSON.NUMINCRBY", "json/a", "$.n", "1");
+  await writer.call("JSON.DEL", "json/a");
+  assert.deepEqual(await changes(client, 3), [
+    `${id} json/a - {"n":1}`,
+    `${id} json/a {"n":1} {"n":2}`,
+    `${id} json/a {"n":2} -`,
+  ]);
+});

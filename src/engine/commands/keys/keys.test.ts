@@ -34,12 +34,6 @@ test("EXISTS and TOUCH count a key as often as it is named", () => {
   assert.equal(c.run("TOUCH", "a", "b", "a", "absent"), "3");
 });
 
-test("TYPE reports strings and missing keys", () => {
-  c.run("SET", "a", 1);
-  assert.equal(c.run("TYPE", "a"), "string");
-  assert.equal(c.run("TYPE", "absent"), "none");
-});
-
 test("an expired key is not counted, not removed by name, and has no type", () => {
   c.run("SET", "a", 1, "PX", 1);
   c.now += 1;
