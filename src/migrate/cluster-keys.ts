@@ -53,8 +53,11 @@ export class ClusterKeys {
    */
   async ask(db: number, words: readonly RequestArgument[]): Promise<Reply> {
     const reply = await this.call(db, words);
-    // Redis before 7.4 lacks HPEXPIRETIME, which the caller handles.
-    if (reply instanceof ReplyError && fatalErrors.test(reply.message) && words[0] !== "HPEXPIRETIME")
+    if (
+      reply instanceof ReplyError &&
+      fatalErrors.test(reply.message) &&
+      !optionalCommands.has(String(words[0]))
+    )
       throw new KvorumError("ERR", `${this.name} refuses ${words[0]}: ${reply.message}`);
     return reply;
   }
@@ -188,6 +191,8 @@ export class ClusterKeys {
 /** Matches errors that affect all keys, not just the one in the command. */
 const fatalErrors =
   /^(?:OOM|MISCONF|NO(?!GROUP)[A-Z]+|LOADING|BUSY|READONLY|CLUSTERDOWN|ERR unknown command|ERR '[^']+' needs a newer release)/;
+/** Commands whose callers handle their absence. Redis before 7.4 lacks both, and later ones may lack JSON. */
+const optionalCommands: ReadonlySet<string> = new Set(["HPEXPIRETIME", "JSON.TYPE"]);
 /**
  * The command timeout. It allows for an election, or for a cluster that is still busy with earlier writes.
  */

@@ -1,6 +1,8 @@
+import { KvorumError } from "../base/errors.ts";
 import { halfSipHash } from "../base/hash/half-sip-hash.ts";
 import type { StreamId } from "../base/stream-id.ts";
 import { viewOf } from "../base/words.ts";
+import { encodeDocument } from "../json/text.ts";
 import { systemRandom } from "../platform/random.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
 
@@ -13,7 +15,7 @@ export class Fingerprint implements ValueSink {
   unknownKind = "";
   /** The total size of all elements, in bytes. */
   bytes = 0;
-  #kind: ValueKind = "string";
+  #kind: ValueKind | "document" = "string";
   #count = 0;
   readonly #sums = [0, 0];
   readonly #names = [0, 0];
@@ -28,7 +30,7 @@ export class Fingerprint implements ValueSink {
     return `${this.#kind} ${this.#count} ${this.#sums}`;
   }
 
-  begin(kind: ValueKind): void {
+  begin(kind: ValueKind | "document"): void {
     this.#kind = kind;
     this.#count = 0;
     this.#sums.fill(0);
@@ -73,6 +75,24 @@ export class Fingerprint implements ValueSink {
   }
 
   end(): void {}
+
+  /**
+   * Hashes the stored form of a document, so that whitespace and the spelling of numbers and escapes do not
+   * matter. The order of members does, because clients see it.
+   */
+  document(text: Buffer, from: number, to: number): void {
+    let stored: Buffer;
+    try {
+      stored = encodeDocument(text, from, to);
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      this.unknown(`the JSON document (${error.message})`);
+      return;
+    }
+    this.begin("document");
+    this.item(stored, 0, stored.length);
+    this.end();
+  }
 
   /**
    * Hashes a stream. Delivery times are excluded, because they differ by the clock offset between the two

@@ -7,6 +7,7 @@ import { type RdbVersion, redis7Version } from "../rdb/version.ts";
 import { quoted } from "../remote/escape.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 import { cannotHold } from "./compare.ts";
+import { documentProblem } from "./documents.ts";
 import type { InFlightWrites } from "./in-flight-writes.ts";
 import type { ImportReport } from "./report.ts";
 import { type SendPart, StreamParts, wholeStream } from "./stream-parts.ts";
@@ -96,7 +97,7 @@ export class KeyWriter implements ValueSink {
   end(): void {
     const { done } = this.#to;
     if (this.#parts === undefined) {
-      const words = this.#kind === "string" ? this.#set() : this.#restore();
+      const words = this.#kind === "string" ? this.#set() : this.#restore(this.#payload());
       // A collection that is read in pages may have been emptied before the first page was read.
       const isEmpty = this.#texts.length === 0;
       this.#inFlight.add(this.#memory, this.#send(isEmpty ? [] : [words]).then(done));
@@ -125,6 +126,16 @@ export class KeyWriter implements ValueSink {
       this.#inFlight.add(0, this.#parts!.then(done));
     };
     return this.#rdbVersion === undefined ? new StreamParts(send) : wholeStream(this.#rdbVersion, send);
+  }
+
+  /** Unlike JSON.SET, RESTORE replaces a value of any type and sets the TTL in the same step. */
+  document(text: Buffer, from: number, to: number): void {
+    const { ask, key, done } = this.#to;
+    const payload = encodeDump(9, (value) => value.document(text, from, to));
+    const write = this.#send([this.#restore(payload)]).then((problem) =>
+      problem === "" ? "" : documentProblem(ask, key, problem),
+    );
+    this.#inFlight.add(payload.length, write.then(done));
   }
 
   unknown(what: string): void {
@@ -217,15 +228,18 @@ export class KeyWriter implements ValueSink {
     ];
   }
 
-  #restore(): Words {
+  #restore(payload: Buffer): Words {
     const { key, deadline } = this.#to;
+    return ["RESTORE", key, deadline, payload, "REPLACE", ...(deadline === 0 ? [] : ["ABSTTL"])];
+  }
+
+  #payload(): Buffer {
     const hasDeadlines = this.#kind === "hash" && this.#numbers.some((number) => number !== 0);
-    const payload = encodeDump(hasDeadlines ? (this.#rdbVersion ?? redis7Version) : 9, (value) => {
+    return encodeDump(hasDeadlines ? (this.#rdbVersion ?? redis7Version) : 9, (value) => {
       value.begin(this.#kind, -1, hasDeadlines);
       this.#give(value);
       value.end();
     });
-    return ["RESTORE", key, deadline, payload, "REPLACE", ...(deadline === 0 ? [] : ["ABSTTL"])];
   }
 
   #give(value: ValueSink): void {

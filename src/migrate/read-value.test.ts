@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hex, moduleDump, moduleValue } from "../../test/support/rdb/documents.ts";
 import { LiveServer } from "../../test/support/server/live-server.ts";
+import { type Reply, ReplyError } from "../protocol/reply.ts";
 import { dumpFooterBytes } from "../rdb/dump.ts";
 import { ClusterKeys, type SendCommand } from "./cluster-keys.ts";
 import { Fingerprint } from "./fingerprint.ts";
@@ -36,5 +38,34 @@ test("a value whose payload is too large or too new is read by commands", async 
     const replace = async (): Promise<void> => void (await ask(["SET", key, "text"]));
     await assert.rejects(readValue(tooLarge, ask, Buffer.from(key), new Fingerprint(), replace), /WRONGTYPE/);
   }
+  await cluster.close();
+});
+
+test("a document without a readable payload is read with JSON.GET", async () => {
+  await using server = await LiveServer.start();
+  const address = { host: "127.0.0.1", port: server.port };
+  const cluster = new ClusterKeys({ addresses: [address], username: undefined, password: undefined, db: 0 });
+  const ask: SendCommand = (words) => cluster.ask(0, words);
+  const key = Buffer.from("document");
+  const fingerprintOf = async (dump: Reply): Promise<string> => {
+    const value = new Fingerprint();
+    await readValue(dump, ask, key, value);
+    return value.unknownKind || value.text;
+  };
+  await ask(["JSON.SET", key, "$", "[1,2.0]"]);
+  const expected = await fingerprintOf(moduleDump(moduleValue(4, [hex("82 01 f94000")])));
+  assert.match(expected, /^document /);
+  const laterVersion = moduleDump(moduleValue(5, []));
+  const unknownTag = moduleDump(moduleValue(4, [hex("c1 00")]));
+  const refusal = new ReplyError("ERR this type has no serialization");
+  for (const dump of [laterVersion, unknownTag, refusal, tooLarge])
+    assert.equal(await fingerprintOf(dump), expected);
+
+  await ask(["SET", key, "text"]);
+  await assert.rejects(fingerprintOf(refusal), /no serialization/);
+  assert.equal(
+    await fingerprintOf(moduleDump(moduleValue(1, [], "TSDB-TYPE"))),
+    "a value of the module TSDB-TYPE",
+  );
   await cluster.close();
 });

@@ -2,8 +2,10 @@ import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import { decodeDump, dialectOfDump } from "../rdb/dump.ts";
-import type { ValueSink } from "../rdb/value.ts";
+import { documentType } from "../rdb/module.ts";
+import { type ValueSink, valueTypes } from "../rdb/value.ts";
 import { isUnsupported, type SendCommand } from "./cluster-keys.ts";
+import { documentIn, giveDocument, isDocument, readDocument } from "./documents.ts";
 import { isTooLarge, PageSize, valid } from "./pages.ts";
 import { readStreamInPages } from "./stream-pages.ts";
 
@@ -12,7 +14,7 @@ export const tooLarge: ReplyError = new ReplyError("TOO_LARGE");
 
 /**
  * Decodes a DUMP payload into `sink`. If the value is too large for DUMP or the payload has an unknown
- * version, reads the value in pages instead.
+ * version, reads the value in pages instead. A JSON document without a readable payload is read with JSON.GET.
  */
 export async function readValue(
   dump: Reply,
@@ -21,9 +23,19 @@ export async function readValue(
   sink: ValueSink,
   onPage: () => Promise<void> = async () => {},
 ): Promise<void> {
+  if (isModuleDump(dump) || (dump instanceof ReplyError && !isTooLarge(dump))) {
+    const text = Buffer.isBuffer(dump) ? documentIn(dump) : undefined;
+    if (text !== undefined) return giveDocument(text, sink);
+    if (await isDocument(ask, key)) return readDocument(ask, key, sink);
+  }
   if (Buffer.isBuffer(dump) && isKnown(dump)) decodeDump(dump, 0, dump.length, sink);
   else if (Buffer.isBuffer(dump) || isTooLarge(dump)) await readInParts(ask, key, sink, onPage);
   else if (dump instanceof ReplyError) throw new KvorumError("ERR", dump.message);
+}
+
+/** Whether a DUMP reply holds the value of a module, such as a JSON document. */
+export function isModuleDump(dump: Reply): boolean {
+  return Buffer.isBuffer(dump) && dump[0] === valueTypes.module;
 }
 
 /**
@@ -47,6 +59,7 @@ async function readInParts(
     await readByCursor(type, ask, key, sink, onPage);
   else if (type === "stream" && sink.stream !== undefined)
     await readStreamInPages(ask, key, sink.stream(), onPage);
+  else if (type === documentType) await readDocument(ask, key, sink);
   else if (type !== "none") sink.unknown(`a value of the type ${type}`);
 }
 

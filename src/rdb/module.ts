@@ -8,7 +8,7 @@ import type { Output } from "./output.ts";
 import type { ValueSink } from "./value.ts";
 
 /** The module type of JSON documents, in Redis and in Valkey. */
-const documentType = "ReJSON-RL";
+export const documentType = "ReJSON-RL";
 
 /**
  * The encodings of a document. `indexedText` is JSON text followed by the name and path of a search index,

@@ -251,3 +251,24 @@ for (const isS3 of [false, true])
       assert.match(await output(["check", archive], options, 1), /is damaged/);
     },
   );
+
+test("a document is restored from a backup, and from the log before a change", async () => {
+  await using cluster = await Cluster.start("n1");
+  using folder = new TemporaryFolder();
+  const [source, backup] = [cluster.directoryOf("n1"), join(folder.path, "backup.kvorum")];
+  await cluster.call("n1", "JSON.SET", "flags", "$", '{"b":2.0,"a":[1]}');
+  await output(["backup", backup, "-c", cluster.clientsOf("n1")]);
+  await cluster.call("n1", "SAVE");
+  await cluster.call("n1", "JSON.ARRAPPEND", "flags", "$.a", "9223372036854775807");
+  await cluster.call("n1", "JSON.MSET", "other", "$", "1", "flags", "$.a", "null");
+  await cluster.stop("n1");
+  const before = await find(source, ["--key", "flags", "--command", "json.mset"]);
+  for (const [id, from, expected] of [
+    ["n2", [backup], '{"b":2.0,"a":[1]}'],
+    ["n3", [source, "--before", before], '{"b":2.0,"a":[1,9223372036854775807]}'],
+  ] as const) {
+    await output(["restore", ...from, "--data", cluster.directoryOf(id), "--id", id]);
+    cluster.start(id, "--fsync", "always");
+    assert.equal(await cluster.call(id, "JSON.GET", "flags"), expected);
+  }
+});

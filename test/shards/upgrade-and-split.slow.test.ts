@@ -50,7 +50,7 @@ test(
 );
 
 test(
-  "the shards of 0.2.0 are upgraded machine by machine while clients write and block",
+  "the shards of 0.2.0 are upgraded machine by machine while clients write and block, and then accept JSON",
   requireRelease(thirdRelease, "test/durable/golden.test.ts opens its data"),
   async () => {
     await using cluster = new ShardedProcesses({ shards: 2 });
@@ -60,7 +60,18 @@ test(
     const addresses = cluster.founders.map((id) => cluster.addressOf(id));
     await using load = new CounterLoad(addresses);
     await using producer = new KvClient(addresses.map(formatAddress));
+    // One key in each shard.
+    const documents = ["{b}document", "{a}document"];
     for (const id of cluster.founders) {
+      if (id !== "n1") {
+        const { host, port } = cluster.addressOf("n1");
+        using upgradedMember = await RawClient.connect(port, host);
+        for (const key of documents) {
+          const reply = String(await upgradedMember.call("JSON.SET", key, "$", "{}"));
+          assert.match(reply, /ERR 'json.set' needs a newer release than n[23]/);
+          assert.equal(await upgradedMember.call("EXISTS", key), 0);
+        }
+      }
       await cluster.stopMachine(id);
       await load.check();
       const others = [...cluster.machines.keys()].map((other) => cluster.addressOf(other));
@@ -73,6 +84,13 @@ test(
     for (const machine of cluster.machines.values())
       await cluster.until(() => machine.stderr.split(upgraded).length > 2);
     await whileBlocked(addresses, producer, () => load.check());
+    for (const key of documents) {
+      assert.equal(await producer.call("JSON.SET", key, "$", '{"n":0}'), "OK");
+      for (const [i, { host, port }] of addresses.entries()) {
+        using member = await RawClient.connect(port, host);
+        assert.equal(String(await member.call("JSON.NUMINCRBY", key, "$.n", "1")), `[${i + 1}]`);
+      }
+    }
     assert.doesNotMatch(String(await producer.call("CLUSTER", "NODES")), /:1255\d@/, "the ports are kept");
     for (const machine of cluster.machines.values())
       await cluster.until(() => machine.stderr.includes("set cluster-client-listen"));

@@ -46,10 +46,16 @@ export async function runExport(
     interruption.stop();
     await cluster.close();
   }
-  const { keys, since, omitted } = exported!;
+  const { keys, since, needsJson, omitted } = exported!;
   for (const what of omitted) await write(process.stderr, `not exported: ${visible(what)}\n`);
   const text = asJson
-    ? JSON.stringify({ file, keys, [`${server}Since`]: since, ...(omitted.length > 0 && { omitted }) })
-    : `${file}: ${keys} keys, for ${server === "redis" ? "Redis" : "Valkey"} ${since} and later`;
+    ? JSON.stringify({
+        file,
+        keys,
+        [`${server}Since`]: since,
+        ...(needsJson && { needsJson }),
+        ...(omitted.length > 0 && { omitted }),
+      })
+    : `${file}: ${keys} keys, for ${server === "redis" ? "Redis" : "Valkey"} ${since} and later${needsJson ? ", with the JSON module" : ""}`;
   await write(process.stdout, `${text}\n`);
 }

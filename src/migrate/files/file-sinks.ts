@@ -35,6 +35,7 @@ export class FileCheck implements FileSink {
   stream(): StreamSink {
     return noStreamSink;
   }
+  document(): void {}
   unknown(): void {}
   aux(): void {}
   library(): void {}

@@ -17,6 +17,8 @@ export class SpooledValue implements ValueSink {
   #hasDeadlines = false;
   #count = 0;
   #stream: StreamWriter | undefined;
+  /** The text of a document, which is read in one reply and therefore not spooled. */
+  #document: Buffer | undefined;
 
   /** `adaptStream` converts the metadata and groups of a stream before they are encoded. */
   constructor(spool: Spool, adaptStream = (state: StreamState): StreamState => state) {
@@ -56,12 +58,16 @@ export class SpooledValue implements ValueSink {
     return { entry: (entry) => writer.entry(entry), end: (state) => writer.end(this.#adaptStream(state)) };
   }
 
+  document(text: Buffer, from: number, to: number): void {
+    this.#document = Buffer.from(text.subarray(from, to));
+  }
+
   unknown(what: string): void {
     this.unknownKind = what;
   }
 
   get isEmpty(): boolean {
-    return this.#count === 0 && this.#stream === undefined;
+    return this.#count === 0 && this.#stream === undefined && this.#document === undefined;
   }
 
   /** Writes the elements received since the last call to the temporary file. */
@@ -76,10 +82,10 @@ export class SpooledValue implements ValueSink {
    * writer.
    */
   replay(writer: ValueWriter, settle: () => Promise<void>): Promise<void> {
-    const stream = this.#stream;
-    return stream === undefined
-      ? this.replayElements(writer, settle)
-      : this.#replayStream(stream, writer, settle);
+    if (this.#stream !== undefined) return this.#replayStream(this.#stream, writer, settle);
+    if (this.#document === undefined) return this.replayElements(writer, settle);
+    writer.document(this.#document, 0, this.#document.length);
+    return settle();
   }
 
   async #replayStream(stream: StreamWriter, sink: ValueWriter, settle: () => Promise<void>): Promise<void> {
@@ -90,7 +96,7 @@ export class SpooledValue implements ValueSink {
     }
   }
 
-  /** Replays a non-stream value into any sink, awaiting `settle` after each page. */
+  /** Replays a string or collection into any sink, awaiting `settle` after each page. */
   async replayElements(sink: ValueSink, settle: () => Promise<void>): Promise<void> {
     sink.begin(this.#kind, this.#count, this.#hasDeadlines);
     let field: Buffer | undefined;

@@ -29,6 +29,8 @@ export interface Exported {
   readonly keys: number;
   /** The oldest release of the server that can load the file. */
   readonly since: string;
+  /** Whether the file has JSON documents, which the server loads only with its JSON module. */
+  readonly needsJson: boolean;
   /** Descriptions of the cluster data that an RDB file cannot hold. */
   readonly omitted: readonly string[];
 }
@@ -68,7 +70,8 @@ export async function writeRdb(
     omitted.push(
       "the release of stream entries by XNACK, which Valkey lacks: a consumer with an empty name owns them",
     );
-  return { keys: file.keys, since: oldestRelease(server, version, writer.types), omitted };
+  const since = oldestRelease(server, version, writer.types);
+  return { keys: file.keys, since, needsJson: writer.types.has(valueTypes.module), omitted };
 }
 
 /** Returns the oldest RDB version that can hold the data. */
@@ -79,10 +82,12 @@ function versionFor(server: ServerKind, hasFieldTtls: boolean, hasLibraries: boo
 
 /** Returns the oldest release that loads a file with this RDB version and these value types. */
 function oldestRelease(server: ServerKind, version: RdbVersion, types: ReadonlySet<number>): string {
-  if (server === "valkey") return version === valkeyVersion ? "9.0" : "7.2";
+  const hasDocuments = types.has(valueTypes.module);
+  if (server === "valkey") return version === valkeyVersion ? "9.0" : hasDocuments ? "8.0" : "7.2";
   if (types.has(valueTypes.stream5)) return "8.8";
   if (version === redis7Version) return "7.4";
-  return version === 10 || types.has(valueTypes.stream2) ? "7.0" : "5.0";
+  if (version === 10 || types.has(valueTypes.stream2)) return "7.0";
+  return hasDocuments ? "6.0" : "5.0";
 }
 
 /** Describes the cluster's leases and users, which an RDB file cannot store. */

@@ -8,7 +8,7 @@ import { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, groupsOf } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
 import { isTooLarge } from "../pages.ts";
-import { readValue } from "../read-value.ts";
+import { isModuleDump, readValue } from "../read-value.ts";
 import type { SourceParts } from "../source.ts";
 import { Spool } from "../spool.ts";
 import type { SourceLeases } from "./leased-keys.ts";
@@ -244,13 +244,13 @@ export class KeyTransfer {
   async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
     const ask = this.#askCluster(db);
     const { rdbVersion } = this.#parts.cluster;
-    if (dump instanceof ReplyError && !isTooLarge(dump)) return dump.message;
     if (Buffer.isBuffer(dump) && !mayHaveIdempotentIds(dump)) {
       const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
       const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);
       if (!(reply instanceof ReplyError)) return "";
-      // The cluster may not read this RDB version. The value is then converted, or read in pages.
-      const mayBeTooNew = rdbVersion !== undefined || isRecentDump(dump, 0, dump.length);
+      // The cluster may not read this version of RDB or of a document. The value is then converted, or read in pages.
+      const mayBeTooNew =
+        rdbVersion !== undefined || isRecentDump(dump, 0, dump.length) || isModuleDump(dump);
       if (!isTooLarge(reply) && !mayBeTooNew) return reply.message;
     }
     let problem = "";

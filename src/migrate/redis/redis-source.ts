@@ -6,9 +6,10 @@ import { systemClock } from "../../platform/clock.ts";
 import type { TlsOptions } from "../../platform/net/net-connect.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import { ClusterKeys, type Databases, type SendCommand } from "../cluster-keys.ts";
+import { ClusterKeys, type Databases, isUnsupported, type SendCommand } from "../cluster-keys.ts";
 import { isShardedIn, shardsOf } from "../cluster-shards.ts";
 import { isMissingDatabase } from "../databases.ts";
+import { tooLarge } from "../read-value.ts";
 import { databasesIn, infoField } from "./info.ts";
 import type { KeySource } from "./key-transfer.ts";
 import { RedisNodes, refusalOf } from "./redis-nodes.ts";
@@ -160,6 +161,8 @@ export class RedisSource implements KeySource {
     return async (words) => {
       if (words[0] === "PEXPIRETIME" && this.#isOld) return deadlineFrom(await link.ask(["PTTL", words[1]!]));
       const reply = await link.ask(words);
+      // Without DUMP, every value is read with the commands of its type.
+      if (words[0] === "DUMP" && reply instanceof ReplyError && isUnsupported(reply)) return tooLarge;
       const isRefused = reply instanceof ReplyError && fatalErrors.test(reply.message);
       if (isRefused && !optionalCommands.has(String(words[0]))) throw refusalOf(this.address, words, reply);
       return reply;
