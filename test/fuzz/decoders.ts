@@ -26,6 +26,7 @@ import { Collector, give } from "../support/rdb/collector.ts";
 import { examples } from "../support/rdb/examples.ts";
 import { payload } from "../support/rdb/old-forms.ts";
 import { otherForms } from "../support/rdb/old-values.ts";
+import { jsonDecoders } from "./json.ts";
 
 /** A decoder of external input. */
 export interface Decoder {
@@ -231,6 +232,7 @@ export const decoders: Readonly<Record<string, Decoder>> = {
       assert.equal(refusal(readFile(pieces(file, random)), KvorumError), whole);
     },
   },
+  ...jsonDecoders,
   "segments of the log": {
     share: 20,
     samples: [log.files.get(log.path)!],
