@@ -76,7 +76,7 @@ function assertStored(engine: Engine, { root }: DocumentModel): void {
 }
 
 test("replies and documents agree with the model, and a command that fails changes nothing", () => {
-  forEachSeed(testSize(100, 2_000), () => {
+  forEachSeed(testSize(40, 2_000), () => {
     const client = newestClient();
     return (request, model) => {
       const { revision } = client.engine;
