@@ -38,7 +38,7 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
     stalls,
     failovers,
     operations,
-    clients: options.clients ?? (isTimed ? 0 : 10),
+    clients: options.clients ?? (isTimed ? 0 : 11),
     seconds: options.seconds ?? Math.max(usualSeconds, operations * (options.aims?.length ? 30 : 5)),
     isCalm: options.isCalm ?? (drawn.isCalm || isTimed),
     faults: {

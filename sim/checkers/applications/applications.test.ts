@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Prng } from "../../prng.ts";
 import type { Checker } from "../checker.ts";
 import { CopyChecker } from "./copies.ts";
 import { type Delivery, DeliveryChecker } from "./deliveries.ts";
+import { DocumentChecker } from "./documents.ts";
 import { ElementChecker } from "./elements.ts";
 import { ScriptChecker } from "./scripts.ts";
 import { WaitChecker } from "./waits.ts";
@@ -118,5 +120,40 @@ test("a copy has all elements, and no others", () => {
   assert.deepEqual(textsOf(copies), [
     "a has restored a set of 2 elements as one of 1, without 2.",
     "a has restored a set of 1 elements as one of 2.",
+  ]);
+});
+
+test("a document has each acknowledged write once in both halves, and no rejected write", () => {
+  const document = new DocumentChecker("d");
+  const random = new Prng(1);
+  const write = (name: string, isApplied?: boolean): void => {
+    let next = document.nextWrite(random);
+    for (; next.words[0] !== name; next = document.nextWrite(random)) next.settle(false);
+    if (isApplied !== undefined) next.settle(isApplied);
+  };
+  const read = (count: number, log: number[], otherCount = count): void =>
+    document.saw(JSON.stringify({ left: { count, log }, right: { count: otherCount, log } }));
+  document.saw(null);
+  write("JSON.SET", true);
+  for (const isApplied of [true, undefined, false]) write("JSON.ARRAPPEND", isApplied);
+  for (const isApplied of [true, undefined, false]) write("JSON.NUMINCRBY", isApplied);
+  read(1, [1]);
+  read(2, [2, 1]);
+  assert.equal(document.problems.length, 0);
+  read(1, [1], 2);
+  read(0, [1]);
+  read(3, [1]);
+  read(1, [1, 1]);
+  read(1, [2]);
+  read(1, [1, 3]);
+  document.saw(null);
+  assert.deepEqual(document.problems, [
+    "The document d has two different halves.",
+    "The document d counts 0 instead of 1 to 2.",
+    "The document d counts 3 instead of 1 to 2.",
+    "The document d has an entry twice.",
+    "The document d has lost entry 1.",
+    "The document d has entry 3, which was rejected.",
+    "The document d is missing.",
   ]);
 });

@@ -5,6 +5,7 @@ import { SimSockets } from "../../network/sockets.ts";
 import { Prng } from "../../prng.ts";
 import type { SimWorld } from "../../world/world.ts";
 import { Applications } from "../applications/applications.ts";
+import { DocumentUsers } from "../applications/document-users.ts";
 import { Coordination } from "../coordination/coordination.ts";
 import type { SimWatcher } from "../coordination/watcher.ts";
 import { EtcdUsers } from "../etcd/etcd-users.ts";
@@ -16,7 +17,7 @@ import type { Program, ProgramParts } from "./program.ts";
 export interface ProgramCounts {
   /** Programs that use locks, leases and watches: see ../coordination. */
   readonly programs: number;
-  /** Programs that use blocking pops, streams and scripts (../applications). Two more then check delivery and use the etcd API (../etcd). */
+  /** Programs that use blocking pops, streams and scripts (../applications). Three more then check delivery, and use the etcd API (../etcd) and JSON. */
   readonly applications: number;
 }
 
@@ -77,6 +78,7 @@ export class Programs {
       [new Coordination(world.knobs, world.scheduler, nodes), counts.programs],
       [new Applications(world), counts.applications && counts.applications + 1],
       [new EtcdUsers(world, new Prng(parts.seed ^ 0x65746364)), Math.min(counts.applications, 1)],
+      [new DocumentUsers(), Math.min(counts.applications, 1)],
     ];
   }
 

@@ -1,5 +1,6 @@
 import type { Client, ClientParts } from "./client.ts";
 import { DirectClient } from "./direct-client.ts";
+import { DocumentClient } from "./document-client.ts";
 import { LibraryClient } from "./library-client.ts";
 import { QueueClient } from "./queue-client.ts";
 import { PipelineClient } from "./redis-client.ts";
@@ -12,7 +13,7 @@ export function createClients(count: number, forwards: boolean, parts: ClientPar
   const kinds = [
     ...[PipelineClient, SessionClient, DirectClient, LibraryClient],
     ...[forwards ? Scanner : PipelineClient, QueueClient, QueueClient, SessionClient],
-    ...[SharedStateClient, forwards ? EventClient : SharedStateClient],
+    ...[SharedStateClient, forwards ? EventClient : SharedStateClient, DocumentClient],
   ];
   return Array.from({ length: count }, (_, at) => new kinds[at % kinds.length]!(`c${at + 1}`, parts));
 }
