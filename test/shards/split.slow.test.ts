@@ -90,19 +90,22 @@ test("the parent takes its slots back if the new shard cannot elect a leader", a
   await fill(cluster);
   const plan = await cluster.planSplit(0);
   // Two learners fail at the moment at which they would fork.
-  for (const id of plan.members.slice(1)) {
-    const node = cluster.nodes.get(id)!;
-    const { shard } = node.replica.store;
-    shard.listen(() => {
-      if (shard.ownership.split?.founders !== undefined) queueMicrotask(() => void cluster.kill(id));
-    });
-  }
+  const kills = plan.members.slice(1).map(async (id) => {
+    const { shard } = cluster.nodes.get(id)!.replica.store;
+    await new Promise<void>((resolve) =>
+      shard.listen(() => {
+        if (shard.ownership.split?.founders !== undefined) resolve();
+      }),
+    );
+    await cluster.kill(id);
+  });
   assert.deepEqual(await cluster.runSplit(0, plan), {
     phase: "canceled",
     reason: "the new shard did not elect a leader in time",
     isRefused: false,
   });
   await assertDivided(cluster, [0]);
+  await Promise.all(kills);
   // The shard forms after all, but is refused its slots.
   await cluster.startNode(plan.members[1]!);
   const ending = await Promise.race(plan.members.slice(0, 2).map((id) => cluster.nodes.get(id)!.stopped));
