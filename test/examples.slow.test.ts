@@ -49,10 +49,13 @@ afterEach(async () => {
 });
 
 function start(name: string, ...args: readonly string[]): Running {
+  return startWith([], name, ...args);
+}
+
+function startWith(nodeOptions: readonly string[], name: string, ...args: readonly string[]): Running {
   const environment = { KVORUM_CONNECT: ["n1", "n2", "n3"].map((id) => cluster.clientsOf(id)).join(",") };
-  const example = new Running(process.execPath, [join(root, `dist/examples/${name}.js`), ...args], {
-    environment,
-  });
+  const file = join(root, `dist/examples/${name}.js`);
+  const example = new Running(process.execPath, [...nodeOptions, file, ...args], { environment });
   runs.push(example);
   return example;
 }
@@ -66,6 +69,22 @@ for (const [name, lines] of Object.entries(printed)) {
     }
     assert.deepEqual(await cluster.call("n1", "KEYS", "example:*"), []);
   });
+}
+
+/**
+ * Returns a module that sets the clock to 0 once the job has started, so that every server takes part in run 1.
+ * If `crashes` is true, the process kills itself when a run begins, because a signal from the test can arrive too late.
+ */
+function nightlyJobHooks(crashes: boolean): string {
+  const source = `
+    const { log } = console;
+    console.log = (line) => {
+      log(line);
+      const startMs = performance.now();
+      if (line.startsWith("waits")) Date.now = () => Math.floor(performance.now() - startMs);
+      if (${crashes} && line.endsWith("begins")) process.kill(process.pid, "SIGKILL");
+    };`;
+  return `data:text/javascript,${encodeURIComponent(source)}`;
 }
 
 /** The examples that run until they are stopped, and what the test does to them. */
@@ -102,17 +121,13 @@ const serviceChecks: Readonly<Record<string, () => Promise<void>>> = {
     assert.equal((await second.ended).code, 0);
   },
   "nightly-job": async () => {
-    const servers = Array.from({ length: 3 }, () => start("nightly-job", "1000"));
-    await Promise.all(servers.map((server) => server.sees(/waits for the next run/)));
-    // All three take part in the runs that are due from now on.
-    const due = Array.from({ length: 30 }, (_, i) => Math.floor(Date.now() / 1000) + 1 + i);
-    const begins = new RegExp(`run (${due.join("|")}) begins`);
-    const worker = await Promise.any(servers.map((server) => server.sees(begins).then(() => server)));
-    worker.process.kill("SIGKILL");
-    const [, unfinished] = begins.exec(worker.stdout)!;
-    const others = servers.filter((server) => server !== worker);
-    await Promise.any(others.map((server) => server.sees(new RegExp(`run ${unfinished} is done`))));
-    await Promise.any(others.map((server) => server.sees(/(?:run \d+ is done\n(?:.* begins\n)*){2}/)));
+    const startServer = (crashes: boolean): Running =>
+      startWith(["--import", nightlyJobHooks(crashes)], "nightly-job", "1000");
+    const { code, stdout } = await startServer(true).ended;
+    assert.deepEqual([code, stdout], ["SIGKILL", "waits for the next run\nrun 1 begins\n"]);
+    const servers = Array.from({ length: 3 }, () => startServer(false));
+    await Promise.any(servers.map((server) => server.sees(/run 1 is done/)));
+    await Promise.any(servers.map((server) => server.sees(/(?:run \d+ is done\n(?:.* begins\n)*){2}/)));
     const done = servers.flatMap(({ stdout }) => stdout.match(/run \d+ is done/g) ?? []);
     assert.deepEqual([...new Set(done)], done, "no run is done twice");
   },
