@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 import { becomes, say } from "./text.ts";
 
 /**
@@ -24,10 +25,16 @@ async function replicasOf(cluster: Cluster): Promise<number> {
   return replicas.length;
 }
 
+/** A replica serves before it has replied to the master, which omits it if its start has taken more than a second. */
+async function assertReplicas(cluster: Cluster, count: number): Promise<void> {
+  await until(async () => (await replicasOf(cluster)) >= count, 10);
+  assert.equal(await replicasOf(cluster), count);
+}
+
 test("add replica", async () => {
   await using cluster = start("n2");
   await cluster.serving("n2");
-  assert.equal(await replicasOf(cluster), 1);
+  await assertReplicas(cluster, 1);
 });
 
 test("replication propagates", async () => {
@@ -41,7 +48,7 @@ test("multiple replicas", async () => {
   const replicas = ["n2", "n3", "n4"];
   await using cluster = start(...replicas);
   for (const id of replicas) await cluster.serving(id);
-  assert.equal(await replicasOf(cluster), 3);
+  await assertReplicas(cluster, 3);
   assert.equal(await say(cluster, "n1", "SET shared data"), "OK");
   for (const id of replicas) await becomes(cluster, id, "GET shared", "VALUE data");
   for (const id of replicas)
