@@ -49,6 +49,19 @@ refused("an unknown command is answered in Redis' words", [
   [["FAILOVER", "host", "x"], unknown("FAILOVER", "'host' 'x' ")],
 ]);
 
+const lacks = (feature: string): string =>
+  `(kvorum does not include ${feature}: send this command to a Redis server)`;
+
+refused("the error for a command of a missing feature names the feature", [
+  [["FT.SEARCH", "idx", "*"], unknown("FT.SEARCH", "'idx' '*' ") + lacks("search")],
+  [["FT._LIST"], `${unknown("FT._LIST", "")} ${lacks("search")}`],
+  [["ts.add", "k"], unknown("ts.add", "'k' ") + lacks("time series")],
+  [["BF.ADD", "k"], unknown("BF.ADD", "'k' ") + lacks("Bloom filters")],
+  [["VADD", "k"], unknown("VADD", "'k' ") + lacks("vector sets")],
+  [["FT", "k"], unknown("FT", "'k' ")],
+  [["VADD.X", "k"], unknown("VADD.X", "'k' ")],
+]);
+
 refused("an unknown subcommand is answered in Redis' words", [
   [["CLIENT", "FROBNICATE"], "-ERR unknown subcommand 'FROBNICATE'. Try CLIENT HELP."],
   [["config", "get\r\n", "x"], "-ERR unknown subcommand 'get  '. Try CONFIG HELP."],
@@ -146,7 +159,8 @@ function withLongKey(command: Command, at: number): Buffer[] {
   );
   for (const [i, name] of command.fullName.split("|").entries()) words[i] = Buffer.from(name);
   words[at] = Buffer.alloc(limits.keyBytesMax + 1, "k");
-  if (command.keyStep === 2 && words.length % 2 === 0) words.push(Buffer.from("1"));
+  while (command.lastKey === -1 && (words.length - command.firstKey) % command.keyStep !== 0)
+    words.push(Buffer.from("1"));
   return words;
 }
 

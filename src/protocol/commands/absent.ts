@@ -1,10 +1,14 @@
+const vectorSetCommands: readonly string[] = words(
+  "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
+);
+
 /** The commands and subcommands of Redis 6 to 8 and of Valkey that kvorum does not have. */
 const absentCommands: ReadonlySet<string> = new Set([
   ...words(`asking failover stralgo
     sentinel host: post clusterscan trimslots sflush xcfgset xidmprecord hotkeys client|import-source
     arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop
-    arring arscan arseek arset vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr
-    vsim`),
+    arring arscan arseek arset`),
+  ...vectorSetCommands,
   ...words("get help reset start stop").map((name) => `hotkeys|${name}`),
   ...words("load loadex unload").map((name) => `module|${name}`),
   ...words(`addslots addslotsrange bumpepoch cancelslotmigrations count-failure-reports countkeysinslot delslots
@@ -13,17 +17,35 @@ const absentCommands: ReadonlySet<string> = new Set([
     syncslots`).map((name) => `cluster|${name}`),
 ]);
 
-/** The ACL categories of Redis 8's modules and of its array type. */
+/** The ACL categories of Redis 8's modules, except JSON, and of its array type. */
 const absentCategories: ReadonlySet<string> = new Set(
-  words("@array @bloom @cms @cuckoo @json @search @tdigest @timeseries @topk"),
+  words("@array @bloom @cms @cuckoo @search @tdigest @timeseries @topk"),
 );
 
 /**
  * Whether Redis or Valkey has a command or ACL category of this name, which kvorum lacks. The name is written as
- * in an ACL rule, in lower case: "replicaof", "cluster|meet", "@json". Commands of modules have a dot in their name.
+ * in an ACL rule, in lower case: "replicaof", "cluster|meet", "@search". Every name with a dot counts, because
+ * it may be that of a module's command.
  */
 export function isAbsentName(name: string): boolean {
   return absentCommands.has(name) || absentCategories.has(name) || /^\w+\.[\w.-]+(?:\|[\w-]+)?$/.test(name);
+}
+
+/** The features of Redis 8 that kvorum does not include, by command name or by the prefix of their commands. */
+const absentFeatures: ReadonlyMap<string, string> = new Map([
+  ["ft.", "search"],
+  ["ts.", "time series"],
+  ["bf.", "Bloom filters"],
+  ["cf.", "cuckoo filters"],
+  ["cms.", "count-min sketches"],
+  ["topk.", "Top-K"],
+  ["tdigest.", "t-digest"],
+  ...vectorSetCommands.map((name) => [name, "vector sets"] as const),
+]);
+
+/** Returns the feature of Redis 8 that a command belongs to, if kvorum does not include it. `name` is in lower case. */
+export function absentFeatureOf(name: string): string | undefined {
+  return absentFeatures.get(name.replace(/\..*/s, "."));
 }
 
 function words(text: string): string[] {

@@ -1,4 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
+import { absentFeatureOf } from "../../protocol/commands/absent.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { arityFits, findSubcommand } from "../../protocol/commands/table.ts";
 
@@ -36,14 +37,20 @@ export function wrongArity(fullName: string): string {
   return `ERR wrong number of arguments for '${fullName}' command`;
 }
 
-/** The error of Redis for an unknown command, with at most 128 bytes of the name and of the arguments. */
+/**
+ * The error of Redis for an unknown command, with at most 128 bytes of the name and of the arguments. Libraries detect
+ * features by that text, so the explanation for a feature that kvorum does not include follows it.
+ */
 function unknownCommand(args: Arguments): string {
   let shown = "";
   for (let i = 1; i < args.count && shown.length < 128; i++) {
     shown += `'${args.quoted(i).slice(0, 128 - shown.length)}' `;
   }
-  const error = `ERR unknown command '${args.quoted(0).slice(0, 128)}'`;
-  return args.count === 1 ? error : `${error}, with args beginning with: ${shown}`;
+  const name = args.quoted(0).slice(0, 128);
+  const error = `ERR unknown command '${name}'${args.count === 1 ? "" : `, with args beginning with: ${shown}`}`;
+  const feature = absentFeatureOf(name.toLowerCase());
+  if (feature === undefined) return error;
+  return `${error.trimEnd()} (kvorum does not include ${feature}: send this command to a Redis server)`;
 }
 
 export function unknownSubcommand(parent: Command, args: Arguments): string {
