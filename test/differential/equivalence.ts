@@ -112,10 +112,12 @@ export function sameNames(a: ReplyTree, b: ReplyTree): boolean {
   return sameKind(a, b) && left === right;
 }
 
-/** Whether both kvorum and Redis have the command. */
+/** Whether both kvorum and a Redis without modules have the command. */
 function isShared(fullName: string): boolean {
   const since = commandNamed(fullName)?.since;
-  return since !== undefined && /^\d/.test(since) && !/^(debug\||commandlog|client\|capa)/.test(fullName);
+  return (
+    since !== undefined && /^\d/.test(since) && !/^(debug\||commandlog|json\.|client\|capa)/.test(fullName)
+  );
 }
 
 /** Commands whose arity or flags differ from Redis 8.8 on purpose. compatibility.md gives the reasons. */

@@ -3,6 +3,7 @@ import { redisVersionAt } from "../../../engine/version.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { isLedBySelf, redisTopologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
+import { modulesAt, writeModules } from "../info/modules.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
 import { nameProblem } from "./names.ts";
 
@@ -181,5 +182,5 @@ function writeHelloReply(
     else out.bulkText(value);
   }
   out.bulkText("modules");
-  out.array(0);
+  writeModules(out, description.mode === "sentinel" ? [] : modulesAt(server.replica.store.version));
 }

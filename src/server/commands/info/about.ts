@@ -2,11 +2,12 @@ import { redisVersionAt } from "../../../engine/version.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import { notAnInteger } from "../parsing.ts";
+import { modulesAt, writeModules } from "./modules.ts";
 
 /** LOLWUT and MODULE LIST, which programs use to identify the server. */
 export const aboutHandlers: Readonly<Record<string, LocalHandler>> = {
   lolwut,
-  "module|list": ({ out }) => out.array(0),
+  "module|list": ({ out, server }) => writeModules(out, modulesAt(server.replica.store.version)),
 };
 
 /** LOLWUT [VERSION version]: returns only the version, as Redis 7 does. */

@@ -205,7 +205,9 @@ test("every command has the description and the policies of Redis 8.8", redis8, 
   for (const protocol of [2, 3]) {
     const theirs = decode(await ask(server.port, protocol, line)) as (Reply[] | null)[];
     const mine = decode(ours(protocol, line)) as Reply[][];
-    for (const [i, { fullName }] of commands.entries()) {
+    for (const [i, { fullName, group }] of commands.entries()) {
+      // The reference has no JSON module. The next test covers those commands.
+      if (group === "json" && theirs[i] === null) continue;
       const policies = [...((theirs[i]?.[7] ?? []) as Iterable<Reply>)].filter((tip) =>
         String(tip).includes("_policy:"),
       );
@@ -214,6 +216,19 @@ test("every command has the description and the policies of Redis 8.8", redis8, 
         assert.deepEqual(comparable(mine[i]!), comparable(theirs[i]!), fullName);
     }
   }
+});
+
+test("JSON.MGET and JSON.MSET have the policies of MGET and MSET, and the other JSON commands have none", () => {
+  const tipsOf = (name: string): Reply => (decode(ours(2, `command info ${name}`)) as Reply[][])[0]![7]!;
+  for (const { fullName } of commands.filter(({ group }) => group === "json")) {
+    const counterpart = /^json\.(m[gs]et)$/.exec(fullName)?.[1] ?? "get";
+    assert.deepEqual(tipsOf(fullName), tipsOf(counterpart), fullName);
+  }
+});
+
+test("COMMAND GETKEYS finds every key of JSON.MGET and JSON.MSET, and no path", () => {
+  for (const line of ["json.mget a b $", "json.mset a $ 1 b $ 2"])
+    assert.equal(String(decode(ours(2, `command getkeys ${line}`))), "a,b");
 });
 
 /** A description without its tips. Subcommands are compared on their own. */

@@ -9,6 +9,7 @@ import { arityFits, commandNamed, commands, topLevelCommands } from "../../../pr
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { syntaxError } from "../parsing.ts";
 import { writeDocs, writeInfo, writeWords } from "./command-reply.ts";
+import { modules } from "./modules.ts";
 
 type Handler = (out: ReplyWriter, args: Arguments, renames?: Renames) => void;
 
@@ -126,7 +127,10 @@ function filteredCommands(args: Arguments): readonly Command[] | string {
   if (args.count !== 5 || !args.is(2, "filterby")) return syntaxError;
   if (args.lengthOf(4) > limits.patternBytesMax) return patternTooLong;
   const wanted = args.text(4).toLowerCase();
-  if (args.is(3, "module")) return [];
+  if (args.is(3, "module")) {
+    const module = modules.find(({ name }) => name === args.text(4));
+    return commands.filter(({ group }) => group === module?.group);
+  }
   if (args.is(3, "aclcat")) return commands.filter((command) => categoriesOf(command).includes(wanted));
   if (!args.is(3, "pattern")) return syntaxError;
   const glob = new Glob(Buffer.from(wanted, "latin1"));

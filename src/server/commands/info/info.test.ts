@@ -16,7 +16,6 @@ testBesideRedis({
     "info cluster",
     "info nonsense",
     "info keyspace CLUSTER nonsense cluster",
-    "info modules",
     "del k",
     "select 0",
     "del k t",

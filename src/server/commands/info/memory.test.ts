@@ -12,7 +12,6 @@ testBesideRedis({
     "memory doctor x",
     "memory stats x",
     "memory malloc-stats x",
-    "module list",
     "module list x",
     "module",
     "lolwut version x",

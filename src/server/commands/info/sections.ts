@@ -6,6 +6,7 @@ import { isLedBySelf, redisTopologyOf, replicationId, type Topology } from "../.
 import type { ClientContext, ServerContext } from "../../context.ts";
 import { followersOf } from "../cluster/replication.ts";
 import { lastSaveMs } from "../persistence.ts";
+import { modulesAt } from "./modules.ts";
 
 export type Field = readonly [name: string, value: string | number];
 
@@ -26,7 +27,7 @@ export const sections: readonly Section[] = [
   { title: "Stats", isDefault: true, fields: statsFields },
   { title: "Replication", isDefault: true, fields: replicationFields },
   { title: "CPU", isDefault: true, fields: cpuFields },
-  { title: "Modules", isDefault: true, fields: () => [] },
+  { title: "Modules", isDefault: true, fields: moduleFields },
   { title: "Commandstats", isDefault: false, fields: commandFields },
   { title: "Errorstats", isDefault: true, fields: errorFields },
   { title: "Latencystats", isDefault: false, fields: latencyFields },
@@ -310,6 +311,13 @@ function cpuFields({ parts }: ServerContext): Field[] {
     ["used_cpu_sys_children", "0.000000"],
     ["used_cpu_user_children", "0.000000"],
   ];
+}
+
+function moduleFields({ replica }: ServerContext): Field[] {
+  return modulesAt(replica.store.version).map(({ name, version }) => [
+    "module",
+    `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[handle-io-errors]`,
+  ]);
 }
 
 /** Returns the Commandstats section. For small, fast commands, `usec` is estimated by sampling. */
