@@ -92,3 +92,24 @@ test("a script of the etcd user 'default shard' has that user's permissions", ()
   for (const name of ["default shard", `default shard${oneShardSuffix}`])
     assert.equal(client.run("KVORUM", "AS", Buffer.from(name, "latin1"), "EVAL", script, 0), "[1, nil]");
 });
+
+test("JSON commands are unknown to scripts in old entries, whatever the rules say", () => {
+  const calls = [
+    "'json.get', 'k'",
+    "'json.get'",
+    "'json.debug'",
+    "'json.debug', 'help'",
+    "'json.debug', 'memory', 'k'",
+  ];
+  for (const rule of ["+@json", "-@json"]) {
+    const client = new EngineClient();
+    client.engine.version = introducedIn.jsonDocuments - 1;
+    client.run("KVORUM", "USER", "app", "on", "+@all", "~*", rule);
+    const run = (call: string) => client.run("KVORUM", "AS", "app", "EVAL", `return redis.${call}`, 0);
+    for (const call of calls)
+      for (const name of ["pcall", "acl_check_cmd"]) {
+        const withoutDigest = (words: string) => run(`${name}(${words})`).replace(/[0-9a-f]{40}/g, "");
+        assert.equal(withoutDigest(call), withoutDigest("'nosuch'"), call);
+      }
+  }
+});

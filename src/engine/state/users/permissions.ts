@@ -20,9 +20,13 @@ export interface Denial {
   readonly at: number;
 }
 
-/** Rules that deny these commands had no effect in release 0.2.0, so they must not take away the root role. */
 const transferCommands: readonly string[] =
   "migrate psync replconf replicaof restore-asking slaveof sync".split(" ");
+
+/** Rules that deny these commands had no effect in release 0.2.0, so they must not take away the root role. */
+function isOptionalForRoot({ fullName, group }: Command): boolean {
+  return group === "json" || transferCommands.includes(fullName);
+}
 
 interface Pattern {
   readonly glob: Glob;
@@ -37,7 +41,7 @@ interface Pattern {
 export class Permissions {
   /** Whether everything is allowed. */
   readonly isAll: boolean;
-  /** Whether everything is allowed, except possibly `transferCommands`. This is etcd's root role. */
+  /** Whether everything is allowed, except possibly the commands of `isOptionalForRoot`. This is etcd's root role. */
   readonly isRoot: boolean;
   readonly #rules: SelectorRules;
   readonly #allowed: Uint8Array = new Uint8Array(commands.length);
@@ -55,10 +59,7 @@ export class Permissions {
     this.#keys = new KeyPatterns(rules.keys);
     this.#channels = [...rules.channels].map(patternOf);
     const denied = commands.filter(({ id }) => this.#allowed[id] === 0);
-    this.isRoot =
-      rules.allowsKeys &&
-      rules.allowsChannels &&
-      denied.every(({ fullName }) => transferCommands.includes(fullName));
+    this.isRoot = rules.allowsKeys && rules.allowsChannels && denied.every(isOptionalForRoot);
     this.isAll = this.isRoot && denied.length === 0;
   }
 
