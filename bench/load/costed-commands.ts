@@ -43,6 +43,11 @@ export type Repeated = readonly [template: string, count: number];
 
 const batches = dataSize / 1_000;
 
+/** A JSON object, and an array of 10,000 such objects. */
+const profile =
+  '{"name":"somebody","visits":1,"load":0.25,"active":true,"tags":["a","b"],"home":{"city":"Oslo"}}';
+const profiles = `[${Array(10_000).fill(profile)}]`;
+
 /** The commands that create each data set. A workload gets the data sets that it names as a word or a key prefix. */
 export const dataSets: Readonly<Record<string, readonly Repeated[]>> = {
   key: [["MSET 1000[key:$r $r]", batches]],
@@ -58,6 +63,8 @@ export const dataSets: Readonly<Record<string, readonly Repeated[]>> = {
   geo: [["GEOADD geo 1000[$x $y m$r]", batches]],
   hll: [["PFADD hll 1000[$i]", 20]],
   hll2: [["PFADD hll2 500[$i]", 1]],
+  doc: [[`JSON.SET doc:$r $ ${profile}`, dataSize]],
+  docs: [[`JSON.SET docs $ ${profiles}`, 1]],
   stream: [
     ["XADD stream $i job $32", dataSize],
     ["XGROUP CREATE stream group 0", 1],
@@ -156,6 +163,21 @@ export const commandWorkloads: Readonly<Record<string, readonly Repeated[]>> = {
       "XACK pending group 100[$i] | XPENDING pending group - + 100 | XAUTOCLAIM pending group c$i 0 0",
     ),
     ...repeat(1, "XRANGE stream - + | XINFO STREAM pending FULL COUNT 0"),
+  ],
+  JSON: [
+    ...repeat(
+      5_000,
+      `JSON.GET doc:$r | JSON.GET doc:$r $.home.city | JSON.SET new:$i $ ${profile} | JSON.SET doc:$r $.visits $i`,
+      'JSON.NUMINCRBY doc:$r $.load 0.1 | JSON.ARRAPPEND doc:$r $.tags "c" | JSON.DEL doc:$r $.tags[0]',
+      'JSON.MERGE doc:$r $ {"home":{"zip":1},"load":null} | JSON.OBJKEYS doc:$r | JSON.TOGGLE doc:$r $.active',
+    ),
+    ...repeat(100, 'JSON.STRAPPEND docs $[0].name "x" | JSON.GET docs $[-1].visits | JSON.ARRPOP docs $ 0'),
+    ...repeat(
+      2,
+      `JSON.SET new:$i $ ${profiles} | JSON.GET docs | JSON.RESP docs | JSON.GET docs $..city`,
+      'JSON.GET docs $[?(@.visits>1)] | JSON.GET docs $[?(@.name=~"(a|b)+dy")] | JSON.ARRINDEX docs $ 1',
+      "JSON.NUMINCRBY docs $[*].load 0.1 | JSON.SET docs $[*].new $i",
+    ),
   ],
   coordination: [...repeat(5_000, "GETREV key:$r"), ...repeat(100, "RANGE FROM key:$r LIMIT 100")],
 };

@@ -49,7 +49,7 @@ async function measure(bench: Bench): Promise<Findings> {
     return { name, unit: "%", better: "lower", ours, peer: [] };
   };
   const list = (outliers: typeof results): string =>
-    outliers.map(({ name, ratio }) => `${name} (${ratio.toFixed(2)})`).join("; ") || "none";
+    outliers.map(({ name, ratio }) => `${name.slice(0, 80)} (${ratio.toFixed(2)})`).join("; ") || "none";
   return {
     figures: [...figures, share("counted below half", tooLow), share("counted above twice", tooHigh)],
     charts: [],

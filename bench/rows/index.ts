@@ -15,6 +15,7 @@ import { failoverKill } from "./failover-kill.ts";
 import { history } from "./history.ts";
 import { idle } from "./idle.ts";
 import { jobs } from "./jobs.ts";
+import { json } from "./json.ts";
 import { kubernetes } from "./kubernetes.ts";
 import { memoryP1 } from "./memory-p1.ts";
 import { memoryP16 } from "./memory-p16.ts";
@@ -49,6 +50,7 @@ export const rows: readonly Row[] = [
   publish,
   queues,
   rateLimiter,
+  json,
   bulk,
   memoryPerKey,
   memoryPerElement,
