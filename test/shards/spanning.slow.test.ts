@@ -20,6 +20,8 @@ type Send = (client: RawClient, words: Words, db: number) => Promise<unknown>;
 const [low, low2] = keysInSlots(0, 8191, 2) as [string, string];
 const [high] = keysInSlots(8192, 16_383) as [string];
 const keys = [low, high, low2];
+const documents = [low, high].map((key) => `{${key}}document`);
+const [lowDocument, highDocument] = documents as [string, string];
 const pairs = keys.flatMap((key) => [key, "new"]);
 /** The SHA-1 digests of the scripts `return 1`, `return 2` and `return 3`. */
 const [cached, added, cachedAtHome] = [1, 2, 3].map((n) =>
@@ -32,6 +34,8 @@ const libraryOf = (name: string): string =>
 /** The arguments of the commands that need others than a list of keys, or none. */
 const samples: Record<string, Words> = {
   mset: pairs,
+  "json.mget": [highDocument, low, lowDocument, "$.key"],
+  "json.mset": [lowDocument, "$", "1", highDocument, "$", "2"],
   msetex: ["3", ...pairs],
   keys: ["*"],
   scan: ["0"],
@@ -91,7 +95,7 @@ function inShard(cluster: ShardedCluster, id: string, ...lines: Words[]): Promis
 }
 
 function ownerOf(cluster: ShardedCluster, key: string): string {
-  return key === high && cluster !== unsplit ? "n1.1" : "n1";
+  return (key === high || key === highDocument) && cluster !== unsplit ? "n1.1" : "n1";
 }
 
 async function reset(cluster: ShardedCluster): Promise<void> {
@@ -103,6 +107,9 @@ async function reset(cluster: ShardedCluster): Promise<void> {
   await Promise.all([
     ...[...cluster.nodes.keys()].map((id) => inShard(cluster, id, ...flushes, ...loads)),
     ...keys.map((key) => inShard(cluster, ownerOf(cluster, key), ["SET", key, key])),
+    ...documents.map((key) =>
+      inShard(cluster, ownerOf(cluster, key), ["JSON.SET", key, "$", `{"key":"${key}"}`]),
+    ),
     inShard(cluster, "n1", ["EVAL", body, "0", "1", "MSET", low, "1", high, "2"]),
   ]);
   // A script that only one shard has must count as missing.
@@ -117,6 +124,7 @@ function stateOf(cluster: ShardedCluster): Promise<unknown> {
   ];
   return Promise.all([
     ...keys.map((key) => inShard(cluster, ownerOf(cluster, key), ["GET", key], ...code)),
+    ...documents.map((key) => inShard(cluster, ownerOf(cluster, key), ["JSON.GET", key])),
     inShard(cluster, "n1", ["EVAL", body, "0", "1", "MGET", ...keys]),
   ]);
 }
@@ -134,7 +142,7 @@ async function resultOf(
   if (isError(reply)) return reply;
   const found = new Set<unknown>();
   if (sharding.special === "random") {
-    // Each of the two keys has a chance of at least 1 in 4.
+    // Each of the two keys has a chance of at least 1 in 6.
     for (let i = 0; i < 200 && !(found.has(low) && found.has(high)); i++) found.add(await send(name));
     return [found.has(low), found.has(high)];
   }
@@ -211,7 +219,7 @@ test("a script covers its own shard only while redirect is moved", async () => {
     using client = await redirecting.client(id);
     return await client.call("EVAL", body, 0, 0, "DBSIZE");
   };
-  assert.deepEqual([await keysAt("n1"), await keysAt("n1.1")], [2, 1]);
+  assert.deepEqual([await keysAt("n1"), await keysAt("n1.1")], [3, 2]);
   await redirecting.kill("n1");
   await (await redirecting.startNode("n1", { redirect: "forward" })).ready;
   await until(async () => /^-ERR DBSIZE needs all shards/.test(String(await keysAt("n1"))));
