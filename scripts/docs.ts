@@ -34,7 +34,7 @@ const titles: Readonly<Record<CommandGroup, string>> = {
 
 const introduction = `# Commands
 
-These are all the commands that kvorum supports. Arguments, replies and error codes follow Redis 7.
+These are all the commands that kvorum supports. Arguments, replies and error codes follow Redis 8.4.
 [compatibility.md](compatibility.md) lists the intentional differences. \`SESSION\` is described in [sessions.md](../guides/sessions.md).
 
 In the syntax, \`[…]\` is optional, \`<a | b>\` is a choice, and \`[key ...]\` may be repeated any number of
