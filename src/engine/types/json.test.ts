@@ -2,10 +2,9 @@ import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { argumentsOf, commandOf, EngineClient } from "../../../test/support/engine/harness.ts";
 import { chunksOf, fresh } from "../../../test/support/engine/snapshot-chunks.ts";
-import { etcdEngine, etcdPut, etcdTxn } from "../../../test/support/etcd/engine-calls.ts";
+import { type encoded, etcdEngine, etcdPut, etcdTxn } from "../../../test/support/etcd/engine-calls.ts";
 import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
-import type { Draft } from "../../etcd/messages/schema.ts";
 import { encodeDump } from "../../rdb/dump.ts";
 import { newestWithin } from "../commands/versions.ts";
 import { hasRecords, loadChunk } from "../snapshot/chunk.ts";
@@ -37,7 +36,7 @@ function changesFrom(revision: number): KeyChange[] {
   return new ChangeReader(c.engine).read(0, revision, 100, () => true).changes;
 }
 
-function etcdValues(request: Draft<"RangeRequest">): string[] {
+function etcdValues(request: Parameters<typeof encoded<"RangeRequest">>[1]): string[] {
   const { responses } = etcdTxn(c, { success: [{ request_range: request }] });
   return responses[0]!.response_range!.kvs.map(({ value }) => String(value));
 }
