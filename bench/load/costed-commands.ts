@@ -176,7 +176,7 @@ export const commandWorkloads: Readonly<Record<string, readonly Repeated[]>> = {
       2,
       `JSON.SET new:$i $ ${profiles} | JSON.GET docs | JSON.RESP docs | JSON.GET docs $..city`,
       'JSON.GET docs $[?(@.visits>1)] | JSON.GET docs $[?(@.name=~"(a|b)+dy")] | JSON.ARRINDEX docs $ 1',
-      "JSON.NUMINCRBY docs $[*].load 0.1 | JSON.SET docs $[*].new $i",
+      "JSON.NUMINCRBY docs $[*].load 0.1 | JSON.SET docs $[*].visits $i",
     ),
   ],
   coordination: [...repeat(5_000, "GETREV key:$r"), ...repeat(100, "RANGE FROM key:$r LIMIT 100")],

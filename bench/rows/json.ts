@@ -17,7 +17,9 @@ const quickDivisor = 10;
 /** A flat document of 1 KB, so that a hash can have the same fields. `visits` is in the middle. */
 const profile: Readonly<Record<string, string | number | boolean>> = Object.fromEntries(
   Array.from({ length: 41 }, (_, i) =>
-    i === 20 ? ["visits", 1_000] : [`field${i}`, [`the text value of field number ${i}`, i * 1_001, true][i % 3]!],
+    i === 20
+      ? ["visits", 1_000]
+      : [`field${i}`, [`the text value of field number ${i}`, i * 1_001, true][i % 3]!],
   ),
 );
 const profileText = JSON.stringify(profile);
