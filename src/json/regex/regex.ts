@@ -36,14 +36,11 @@ export function compileRegex(pattern: Buffer, from: number, to: number, meter: M
 
 /** A compiled pattern. A search never backtracks: it visits each state at most once for each character. */
 export class Regex {
-  /** An upper bound on the number of states, with which a caller can limit the memory of the patterns it keeps. */
-  readonly size: number;
   readonly #start: State;
   readonly #anchored: boolean;
   #round = 0;
 
   constructor(tree: Tree) {
-    this.size = tree.size;
     this.#start = build(tree, newState(undefined));
     this.#anchored = this.#start.holds === textStart;
   }
