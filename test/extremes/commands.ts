@@ -14,9 +14,13 @@ export const engineCommands: readonly Command[] = commands.filter(
     commandsById[command.id] !== undefined && !command.isInternal && command.wrappedCommandAt === undefined,
 );
 
-/** Generates `command` from its syntax with extreme arguments, and executes it alone, in MULTI, in a script or in a session. */
+/** Generates `command` from its syntax with extreme arguments. */
 export function commandStep(random: Prng, command: Command, group: CommandGroup): Step {
-  const words = new ArgumentGenerator(random, group).generate(command);
+  return wrapped(random, command, new ArgumentGenerator(random, group).generate(command));
+}
+
+/** Returns a step that executes a command alone, in MULTI, in a script or in a session. */
+export function wrapped(random: Prng, command: Command, words: Words): Step {
   const bytes = words.reduce((sum, word) => sum + word.length + 16, 0);
   const repeats = size(random, Math.min(5000, Math.ceil((4 << 20) / bytes)));
   const kind = random.below(20);

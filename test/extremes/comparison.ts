@@ -34,6 +34,8 @@ export class Comparison {
   steps = 0;
   readonly #options: ComparisonOptions;
   readonly #members: readonly MemberProcess[];
+  /** The CPU time limit of the current scenario. */
+  #blockedMsMax = 0;
 
   constructor(options: ComparisonOptions = defaults) {
     this.#options = options;
@@ -48,6 +50,7 @@ export class Comparison {
   async run(scenario: Scenario, seed: number): Promise<string | undefined> {
     const random = new Prng(~seed);
     const mutesLast = random.chance(0.5);
+    this.#blockedMsMax = this.#options.blockedMsMax * (scenario.cpuFactor ?? 1);
     let nowMs = 1_700_000_000_000;
     for (const [index, step] of scenario.steps.entries()) {
       nowMs += random.pick([0, 1, 1, 1000]);
@@ -97,8 +100,7 @@ export class Comparison {
   }
 
   #exceededBound({ blockedMs, grownMiB }: Result): string | undefined {
-    if (blockedMs > this.#options.blockedMsMax)
-      return `time: ${Math.round(blockedMs)} ms of CPU without yielding`;
+    if (blockedMs > this.#blockedMsMax) return `time: ${Math.round(blockedMs)} ms of CPU without yielding`;
     return grownMiB > this.#options.grownMiBMax ? `memory: grew by ${Math.round(grownMiB)} MiB` : undefined;
   }
 

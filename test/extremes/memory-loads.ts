@@ -171,6 +171,45 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
   restores: (scale) => ({
     steps: restores(scale),
   }),
+  "json-documents": (scale) => ({
+    steps: growing(2 * MiB, Math.min(32 * scale, 64) * MiB, (bytes) =>
+      [
+        `[${"0,".repeat(bytes / 2)}0]`,
+        `{${times(bytes >> 4, (i) => `"${i}":[]`)}}`,
+        `["${"\\u0000".repeat(bytes / 6)}"]`,
+      ].flatMap((text) => [
+        single("JSON.SET", "a", "$", text),
+        ...["JSON.GET a $ $.* $..*", "JSON.RESP a", "DUMP a", "COPY a b"].flatMap(aloneAndNested),
+        single("JSON.MERGE", "a", "$", text),
+        single("JSON.SET", "a", "$.*", "1"),
+        single("DEL", "a"),
+      ]),
+    ),
+  }),
+  "json-paths": (scale) => ({
+    setup: [single("JSON.SET", "a", "$", `${"[".repeat(120)}${times(2_000, () => '"a"')}${"]".repeat(120)}`)],
+    steps: [
+      ...["GET a $..*..*", "TYPE a $..*..*..*", "STRLEN a $..*..*..*..*", "RESP a $..*..*"].flatMap((line) =>
+        aloneAndNested(`JSON.${line}`),
+      ),
+      ...growing(100, 10_000 * scale, (count) => [
+        { ...single("JSON.GET", "a", "INDENT", "-".repeat(count / 10)), clients: 10 },
+        single("JSON.GET", "a", `$${"[0,0]".repeat(count / 10)}`),
+        single("JSON.GET", "a", `$[?(${times(count, () => "@.a==1").join("||")})]`),
+        single("JSON.GET", "a", `$..[?(${times(count / 10, (i) => `@=~"b{60000}${i}"`).join("||")})]`),
+        single("COPY", "a", "b"),
+        single("JSON.STRAPPEND", "b", "$..*", `"${"x".repeat(5 * count)}"`),
+        single("DEL", "b"),
+      ]),
+    ],
+  }),
+  "json-when-full": (scale) => ({
+    setup: times(100 * scale, (i) => single("JSON.SET", i, "$", `[${times(1_000, () => "[]")}]`)),
+    // Each short command asks for 10 MB.
+    steps: [
+      pipeline(times(100 * scale, (i) => ["JSON.ARRAPPEND", `${i}`, "$.*", `"${"x".repeat(10_000)}"`])),
+    ],
+  }),
   "long-members": (scale) => collections(4_000 * scale, "s .. i"),
   "short-members": (scale) => collections(600_000 * scale, "i"),
   replies: (scale) => ({

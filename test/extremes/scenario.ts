@@ -2,15 +2,16 @@ import { Prng } from "../../sim/prng.ts";
 import { memoryRowPrefix } from "../../src/engine/state/stored-settings.ts";
 import type { Command } from "../../src/protocol/commands/definition.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
-import { commandStep, engineCommands } from "./commands.ts";
+import { commandStep, engineCommands, wrapped } from "./commands.ts";
 import type { Load } from "./container.ts";
 import { dataGroups, dataset, keysOf } from "./datasets.ts";
 import { etcdDataset, etcdRead, etcdStep } from "./etcd.ts";
+import { jsonCommand, jsonDataset, jsonRead } from "./json.ts";
 import { allocation, libraryCall } from "./lua-calls.ts";
 import { recursion } from "./lua-recursion.ts";
 import { largeSource } from "./lua-source.ts";
 import { hyperLogLog, restorePayload } from "./payloads.ts";
-import { type Step, single } from "./step.ts";
+import { type Step, single, stepOf } from "./step.ts";
 import { times } from "./values.ts";
 
 /** The input for one seed. It starts on empty engines. */
@@ -19,12 +20,14 @@ export interface Scenario {
   readonly steps: readonly Step[];
   /** Generates a request for one member alone. The member ignores it unless it is read-only. */
   read(random: Prng): Step;
+  /** Multiplies the CPU time that a command may take without yielding. */
+  readonly cpuFactor?: number;
 }
 
-export const kinds = ["lua", "commands", "etcd"] as const;
+export const kinds = ["lua", "commands", "etcd", "json"] as const;
 export type Kind = (typeof kinds)[number];
 
-const generators: Readonly<Record<Kind, (random: Prng) => Scenario>> = { lua, commands, etcd };
+const generators: Readonly<Record<Kind, (random: Prng) => Scenario>> = { lua, commands, etcd, json };
 
 /** Generates the scenario of a seed. Even seeds use the budgets of a member with 512 MiB. */
 export function scenarioOf(kind: Kind, seed: number): Scenario {
@@ -77,9 +80,7 @@ function commands(random: Prng): Scenario {
   const ofGroup = engineCommands.filter(
     (command) => command.group === group || (group === "geo" && command.group === "sorted-set"),
   );
-  const generic = engineCommands.filter(
-    (command) => !(dataGroups as readonly string[]).includes(command.group),
-  );
+  const generic = engineCommands.filter((command) => ![...dataGroups, "json"].includes(command.group));
   const generate = (source: Prng, accepts: (command: Command) => boolean): Step =>
     commandStep(source, source.pick((source.chance(0.65) ? ofGroup : generic).filter(accepts)), group);
   const crafted = (): Step => {
@@ -108,4 +109,28 @@ function etcd(random: Prng): Scenario {
     ],
     read: etcdRead,
   };
+}
+
+function json(random: Prng): Scenario {
+  return {
+    steps: [
+      single("SESSION", "OPEN", 3_600_000),
+      single("KVORUM", "SCRIPTTIME", random.pick([10, 10, 150])),
+      ...(random.chance(0.3) ? [single("ETCD", "KEEP", "")] : []),
+      // Writes soon destroy the shape of a document, so the keys are replaced several times.
+      ...times(4, () => [...jsonDataset(random), ...times(8, () => jsonStep(random))]).flat(),
+    ],
+    read: (other) => stepOf(jsonRead(other)),
+    // A JSON command never yields, and may use the 5 s of `limits.atOnceWorkMax`.
+    cpuFactor: 4,
+  };
+}
+
+function jsonStep(random: Prng): Step {
+  if (random.chance(0.1)) {
+    const ofGroup = engineCommands.filter(({ group }) => group === "json");
+    return commandStep(random, random.pick(ofGroup), "json");
+  }
+  const words = jsonCommand(random);
+  return wrapped(random, commandNamed(words[0]!.toLowerCase())!, words);
 }
