@@ -1,4 +1,5 @@
 import { useDetails } from "../keys/details.ts";
+import { TypeBadge } from "../keys/types.tsx";
 import type { Bytes } from "../parts/bytes.ts";
 import { Failed } from "../parts/failed.tsx";
 import { bytes, duration } from "../parts/format.ts";
@@ -34,7 +35,7 @@ export function KeyTable({ db, names, sizes }: KeyTableProps) {
           },
           {
             name: "Type",
-            cell: ({ type }) => type && <span class={`type ${type}`}>{type === "none" ? "gone" : type}</span>,
+            cell: ({ type }) => type && <TypeBadge type={type} />,
           },
           { name: "TTL", isNumber: true, cell: ({ ttlMs }) => ttlMs !== undefined && duration(ttlMs) },
           { name: "Memory", isNumber: true, cell: ({ size = 0 }) => size > 0 && bytes(size) },

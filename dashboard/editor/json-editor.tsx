@@ -7,24 +7,46 @@ import { applyJsonEdit, formatJson, isJson, tokensOf } from "./json.ts";
 /** Longer documents are formatted but not colored, which keeps typing responsive. */
 const coloredLengthMax = 50_000;
 
-/** Edits a formatted JSON document. A transparent textarea lies on top of the colored text. */
+/** Edits JSON in a string. It is shown formatted, but keeps its stored whitespace. */
 export function JsonEditor(props: EditorProps) {
   const { value, change } = props;
   const [first] = useState(() => decode(value)!);
   /** The stored form of the document when it was last valid. */
   const lastValid = useRef(first);
   const [text, setText] = useState(() => formatJson(first));
-  const isValid = useMemo(() => isJson(text), [text]);
-  const colored = useMemo(() => (text.length > coloredLengthMax ? undefined : colorize(text)), [text]);
   const edit = (typed: string): void => {
     const edited = applyJsonEdit(lastValid.current, typed);
     if (isJson(typed)) lastValid.current = edited;
     setText(typed);
     change?.(encode(edited));
   };
+  return <JsonTextarea {...props} text={text} edit={edit} />;
+}
+
+/** Edits the text of a JSON document exactly as it is sent, so that the positions in the server's errors match. */
+export function DocumentEditor(props: EditorProps) {
+  const { label, value, change } = props;
+  const text = useMemo(() => decode(value)!, [value]);
+  return (
+    <div class="editor">
+      <div class="editor-bar">
+        <span class="soft">{label}</span>
+      </div>
+      <JsonTextarea {...props} text={text} edit={(typed) => change?.(encode(typed))} />
+    </div>
+  );
+}
+
+/** A transparent textarea that lies on top of the colored text. */
+function JsonTextarea(
+  props: EditorProps & { readonly text: string; readonly edit: (typed: string) => void },
+) {
+  const { text, edit, change } = props;
+  const isInvalid = useMemo(() => !isJson(text), [text]);
+  const colored = useMemo(() => (text.length > coloredLengthMax ? undefined : colorize(text)), [text]);
   return (
     <>
-      <div class={colored ? "json" : undefined}>
+      <div class={colored ? "colored" : undefined}>
         {colored && <pre aria-hidden="true">{colored}</pre>}
         <textarea
           {...textareaProps(props)}
@@ -33,7 +55,7 @@ export function JsonEditor(props: EditorProps) {
           onInput={(event) => edit(event.currentTarget.value)}
         />
       </div>
-      {!isValid && <p class="notice">This is not valid JSON.</p>}
+      {change && isInvalid && <p class="notice">This is not valid JSON.</p>}
     </>
   );
 }

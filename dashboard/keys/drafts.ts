@@ -4,10 +4,12 @@ import type { StateStore } from "../parts/retained.ts";
 import { keyUrl } from "../parts/route.ts";
 import { Signal } from "../parts/signal.ts";
 
-/** An unsaved edit of a string. */
+/** An unsaved edit of a string or a JSON document. */
 export interface Draft {
   readonly db: number;
   readonly name: Bytes;
+  /** The key's type when the edit began. */
+  readonly type: string;
   /** The value on which the edit is based. Saving fails if the key has another one by then. */
   readonly base: Bytes;
   readonly value: Bytes;

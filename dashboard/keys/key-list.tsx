@@ -12,6 +12,7 @@ import { keyUrl } from "../parts/route.ts";
 import { type Details, useDetails } from "./details.ts";
 import type { Entry, Level, Query } from "./level.ts";
 import { isGlob } from "./pattern.ts";
+import { TypeBadge } from "./types.tsx";
 import { type LevelScan, useLevel } from "./use-level.ts";
 
 interface ListProps {
@@ -227,7 +228,7 @@ function KeyRow({ db, name, prefix, details, isChosen }: KeyRowProps) {
             {hidden !== "" && <span class="unseen">{label(hidden)}</span>}
             {keyLabel(name.slice(hidden.length))}
           </strong>{" "}
-          <span class={`type ${type}`}>{type === "none" ? "gone" : type}</span>{" "}
+          <TypeBadge type={type} />{" "}
           <span class="ttl">{ttlMs !== undefined && `TTL ${duration(ttlMs).split(" ", 2).join(" ")}`}</span>{" "}
           <span class="size">{size > 0 && bytes(size)}</span>
         </button>

@@ -15,11 +15,13 @@ import { useSignal } from "../parts/signal.ts";
 import { shown } from "../parts/text.ts";
 import { Wrapped } from "../parts/wrapped.tsx";
 import { type Details, detailCommands, detailsOf } from "./details.ts";
+import { readDocument } from "./documents.ts";
 import { drafts } from "./drafts.ts";
 import { Elements } from "./elements.tsx";
 import { Groups } from "./groups.tsx";
 import { kinds } from "./kinds.ts";
-import { OrphanedDraft, StringValue } from "./string-value.tsx";
+import { documentType, typeLabel } from "./types.tsx";
+import { OrphanedDraft, WholeValue } from "./whole-value.tsx";
 
 interface KeyProps {
   readonly db: number;
@@ -31,12 +33,15 @@ interface KeyProps {
 }
 
 interface Content extends Details {
-  /** The number of elements in a collection, or of bytes in a string. */
-  readonly length: number;
+  /** The number of elements in a collection, or of bytes in a string or a document's text, if known. */
+  readonly length: number | undefined;
   /** The ID of the key's lease, "" if it has none, or undefined if it cannot be read. */
   readonly lease: string | undefined;
-  /** The start of a string. It is longer than `editableBytesMax` if the string is. */
-  readonly value: Bytes;
+  /**
+   * The start of a string or of a document's text, which is longer than `editableBytesMax` if the whole is.
+   * Undefined for other types, and for a document that is too large to load.
+   */
+  readonly value: Bytes | undefined;
 }
 
 /** Shows the selected key, with its editor and actions. */
@@ -53,6 +58,9 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
   };
   const exists = content !== undefined && content.type !== "none";
   const kind = content && kinds[content.type];
+  const isOrphaned =
+    draft !== undefined &&
+    (content ? content.type !== draft.type || content.value === undefined : error !== undefined);
   const part = { db, name, edited, version: content };
   return (
     <section class="key">
@@ -91,10 +99,16 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
             This key no longer exists in database {db}. It may have been deleted or have expired.
           </p>
         )}
-        {draft && (content ? content.type !== "string" : error !== undefined) && <OrphanedDraft {...draft} />}
-        {content?.type === "string" && (
-          <StringValue
-            {...{ db, name, draft, stored: content.value }}
+        {isOrphaned && <OrphanedDraft {...draft} />}
+        {content?.type === documentType && content.value === undefined && (
+          <p class="notice">
+            This document is too large to show. Use JSON.GET and JSON.SET with a path in the console.
+          </p>
+        )}
+        {content?.value !== undefined && !isOrphaned && (
+          <WholeValue
+            key={content.type}
+            {...{ db, name, draft, type: content.type, stored: content.value }}
             saved={(value) => {
               update({ ...content, value });
               edited();
@@ -146,8 +160,8 @@ function Facts({ type, length, size, ttlMs, lease }: Content) {
   const unit = kinds[type]?.unit;
   return (
     <ul class="facts">
-      <li class={`type ${type}`}>{type}</li>
-      <li>{unit === undefined ? bytes(length) : count(length, ...unit)}</li>
+      <li class={`type ${typeLabel(type)}`}>{typeLabel(type)}</li>
+      {length !== undefined && <li>{unit === undefined ? bytes(length) : count(length, ...unit)}</li>}
       {size > 0 && <li>{bytes(size)} in memory</li>}
       {(ttlMs !== undefined || !lease) && (
         <li>{ttlMs === undefined ? "No TTL" : `Expires in ${duration(ttlMs)}`}</li>
@@ -169,7 +183,24 @@ async function read(db: number, name: Bytes): Promise<Content> {
   ]);
   const details = detailsOf(replies);
   if (details.type === "denied") throw new Failure(shown(replies[0]));
-  const kind = kinds[details.type];
+  return {
+    ...details,
+    ...(await readValue(db, name, details)),
+    // Database 0 of a sharded cluster has no leases, and refuses LEASE ID.
+    lease: db < cluster.unsplitDatabase ? "" : isError(lease) ? undefined : shown(lease),
+  };
+}
+
+async function readValue(
+  db: number,
+  name: Bytes,
+  { type, size }: Details,
+): Promise<Pick<Content, "length" | "value">> {
+  if (type === documentType) {
+    const text = await readDocument(db, name, size);
+    return { length: text?.length, value: text?.slice(0, editableBytesMax + 1) };
+  }
+  const [key, kind] = [wire(name), kinds[type]];
   const commands: Argument[][] = kind
     ? [[kind.count, key]]
     : [
@@ -179,13 +210,7 @@ async function read(db: number, name: Bytes): Promise<Content> {
   const [length = 0, value = null] = await callAll(cluster.base, db, commands);
   const failed = [length, value].find(isError);
   if (failed !== undefined) throw new Failure(failed.error);
-  return {
-    ...details,
-    length: Number(length),
-    value: bytesOf(value),
-    // Database 0 of a sharded cluster has no leases, and refuses LEASE ID.
-    lease: db < cluster.unsplitDatabase ? "" : isError(lease) ? undefined : shown(lease),
-  };
+  return { length: Number(length), value: type === "string" ? bytesOf(value) : undefined };
 }
 
 interface KeyDialogProps {

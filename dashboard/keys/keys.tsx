@@ -10,9 +10,9 @@ import { keyUrl, parseKeyUrl, useHash } from "../parts/route.ts";
 import { useSignal } from "../parts/signal.ts";
 import { KeyView } from "./key.tsx";
 import { KeyList } from "./key-list.tsx";
-import { kinds } from "./kinds.ts";
 import { NewKey } from "./new-key.tsx";
 import { searchGlob } from "./pattern.ts";
+import { TypeOptions } from "./types.tsx";
 
 type Layout = "Tree" | "List";
 
@@ -73,9 +73,7 @@ export function KeysPage() {
           <DatabaseSelect db={db} choose={(other) => location.assign(keyUrl(other))} />
           <select aria-label="Type" value={type} onChange={(event) => setType(event.currentTarget.value)}>
             <option value="">All types</option>
-            {["string", ...Object.keys(kinds)].map((name) => (
-              <option key={name}>{name}</option>
-            ))}
+            <TypeOptions />
           </select>
           <DeleteButton db={db} pattern={text && searchGlob(text)} />
         </div>

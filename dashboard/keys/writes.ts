@@ -1,3 +1,4 @@
+import type { Value } from "../../src/http/api.ts";
 import { call, callAll, Failure, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { type Bytes, wire } from "../parts/bytes.ts";
@@ -7,7 +8,7 @@ import { shown } from "../parts/text.ts";
  * Lua scripts that change one element only if it still has the content that the user saw. Comparing the element
  * rather than watching the key lets an edit succeed while other clients write to other elements.
  *
- * A script returns a key of `conflicts`, or nothing on success. It adds before it removes, so that the key never
+ * A script returns a key of `conflicts`, unless it succeeds. It adds before it removes, so that the key never
  * becomes empty and loses its TTL.
  */
 export const scripts = {
@@ -52,6 +53,11 @@ export const scripts = {
     local expiry = redis.call('PEXPIRETIME', KEYS[1])
     redis.call('LEASE', 'SET', ARGV[3], KEYS[1], ARGV[2])
     if expiry > 0 then redis.call('PEXPIREAT', KEYS[1], expiry) end`,
+  /** ARGV: compact text, new text. Returns the new compact text. JSON.SET keeps the TTL. */
+  editDocument: `
+    if redis.pcall('JSON.GET', KEYS[1]) ~= ARGV[1] then return 'changed' end
+    redis.call('JSON.SET', KEYS[1], '$', ARGV[2])
+    return redis.call('JSON.GET', KEYS[1])`,
 } as const;
 
 const conflicts = {
@@ -69,21 +75,25 @@ export function scripted(script: string, key: Bytes, ...args: readonly Bytes[]):
   return { words: ["EVAL", script, "1", key, ...args] };
 }
 
-/** Executes a write. Rejects with `Failure` on an error or a conflict. */
-export async function write(db: number, { words, ifZero }: Write): Promise<void> {
+/** Executes a write and resolves with its reply. Rejects with `Failure` on an error or a conflict. */
+export async function write(db: number, { words, ifZero }: Write): Promise<Value> {
   const [reply = null] = await callAll(cluster.base, db, [words.map(wire)]);
   if (isError(reply)) throw new Failure(reply.error.replace(/ script: .*/s, ""));
   if (reply === "changed" || reply === "exists") throw new Failure(conflicts[reply]);
   if (reply === 0 && ifZero !== undefined) throw new Failure(conflicts[ifZero]);
+  return reply;
 }
 
-/** Replaces a string if it still has the value `before`. The key keeps its TTL and its lease. */
-export async function writeString(db: number, key: Bytes, before: Bytes, after: Bytes): Promise<void> {
+/** Replaces a string if it still has the value `before`, and resolves with `after`. It keeps its TTL and lease. */
+export async function writeString(db: number, key: Bytes, before: Bytes, after: Bytes): Promise<Bytes> {
   const [lease = null] = await callAll(cluster.base, db, [["LEASE", "ID", wire(key)]]);
   // The user may lack permission for LEASE ID, or the member may run an earlier release.
   if (isError(lease) && !/^(NOPERM|ERR) /.test(lease.error)) throw new Failure(lease.error);
   if (lease !== null && !isError(lease))
-    return write(db, scripted(scripts.editLeasedString, key, before, after, shown(lease)));
-  if ((await call(cluster.base, db, "SET", wire(key), wire(after), "IFEQ", wire(before), "KEEPTTL")) === null)
+    await write(db, scripted(scripts.editLeasedString, key, before, after, shown(lease)));
+  else if (
+    (await call(cluster.base, db, "SET", wire(key), wire(after), "IFEQ", wire(before), "KEEPTTL")) === null
+  )
     throw new Failure(conflicts.changed);
+  return after;
 }

@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Value } from "../../src/http/api.ts";
 import { Failure, follow } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
+import { typeLabel } from "../keys/types.tsx";
 import { type Bytes, bytesOf } from "../parts/bytes.ts";
 import { DatabaseSelect } from "../parts/database-select.tsx";
 import { Failed } from "../parts/failed.tsx";
@@ -171,7 +172,7 @@ function changeOf(change: Value): Change {
   const [revision, key = null, now = null, before = null] = items(change);
   const [type, value = null] = items(now);
   const what =
-    now === null ? "deleted" : before === null ? `created, ${shown(type!)}` : `updated, ${shown(type!)}`;
+    now === null ? "deleted" : `${before === null ? "created" : "updated"}, ${typeLabel(shown(type!))}`;
   return {
     atMs: Date.now(),
     revision: Number(revision),

@@ -1,28 +1,43 @@
-import { useRef, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { editableBytesMax } from "../editor/editor.ts";
+import { DocumentEditor } from "../editor/json-editor.tsx";
 import { discardInput, ValueEditor } from "../editor/value-editor.tsx";
 import { type Bytes, keyLabel } from "../parts/bytes.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { bytes } from "../parts/format.ts";
 import type { StateStore } from "../parts/retained.ts";
+import { formatDocument, writeDocument } from "./documents.ts";
 import { type Draft, drafts } from "./drafts.ts";
+import { documentType } from "./types.tsx";
 import { writeString } from "./writes.ts";
 
-interface StringProps {
+interface ValueProps {
   readonly db: number;
   readonly name: Bytes;
-  /** The value that was last read. */
+  readonly type: string;
+  /** The string, or the compact text of the document, that was last read. */
   readonly stored: Bytes;
   readonly draft: Draft | undefined;
   readonly isLeaseKnown: boolean;
   readonly saved: (value: Bytes) => void;
 }
 
-/** Shows a string value and lets the user edit it. */
-export function StringValue({ db, name, stored, draft, isLeaseKnown, saved }: StringProps) {
+/** Shows a string or a JSON document, and lets the user edit it as a whole. */
+export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved }: ValueProps) {
   const [isConfirming, setConfirming] = useState(false);
   const [editorState] = useState<StateStore>(draft?.editorState ?? new Map());
-  const { base, value } = draft ?? { base: stored, value: stored };
+  const isDocument = type === documentType;
+  const base = draft?.base ?? stored;
+  const isTruncated = base.length > editableBytesMax;
+  const unedited = useMemo(() => {
+    // Drop the last character of a truncated value, since it may be incomplete.
+    const whole = isTruncated ? stored.replace(/[\xc0-\xf4][\x80-\xbf]{0,3}$/, "") : stored;
+    return isDocument ? formatDocument(whole) : whole;
+  }, [stored, isDocument, isTruncated]);
+  const value = draft?.value ?? unedited;
+  const change = isTruncated
+    ? undefined
+    : (typed: Bytes) => drafts.set({ db, name, type, base, editorState, value: typed });
   // The editor starts again when a draft ends, or when another value is loaded while there is no draft.
   const editor = useRef({ version: 0, source: draft ?? stored }).current;
   if (draft === undefined && editor.source !== stored) {
@@ -30,7 +45,6 @@ export function StringValue({ db, name, stored, draft, isLeaseKnown, saved }: St
     discardInput(editorState);
   }
   editor.source = draft ?? stored;
-  const isTruncated = base.length > editableBytesMax;
   return (
     <>
       <form
@@ -42,6 +56,7 @@ export function StringValue({ db, name, stored, draft, isLeaseKnown, saved }: St
         {isTruncated && (
           <p class="notice">
             Only the first {bytes(editableBytesMax)} is shown, so this value cannot be edited here.
+            {isDocument && " Use JSON.GET and JSON.SET with a path in the console."}
           </p>
         )}
         {base !== stored && (
@@ -50,15 +65,17 @@ export function StringValue({ db, name, stored, draft, isLeaseKnown, saved }: St
             then reload.
           </p>
         )}
-        <ValueEditor
-          label="Value"
-          version={editor.version}
-          state={editorState}
-          value={isTruncated ? value.replace(/[\xc0-\xf4][\x80-\xbf]{0,3}$/, "") : value}
-          change={
-            isTruncated ? undefined : (typed) => drafts.set({ db, name, base, editorState, value: typed })
-          }
-        />
+        {isDocument ? (
+          <DocumentEditor label="Document" value={value} change={change} />
+        ) : (
+          <ValueEditor
+            label="Value"
+            version={editor.version}
+            state={editorState}
+            value={value}
+            change={change}
+          />
+        )}
         {draft && (
           <div class="buttons">
             <button type="submit" class="main">
@@ -75,13 +92,13 @@ export function StringValue({ db, name, stored, draft, isLeaseKnown, saved }: St
           {...{ title: `Overwrite ${keyLabel(name)}?`, action: "Overwrite", isDangerous: true }}
           close={() => setConfirming(false)}
           act={async () => {
-            await writeString(db, name, base, value);
+            const written = await (isDocument ? writeDocument : writeString)(db, name, base, value);
             drafts.discard(db, name);
-            saved(value);
+            saved(written);
           }}
         >
           <p>The value will be replaced on all members. The key keeps its TTL.</p>
-          {!isLeaseKnown && (
+          {!isLeaseKnown && !isDocument && (
             <p class="notice">
               LEASE ID is not available to this user. If the key has a lease, saving detaches it.
             </p>
@@ -97,7 +114,7 @@ export function OrphanedDraft({ db, name, value }: Draft) {
   return (
     <>
       <p class="notice">
-        Your edit cannot be saved, because the string is not available. You can still copy it.
+        Your edit cannot be saved, because the original value is not available. You can still copy it.
       </p>
       <ValueEditor label="Unsaved edit" value={value} change={undefined} />
       <div class="buttons">
