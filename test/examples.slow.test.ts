@@ -107,6 +107,19 @@ const serviceChecks: Readonly<Record<string, () => Promise<void>>> = {
     await cluster.call("n3", "SET", "flags/dark-mode", "100");
     await flags.sees(/on for 1000 of 1000/);
   },
+  "flag-document": async () => {
+    const servers = [start("flag-document"), start("flag-document")];
+    const allSee = (line: RegExp): Promise<unknown> =>
+      Promise.all(servers.map((server) => server.sees(line)));
+    await allSee(/ada: \[\] bob: \[\]/);
+    await cluster.call("n2", "JSON.TOGGLE", "web/flags", "$.darkMode.enabled");
+    await allSee(/ada: \[darkMode\] bob: \[darkMode\]/);
+    await cluster.call("n3", "JSON.ARRAPPEND", "web/flags", "$.newCheckout.users", '"ada"');
+    servers.push(start("flag-document"));
+    await allSee(/ada: \[darkMode, newCheckout\] bob: \[darkMode\]/);
+    await cluster.call("n1", "JSON.SET", "web/flags", "$.darkMode.enabled", '"yes"');
+    await allSee(/is refused: flags\/darkMode\/enabled/);
+  },
   "service-registry": async () => {
     const [first, second] = [start("service-registry"), start("service-registry")];
     const addresses = await Promise.all(
