@@ -57,6 +57,10 @@ export class ClusterRelay implements RelayListener {
     parts.relay.onRelayed(this);
   }
 
+  get hasConnectedMembers(): boolean {
+    return this.#receipts.size > 0;
+  }
+
   publish(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void {
     if (this.#parts.relay.isAlone) return;
     this.#writeMarker();

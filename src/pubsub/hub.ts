@@ -230,6 +230,16 @@ export class PubSubHub {
     await Promise.all([local, this.#others?.whenDelivered()]);
   }
 
+  /**
+   * Resolves when this member has delivered what the members of its shard have published so far, also from scripts.
+   * It needs no leader, and skips members that do not respond in time. Returns undefined if there is nobody to ask.
+   */
+  whenReceived(): Promise<void> | undefined {
+    if (this.#others?.hasConnectedMembers !== true || !this.#isOrdered()) return undefined;
+    // A receipt follows its sender's earlier messages and markers, so these are then delivered or held.
+    return this.#others.whenDelivered().then(() => this.#order.whenReleased());
+  }
+
   /** Exchanges setting changes with members that run older releases; undefined for a standalone node. */
   get settingRelay(): SettingRelay | undefined {
     return this.#others;

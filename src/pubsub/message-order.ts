@@ -62,6 +62,14 @@ export class MessageOrder {
     this.#checkLater();
   }
 
+  /** Resolves when the messages that are held now have been delivered. */
+  async whenReleased(): Promise<void> {
+    const holders = [undefined, ...this.#senders.keys()].filter((from) => this.isHolding(from));
+    await Promise.all(
+      holders.map((from) => new Promise<void>((resolve) => this.add(from, undefined, 0, resolve))),
+    );
+  }
+
   setConnected(id: NodeId, isConnected: boolean): void {
     this.#senderOf(id).isConnected = isConnected;
     this.#release();

@@ -13,6 +13,8 @@ export class Subscriptions {
     shard: new NameMap(),
   };
   #nameBytes = 0;
+  /** The argument of the last call of `whenReceived`. */
+  #awaitedInputBytes = 0;
 
   constructor(hub: PubSubHub, subscriber: Subscriber) {
     this.#hub = hub;
@@ -44,6 +46,16 @@ export class Subscriptions {
     if (topics.has(name)) return;
     topics.set(name, this.#hub.join(kind, name, this.#subscriber));
     this.#nameBytes += name.length;
+  }
+
+  /**
+   * Resolves when the client has the messages that were published before it sent its first `inputBytes` bytes.
+   * Returns undefined if there is nothing to wait for, so pipelined commands share one wait.
+   */
+  whenReceived(inputBytes: number): Promise<void> | undefined {
+    if (this.size === 0 || inputBytes === this.#awaitedInputBytes) return undefined;
+    this.#awaitedInputBytes = inputBytes;
+    return this.#hub.whenReceived();
   }
 
   remove(kind: TopicKind, name: string): void {

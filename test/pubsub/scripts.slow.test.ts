@@ -82,6 +82,27 @@ test("a script sees a subscription at its member immediately, while other member
   await Promise.all(load);
 });
 
+test("a client that unsubscribes after the publisher's reply gets the message first", async () => {
+  await using cluster = await Cluster.start(...ids);
+  await cluster.leader("n1");
+  using listener = await cluster.client("n2");
+  using publisher = await cluster.client("n1");
+  for (const prefix of ["", "p", "s"])
+    for (const script of [[], ["EVAL", "return redis.call(unpack(ARGV))", "0"]])
+      for (let round = 0; round < 30; round++) {
+        await listener.call(`${prefix}subscribe`, "news");
+        await publisher.call(...script, prefix === "s" ? "SPUBLISH" : "PUBLISH", "news", "hello");
+        const first = (await listener.call(`${prefix}unsubscribe`, "news")) as string[];
+        assert.equal(first[0], `${prefix}message`);
+        assert.deepEqual(await listener.reply(), [`${prefix}unsubscribe`, "news", 0]);
+      }
+
+  await listener.call("SUBSCRIBE", "news");
+  for (const id of ["n1", "n3"]) await cluster.pause(id);
+  assert.deepEqual(await listener.call("UNSUBSCRIBE"), ["unsubscribe", "news", 0]);
+  for (const id of ["n1", "n3"]) cluster.resume(id);
+});
+
 for (const restartsAll of [false, true])
   test(`a new subscriber gets no old messages after a restart of ${restartsAll ? "all members" : "its member"}`, async () => {
     await using cluster = await Cluster.start(...ids);

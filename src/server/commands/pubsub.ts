@@ -99,14 +99,20 @@ function refusalOf(hub: PubSubHub, kind: TopicKind, args: Arguments): string {
 
 function unsubscribing(kind: TopicKind): LocalHandler {
   return (client, args, { name: commandName }) => {
-    const { subscriptions } = client.state;
-    const isAll = args.count === 1;
-    const names = isAll ? (subscriptions?.names(kind) ?? []) : textsFrom(args, 1);
-    for (const name of names) {
-      subscriptions?.remove(kind, name);
-      confirm(client, kind, commandName, name);
-    }
-    if (names.length === 0) confirm(client, kind, commandName, undefined);
+    const { subscriptions, receivedBytes } = client.state;
+    const given = textsFrom(args, 1);
+    const unsubscribe = (): void => {
+      const names = given.length > 0 ? given : (subscriptions?.names(kind) ?? []);
+      for (const name of names) {
+        subscriptions?.remove(kind, name);
+        confirm(client, kind, commandName, name);
+      }
+      if (names.length === 0) confirm(client, kind, commandName, undefined);
+    };
+    // A publisher at another member may have counted this client for a message that is still in transit.
+    const received = client.mayAnswerLater ? subscriptions?.whenReceived(receivedBytes) : undefined;
+    if (received === undefined) unsubscribe();
+    else client.late.when(received, unsubscribe);
   };
 }
 

@@ -82,6 +82,8 @@ export class ClientState {
    * one.
    */
   replyMode: "on" | "off" | "skip" | "skipping" = "on";
+  /** The total number of bytes that were read from the client. */
+  receivedBytes = 0;
   /** The open transaction between MULTI and EXEC, otherwise undefined. */
   transaction: Transaction | undefined;
   /** The keys watched with WATCH. EXEC aborts if one of them has changed. */

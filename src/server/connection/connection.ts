@@ -179,6 +179,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   received(buffer: Buffer, length: number): boolean {
     this.server.stats.receivedBytes += length;
+    this.state.receivedBytes += length;
     // Keep reading and discard the bytes: a client that cannot finish sending might never read its replies.
     if (this.isClosing) return true;
     this.state.lastActiveMs = this.server.coarseMs;
