@@ -116,11 +116,13 @@ export function combineBits(
   common: number,
 ): void {
   let at = 0;
-  if (length >= alignedBytes.length && joined.byteOffset % 4 === 0) {
+  if (length >= alignedBytesMin && joined.byteOffset % 4 === 0) {
     const words = new Int32Array(joined.buffer, joined.byteOffset, length >>> 2);
-    for (; at + alignedBytes.length <= length; at += alignedBytes.length) {
-      alignedBytes.set(new Uint8Array(value.buffer, value.byteOffset + start + at, alignedBytes.length));
-      combineAligned(words.subarray(at >>> 2), differing, common);
+    while (at < words.byteLength) {
+      const bytes = Math.min(alignedBytes.length, words.byteLength - at);
+      alignedBytes.set(new Uint8Array(value.buffer, value.byteOffset + start + at, bytes));
+      combineAligned(words.subarray(at >>> 2, (at + bytes) >>> 2), differing, common);
+      at += bytes;
     }
   }
   for (const whole = length - 3; at < whole; at += 4) {
@@ -164,18 +166,20 @@ export function countOccurrences(
 }
 
 /**
- * Combines `alignedWords` into the start of `words`, with the same masks as `combineBits`. Reading aligned
+ * Combines `alignedWords` into `words`, with the same masks as `combineBits`. Reading aligned
  * words is faster than using a DataView.
  */
 function combineAligned(words: Int32Array, differing: number, common: number): void {
   const other = alignedWords;
-  for (let i = 0; i < other.length; i++) {
+  for (let i = 0; i < words.length; i++) {
     const a = words[i]!;
     const b = other[i]!;
     words[i] = ((a ^ b) & differing) | (a & b & common);
   }
 }
 
+/** Below this length, creating the views for aligned words costs more than it saves. */
+const alignedBytesMin = 1_024;
 /** A copy of the next part of a long value, whose own bytes may start at any offset. */
 const alignedWords: Int32Array = new Int32Array(4_096);
 const alignedBytes: Uint8Array = new Uint8Array(alignedWords.buffer);

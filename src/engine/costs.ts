@@ -47,6 +47,10 @@ export const stepsPerAddedFloatBit = 50;
 export const stepsPerParsedFloatBit = 10;
 /** Number of bits that BITCOUNT and BITPOS scan per step, and that BITOP reads from each value. */
 export const bitsPerStep = 32;
+/** Steps for BITOP to find one chunk of a source and load it into the CPU cache, excluding its bits. */
+export const stepsPerCombinedChunk = 2_500;
+/** Steps to add a chunk to a string. Most of this is the page fault for memory that is used for the first time. */
+export const stepsPerNewChunk = 12_000;
 /** Steps per BITFIELD operation, excluding its arguments. High because 64-bit numbers are BigInts. */
 export const stepsPerBitfieldOperation = 800;
 /** Steps to read all registers of one HyperLogLog in PFCOUNT or PFMERGE. */

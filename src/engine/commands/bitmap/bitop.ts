@@ -1,7 +1,7 @@
 import { combineBits, countOccurrences } from "../../../base/bits.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { bitsPerStep, stepsPerLookup } from "../../costs.ts";
+import { bitsPerStep, stepsPerCombinedChunk, stepsPerNewChunk } from "../../costs.ts";
 import { refusesMemory, refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -100,12 +100,13 @@ function storeChunked(
   // Only NOT fills the gaps that all sources have.
   const resultBytes = operation === not ? size : Math.min(size, storedBytes);
   if (refusesMemory(x, resultBytes)) return;
-  const lookups = sources.length * Math.ceil(resultBytes / chunkBytes);
+  const chunks = Math.ceil(resultBytes / chunkBytes);
+  const lookups = sources.length * chunks;
   runJob(x, {
     isolation: "write",
     elements: lookups,
     bytes: Math.max(storedBytes, resultBytes),
-    work: lookups * stepsPerLookup + (storedBytes * 8) / bitsPerStep,
+    work: lookups * stepsPerCombinedChunk + chunks * stepsPerNewChunk + (storedBytes * 8) / bitsPerStep,
     steps: (own, budget) => combineChunks(own, budget, operation, size),
   });
 }
@@ -123,7 +124,7 @@ function* combineChunks(
     if (operation !== not) at = nextStored(x, sources, at, size);
     if (at >= size) break;
     writer.write(at, combine(x, operation, sources, at, chunk), 0, Math.min(chunkBytes, size - at));
-    if (!budget.spend(sources.length * stepsPerLookup)) continue;
+    if (!budget.spend(sources.length * stepsPerCombinedChunk)) continue;
     yield;
     // Records may move between slices.
     sources = peekSources(x);

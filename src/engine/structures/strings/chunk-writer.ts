@@ -1,5 +1,5 @@
 import { copyBytes } from "../../../base/words.ts";
-import { stepsPerLookup } from "../../costs.ts";
+import { stepsPerLookup, stepsPerNewChunk } from "../../costs.ts";
 import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
   kinds,
@@ -83,7 +83,7 @@ export class ChunkWriter {
   }
 
   #insertBlank(): void {
-    this.#x.work += chunkNodeBytes;
+    this.#x.work += stepsPerNewChunk;
     blank.value.set(zeros, 0, chunkBytes);
     this.#tree.insert(blank);
   }

@@ -130,6 +130,15 @@ test("an edit copies one chunk for a snapshot or a rollback", () => {
   assert.equal(stateHash(c.engine), hash);
 });
 
+test("the chunks that BITOP allocates count toward the time limit", () => {
+  const c = clientWithTimeLimit(20);
+  const invert = "return redis.call('BITOP', 'NOT', 'inverse', 'k')";
+  c.run("SETBIT", "k", 2 ** 24 - 1, 1);
+  assert.equal(c.reply("EVAL", invert, 0), 2 ** 21);
+  c.run("SETBIT", "k", 2 ** 26 - 1, 1);
+  assert.match(c.run("EVAL", invert, 0), /TOO_LARGE/);
+});
+
 test("BITOP and BITCOUNT run in slices, and BITCOUNT sees no later write", () => {
   const c = withOnes(newestClient());
   c.run("BITOP", "AND", "k", "k", "k");
