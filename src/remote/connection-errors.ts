@@ -12,6 +12,12 @@ export function explainConnectionError(error: ConnectionError, where: string, db
       `NOAUTH ${where} requires a password: set KVORUM_PASSWORD, or pass --password`,
     );
   }
+  if (error.message.includes("only connections with TLS")) {
+    return new ConnectionError(
+      "REFUSED",
+      `${where} requires TLS: pass --tls and --tls-ca FILE, and if it requires a client certificate, --tls-cert FILE and --tls-key FILE`,
+    );
+  }
   return new ConnectionError("REFUSED", `${where} refused this client: ${error.message}`);
 }
 

@@ -95,6 +95,8 @@ test("clients without TLS or without a certificate are refused if it is required
   const plain = await RawClient.connect(node.port);
   plain.send("PING\r\n");
   assert.match((await plain.rest()).text, /this port takes only connections with TLS/);
+  const status = await runKvorum(["status", "-c", `127.0.0.1:${node.port}`]);
+  assert.match(status.stderr, /requires TLS: pass --tls and --tls-ca FILE/);
   const rude = await RawClient.connect(node.port);
   rude.socket.once("data", () => rude.socket.resetAndDestroy()).write("PING\r\n");
   await rude.rest();

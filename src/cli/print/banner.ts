@@ -1,6 +1,6 @@
 import { basename, relative } from "node:path";
 import type { Colors } from "picocolors/types.js";
-import { parseAddress } from "../../base/address.ts";
+import { isLoopback, parseAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 import { shellQuote } from "./shell-quote.ts";
@@ -26,17 +26,32 @@ export function banner({ config, address, pid, program }: BannerInfo, colors: Co
   const socket = config.server.unixSocket ? ` and ${config.server.unixSocket}` : "";
   const greeting = password === "" ? "" : "AUTH <password>\\n";
   const connect = server === "" ? "" : ` -c ${address.replace(host, reachable)}`;
+  const tls = tlsOptionsOf(config, reachable);
+  const netcat = `\n  printf '${greeting}GET greeting\\nQUIT\\n' | nc ${reachable} ${port}`;
   return `
 ${colors.bold(`kvorum ${version}`)} serves on ${colors.bold(address)}${socket} (node ${config.id}, pid ${pid})
 ${whereKept(config)}
 
 Try next:
-  redis-cli${server}${password} set greeting "hello world"
-  printf '${greeting}GET greeting\\nQUIT\\n' | nc ${reachable} ${port}
-  ${program} cli${connect}
+  redis-cli${server}${tls?.redisCli ?? ""}${password} set greeting "hello world"${tls ? "" : netcat}
+  ${program} cli${connect}${tls?.kvorum ?? ""}
 
 Ctrl-C stops it.
 `;
+}
+
+/** Returns the TLS options that each program needs to connect to `host`, or undefined if plaintext is allowed. */
+function tlsOptionsOf({ tls }: NodeConfig, host: string): Record<"redisCli" | "kvorum", string> | undefined {
+  if (tls === undefined || tls.files.key === "") return undefined;
+  if (tls.plain === "yes" || (tls.plain === "local" && isLoopback(host))) return undefined;
+  const format = (ca: string, cert: string, key: string): string =>
+    " --tls" +
+    (tls.files.ca === "" ? "" : ` ${ca} ${shellQuote(tls.files.ca)}`) +
+    (tls.clients === "yes" ? ` ${cert} <client.crt> ${key} <client.key>` : "");
+  return {
+    redisCli: format("--cacert", "--cert", "--key"),
+    kvorum: format("--tls-ca", "--tls-cert", "--tls-key"),
+  };
 }
 
 function whereKept({ memory, data, fsync }: NodeConfig): string {
