@@ -44,6 +44,8 @@ export class DeletionPreview extends Job {
 
 /** Deletes the keys of a preview, and no others. Each key is in exactly one of the five counts. */
 export class Deletion extends Job {
+  /** When a deletion last sent or completed a request, in Unix ms, by database. */
+  static readonly lastActiveMs = new Map<number, number>();
   readonly preview: DeletionPreview;
   deleted = 0;
   /** Keys that no longer existed. */
@@ -80,7 +82,9 @@ export class Deletion extends Job {
     const commands = groups.map((keys) => ["DEL", ...keys.map(wire)]);
     this.unconfirmed = groups.flat().length;
     this.remaining -= this.unconfirmed;
-    const replies = await callAll(cluster.base, this.db, commands);
+    const recordActivity = () => Deletion.lastActiveMs.set(this.db, Date.now());
+    recordActivity();
+    const replies = await callAll(cluster.base, this.db, commands).finally(recordActivity);
     for (const [i, reply] of replies.entries()) this.#count(reply, groups[i]!.length);
     const failed = replies.filter(isError).find((reply) => !isKeyDenied(reply));
     if (failed !== undefined) throw new Failure(failed.error);

@@ -9,6 +9,7 @@ import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { Wrapped } from "../parts/wrapped.tsx";
 import { DeleteButton } from "./delete.tsx";
+import { Deletion } from "./deletion.ts";
 import { JobStatus } from "./job-status.tsx";
 import { KeyTable } from "./key-table.tsx";
 import { MemoryAnalysis } from "./memory-analysis.ts";
@@ -77,7 +78,9 @@ interface AnalysisProps {
 }
 
 function Summary({ analysis }: AnalysisProps) {
-  const { prefix, total, status, progress, denied, startedMs } = analysis;
+  const { db, prefix, total, status, progress, denied, startedMs } = analysis;
+  const isOutdated = (Deletion.lastActiveMs.get(db) ?? 0) >= startedMs;
+  const scan = `${isOutdated ? "Outdated" : "Complete"} scan, started at ${clock(startedMs)}`;
   // The number of keys with a prefix is unknown until the scan ends.
   const share =
     progress === undefined || prefix !== "" ? "" : ` of about ${Math.ceil(100 * progress)}% of the keys`;
@@ -87,8 +90,11 @@ function Summary({ analysis }: AnalysisProps) {
         <strong>
           {bytes(total.bytes)} in {count(total.keys, "key")}
         </strong>{" "}
-        {status === "complete" ? `Complete scan, started at ${clock(startedMs)}` : "measured so far"}
+        {status === "complete" ? scan : "measured so far"}
       </JobStatus>
+      {isOutdated && (
+        <p class="notice">A bulk delete has run since this scan started. Analyze again for current totals.</p>
+      )}
       {status !== "complete" && total.keys > 0 && (
         <p class="notice">
           This is a sample{share}. The sums cover only the measured keys, and larger keys may exist.

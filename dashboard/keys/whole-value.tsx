@@ -78,7 +78,7 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved 
         )}
         {draft && (
           <div class="buttons">
-            <button type="submit" class="main">
+            <button type="submit" class="main" disabled={base !== stored}>
               Save
             </button>
             <button type="button" onClick={() => drafts.discard(db, name)}>

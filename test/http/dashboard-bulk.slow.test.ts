@@ -62,6 +62,10 @@ test("a prefix with binary bytes, HTML and wildcards is measured and deleted exa
   await client.call("RENAME", key(":small"), key(":not previewed"));
   await ui.confirm("Delete");
   await see("Deleted 1 of 2 keys 1 key no longer existed");
+  await page.goBack();
+  await see("in 2 keys Outdated scan");
+  await ui.button("Analyze").click();
+  await see("in 1 key Complete scan");
   assert.equal(await client.call("EXISTS", key(":not previewed"), key("other:1")), 2);
   assert.equal(await client.call("DBSIZE"), 2);
   await client.call("SELECT", 0);

@@ -59,8 +59,7 @@ test("an edit survives other keys, a rename, and changes by other clients", prog
   await client.call("SET", "second", "theirs");
   await page.getByRole("link", { name: "second" }).click();
   await page.getByText("The stored value has changed").waitFor();
-  await ui.button("Save").click();
-  await ui.expectRefusal("Overwrite", "Another client has changed this key");
+  assert.ok(await ui.button("Save").isDisabled());
   await ui.openView("Clients");
   await client.call("DEL", "second");
   await page.goBack();
