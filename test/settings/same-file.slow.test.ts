@@ -74,6 +74,7 @@ test("rename-command disables, renames and swaps commands", redis, async () => {
       CONFIG GET timeout; Größe GET timeout; Größe GET rename*; MULTI; INCR a; READ a; RUN; MULTI; FLUSHALL; EXEC; RUN;
       EVAL redis.call('INCR','a') 0; EVAL_RO redis.call('read','a') 0; EVAL_RO redis.pcall('get','a') 0; DBSIZE;
       COMMAND GETKEYS read a; COMMAND GETKEYSANDFLAGS READ a; COMMAND GETKEYS get a;
+      ACL DRYRUN default flushall; ACL DRYRUN default read a; ACL DRYRUN default Größe GET a; Größe nonsense;
       COMMAND INFO flushall config; COMMAND LIST FILTERBY PATTERN flush*; COMMAND LIST FILTERBY PATTERN get`),
   );
 });

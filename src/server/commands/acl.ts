@@ -7,7 +7,8 @@ import { noSuchPassword, UserRules } from "../../engine/state/users/user-rules.t
 import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { categories, categoriesOf } from "../../protocol/commands/categories.ts";
-import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
+import { decodeRenames, originalName } from "../../protocol/commands/renames.ts";
+import { arityFits, commandNamed, commands, findSubcommand } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { type CallArgument, catchUp } from "../../replica/caller.ts";
@@ -239,7 +240,8 @@ function dryRun({ out, server }: ClientContext, args: Arguments): void {
   }
   const tried = new Arguments();
   tried.takeRest(args, 3);
-  const top = findCommand(tried);
+  const renames = decodeRenames(server.settings.renamedCommands);
+  const top = commandNamed(originalName(renames, tried.text(0)).toLowerCase());
   const command =
     top !== undefined && top.children.length > 0 && tried.count > 1 ? findSubcommand(top, tried) : top;
   if (command === undefined) {

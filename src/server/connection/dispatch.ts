@@ -22,7 +22,7 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
   // A member that forwards a command has already resolved its name.
   if (renamedCommands?.affects(top) && !connection.state.port.isPreauthenticated) {
     const resolved = renamedCommands.resolve(args);
-    return dispatchSlowly(connection, resolved.top, resolved.args);
+    return dispatchSlowly(connection, resolved.top, resolved.args, args);
   }
   if (
     connection.canUseFastPath &&
@@ -45,8 +45,14 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
   return dispatchSlowly(connection, top, args);
 }
 
-function dispatchSlowly(connection: Connection, top: Command | undefined, args: Arguments): boolean {
-  const isAccepted = admitAndRoute(connection, top, args);
+/** `sent` is the request before `rename-command` was resolved. */
+function dispatchSlowly(
+  connection: Connection,
+  top: Command | undefined,
+  args: Arguments,
+  sent: Arguments = args,
+): boolean {
+  const isAccepted = admitAndRoute(connection, top, args, sent);
   refreshFastPath(connection);
   return isAccepted;
 }
@@ -80,10 +86,15 @@ export function refreshFastPath(connection: Connection): void {
     (isOpen || user !== undefined);
 }
 
-function admitAndRoute(connection: Connection, top: Command | undefined, args: Arguments): boolean {
+function admitAndRoute(
+  connection: Connection,
+  top: Command | undefined,
+  args: Arguments,
+  sent: Arguments,
+): boolean {
   const command = subcommandOf(top, args);
   const { admission } = connection.server;
-  const malformed = malformedRequest(top, command, args);
+  const malformed = malformedRequest(top, command, args, sent);
   // Redis checks the permissions for DEBUG before it looks at the subcommand.
   const denial =
     malformed !== "" && top?.parsesSubcommand && command !== top

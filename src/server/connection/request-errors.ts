@@ -13,15 +13,17 @@ export function subcommandOf(top: Command | undefined, args: Arguments): Command
 
 /**
  * Returns the error for an unknown command or subcommand or a wrong number of arguments, or "" if the request
- * is well formed.
+ * is well formed. `sent` is the request before `rename-command` was resolved.
  */
 export function malformedRequest(
   top: Command | undefined,
   command: Command | undefined,
   args: Arguments,
+  sent: Arguments = args,
 ): string {
   if (top === undefined) return unknownCommand(args);
-  if (command === undefined || command.isInternal) return unknownSubcommand(top, args);
+  if (command === undefined || command.isInternal)
+    return unknownSubcommand(top, args, sent === args ? top.name : sent.quoted(0));
   if (arityFits(command, args.count)) return "";
   return command.parsesSubcommand && command !== top
     ? wrongSubcommand(top.name, args)
@@ -53,14 +55,23 @@ function unknownCommand(args: Arguments): string {
   return `${error.trimEnd()} (kvorum does not include ${feature}: send this command to a Redis server)`;
 }
 
-export function unknownSubcommand(parent: Command, args: Arguments): string {
-  if (parent.parsesSubcommand) return wrongSubcommand(parent.name, args);
-  const name = parent.name.toUpperCase();
+export function unknownSubcommand(
+  parent: Command,
+  args: Arguments,
+  parentName: string = parent.name,
+): string {
+  if (parent.parsesSubcommand) return wrongSubcommand(parentName, args);
+  const name = upperCaseAscii(parentName);
   return `ERR unknown subcommand '${args.quoted(1).slice(0, 128)}'. Try ${name} HELP.`;
 }
 
 /** The error of Redis for a subcommand with a wrong name or a wrong number of arguments. */
 export function wrongSubcommand(parent: string, args: Arguments): string {
-  const name = parent.toUpperCase();
+  const name = upperCaseAscii(parent);
   return `ERR unknown subcommand or wrong number of arguments for '${args.quoted(1).slice(0, 128)}'. Try ${name} HELP.`;
+}
+
+/** Leaves other bytes unchanged, because a new name from `rename-command` may be UTF-8. */
+function upperCaseAscii(name: string): string {
+  return name.replace(/[a-z]+/g, (letters) => letters.toUpperCase());
 }

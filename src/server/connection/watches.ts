@@ -15,6 +15,10 @@ export class Watches {
     return 2 * this.bytes + this.#keys.size * watchedBytes;
   }
 
+  get size(): number {
+    return this.#keys.size;
+  }
+
   get all(): readonly Watched[] {
     return [...this.#keys.values()];
   }

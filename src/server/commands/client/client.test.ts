@@ -165,8 +165,8 @@ test("CLIENT LIST has the Redis fields, and the information that the client set"
   const fields = new Map(line.split(" ").map((field) => field.split("=", 2) as [string, string]));
   assert.equal(
     [...fields.keys()].join(" "),
-    "id addr laddr fd name age idle flags db sub psub ssub multi qbuf qbuf-free argv-mem multi-mem rbs rbp obl oll " +
-      "omem tot-mem events cmd user redir resp lib-name lib-ver",
+    "id addr laddr fd name age idle flags db sub psub ssub multi watch qbuf qbuf-free argv-mem multi-mem rbs rbp obl oll " +
+      "omem tot-mem events cmd user redir resp lib-name lib-ver io-thread tot-net-in",
   );
   assert.deepEqual(
     ["id", "laddr", "name", "age", "idle", "flags", "db", "multi", "cmd", "user", "resp"].map((name) =>
@@ -181,17 +181,25 @@ test("CLIENT LIST has the Redis fields, and the information that the client set"
 test("CLIENT LIST shows other clients' state: MULTI, NO-EVICT, NO-TOUCH, a partial command, and since when", async () => {
   await using node = await LiveServer.start();
   using other = await RawClient.connect(node.port);
-  for (const words of ["client no-evict on", "client no-touch on", "multi", "set a b", "get a"]) {
+  for (const words of [
+    "client no-evict on",
+    "client no-touch on",
+    "watch a b",
+    "multi",
+    "set a b",
+    "get a",
+  ]) {
     await other.call(...words.split(" "));
   }
   other.send("*2\r\n$3\r\nGET\r\n");
   using me = await RawClient.connect(node.port);
   let line = "";
   while (!line.includes("qbuf=13 ")) line = String(await me.call("client", "list", "id", "1"));
-  assert.match(line, / flags=xeT .* multi=2 qbuf=13 qbuf-free=\d+ .* multi-mem=\d{3} /);
+  assert.match(line, / flags=xeT .* multi=2 watch=2 qbuf=13 qbuf-free=\d+ .* multi-mem=\d{3} /);
+  assert.match(line, / tot-net-in=180\n/);
   assert.match(
     String(await me.call("client", "info")),
-    /^id=2 .* flags=N .* multi=-1 qbuf=0 .* cmd=client\|info /,
+    /^id=2 .* flags=N .* multi=-1 watch=0 qbuf=0 .* cmd=client\|info /,
   );
 });
 

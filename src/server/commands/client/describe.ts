@@ -2,7 +2,7 @@ import { topicKinds } from "../../../engine/state/scripts/subscriber-counts.ts";
 import type { ClientContext } from "../../context.ts";
 
 /**
- * Returns the CLIENT LIST line for one client, with the fields of Redis 7.0 and two from 7.2. Fields that do
+ * Returns the CLIENT LIST line for one client, with the fields of Redis 8 up to `tot-net-in`. Fields that do
  * not apply to kvorum are 0, except that `fd` is -1, since 0 is a valid file descriptor.
  */
 export function describeClient(connection: ClientContext): string {
@@ -15,12 +15,14 @@ export function describeClient(connection: ClientContext): string {
     ` age=${seconds(server.coarseMs - state.connectedMs)}` +
     ` idle=${seconds(server.coarseMs - state.lastActiveMs)}` +
     ` flags=${flagsOf(connection)} db=${state.db} sub=${sub} psub=${psub} ssub=${ssub} multi=${transaction?.count ?? -1}` +
+    ` watch=${state.watched.size}` +
     ` qbuf=${keptBytes} qbuf-free=${inputCapacityBytes - keptBytes} argv-mem=${memory.argumentsCapacityBytes}` +
     ` multi-mem=${transaction?.heldBytes ?? 0}` +
     ` rbs=${out.buffer.length} rbp=0 obl=${out.length} oll=${sendingBufferBytes > 0 ? 1 : 0}` +
     ` omem=${sendingBufferBytes} tot-mem=${memory.heldBytes}` +
     ` events=${waitingBytes > 0 ? "rw" : "r"} cmd=${state.lastCommand} user=${state.user} redir=${state.tracker?.isOn ? state.tracker.redirect : -1}` +
     ` resp=${out.protocol} lib-name=${state.libraryName} lib-ver=${state.libraryVersion}` +
+    ` io-thread=0 tot-net-in=${state.receivedBytes}` +
     // Valkey always has this field, but go-redis rejects a line with a field that Redis does not have.
     (state.followsRedirects ? " capa=r\n" : "\n")
   );

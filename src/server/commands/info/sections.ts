@@ -356,9 +356,8 @@ function keyspaceFields({ replica }: ServerContext): Field[] {
   const found: Field[] = [];
   for (let db = 0; db < replica.store.settings.databases; db++) {
     const { keys, expires, expiringHashes } = ownKeyspace(replica, db);
-    // `subexpiry` is omitted when it is 0, because parsers written for Redis 7.2 do not know it.
-    const more = expiringHashes === 0 ? "" : `,subexpiry=${expiringHashes}`;
-    if (keys > 0) found.push([`db${db}`, `keys=${keys},expires=${expires},avg_ttl=0${more}`]);
+    if (keys > 0)
+      found.push([`db${db}`, `keys=${keys},expires=${expires},avg_ttl=0,subexpiry=${expiringHashes}`]);
   }
   return found;
 }
