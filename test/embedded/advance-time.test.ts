@@ -14,7 +14,10 @@ test("advanceTime rejects invalid durations and a stopped node", async () => {
   await using node = await startNode({ memory: true });
   for (const ms of [-1, Number.NaN, Number.POSITIVE_INFINITY, "5", undefined])
     await assert.rejects(node.advanceTime(ms as number), /expects a number of milliseconds/);
-  await assert.rejects(node.advanceTime(1e15), /at most \d+ ms in total/);
+  await assert.rejects(node.advanceTime(undefined as never), /, got undefined$/);
+  await assert.rejects(node.advanceTime(1e18), /200 years/);
+  await node.advanceTime(4e12);
+  await assert.rejects(node.advanceTime(4e12), /at most \d+ ms in total/);
   await node.stop();
   await assert.rejects(node.advanceTime(1), /has been stopped/);
 });

@@ -1,4 +1,6 @@
+import { inspect } from "node:util";
 import { type ErrorCode, KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { systemClock, yieldToEventLoop } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { call, catchUp } from "../../replica/caller.ts";
@@ -6,10 +8,10 @@ import type { NodeRun } from "./node-run.ts";
 
 /** Advances the time of a node's cluster. Resolves when the node has removed everything that has expired. */
 export async function advanceTime(run: NodeRun, ms: number): Promise<void> {
-  if (typeof ms !== "number" || !(ms >= 0 && ms <= Number.MAX_SAFE_INTEGER))
+  if (typeof ms !== "number" || !(ms >= 0 && ms <= limits.advancedMsMax))
     throw new KvorumError(
       "ERR",
-      `advanceTime expects a number of milliseconds, 0 or more, got ${typeof ms} ${String(ms)}`,
+      `advanceTime expects a number of milliseconds from 0 to ${limits.advancedMsMax} (200 years), got ${inspect(ms)}`,
     );
   if ((run.node.shards?.map.length ?? 1) > 1)
     throw new KvorumError("ERR", "each shard has its own clock: use advanceTime in a cluster without shards");
