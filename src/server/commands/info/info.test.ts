@@ -158,10 +158,7 @@ test("INFO counts hashes with fields that expire, and the fields that have expir
   assert.equal(fields.get("db0"), "keys=1,expires=0,avg_ttl=0,subexpiry=1");
   assert.equal(fields.get("expired_keys"), "0");
   await client.call("hpersist", "h", "fields", "1", "a");
-  assert.equal(
-    fieldsOf(await client.call("info", "keyspace")).get("db0"),
-    "keys=1,expires=0,avg_ttl=0,subexpiry=0",
-  );
+  assert.equal(fieldsOf(await client.call("info", "keyspace")).get("db0"), "keys=1,expires=0,avg_ttl=0");
 });
 
 /** The INFO counters for client commands and their replies. */

@@ -356,8 +356,9 @@ function keyspaceFields({ replica }: ServerContext): Field[] {
   const found: Field[] = [];
   for (let db = 0; db < replica.store.settings.databases; db++) {
     const { keys, expires, expiringHashes } = ownKeyspace(replica, db);
-    if (keys > 0)
-      found.push([`db${db}`, `keys=${keys},expires=${expires},avg_ttl=0,subexpiry=${expiringHashes}`]);
+    // `subexpiry` is omitted when it is 0, because parsers written for Redis 7.2 do not know it.
+    const more = expiringHashes === 0 ? "" : `,subexpiry=${expiringHashes}`;
+    if (keys > 0) found.push([`db${db}`, `keys=${keys},expires=${expires},avg_ttl=0${more}`]);
   }
   return found;
 }
