@@ -15,22 +15,14 @@ export type { KvClientEvent, KvClientEvents, Listener } from "./api/events.ts";
 export type { Hash } from "./api/hash.ts";
 export type { JsonDocuments, JsonPatch, JsonPath, PathConditions } from "./api/json.ts";
 export type { JsonValue } from "./api/json-text.ts";
-export type {
-  As,
-  AsBytes,
-  DeleteOptions,
-  Keyspace,
-  OperationOptions,
-  ReadOptions,
-  ScanOptions,
-  SetOptions,
-} from "./api/keyspace.ts";
+export type { AsBytes, DeleteOptions, Keyspace, SetOptions } from "./api/keyspace.ts";
 export type { AcquireOptions, Lease } from "./api/lease.ts";
 export type { List } from "./api/list.ts";
 export type { MemberSet } from "./api/member-set.ts";
 export type { Namespace } from "./api/namespace.ts";
 export type { Pages } from "./api/pages.ts";
 export type { Prefix } from "./api/prefix.ts";
+export type { As, OperationOptions, ReadOptions, ScanOptions } from "./api/runner.ts";
 export { Script, type ScriptOptions } from "./api/script.ts";
 export type { RangeOptions, SortedSet } from "./api/sorted-set.ts";
 export type { AddOptions, Stream, StreamEntry, StreamRangeOptions } from "./api/stream.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Prng } from "../../sim/prng.ts";
 import type { KvClient } from "../../src/client/api/client.ts";
-import type { OperationOptions } from "../../src/client/api/keyspace.ts";
+import type { OperationOptions } from "../../src/client/api/runner.ts";
 import { KvClientError } from "../../src/client/errors.ts";
 
 /** How many times a counter was certainly incremented, and how many times it may have been. */

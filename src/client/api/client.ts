@@ -8,9 +8,9 @@ import { type KvClientOptions, settingsOf } from "../options/options.ts";
 import { anyCommand } from "./call.ts";
 import { ClientCore } from "./core.ts";
 import type { KvClientEvent, Listener } from "./events.ts";
-import type { ReadOptions } from "./keyspace.ts";
 import type { AcquireOptions, Lease } from "./lease.ts";
 import { Namespace } from "./namespace.ts";
+import type { ReadOptions } from "./runner.ts";
 
 type Addresses = NonNullable<KvClientOptions["addresses"]>;
 

@@ -4,8 +4,8 @@ import { KvClientError } from "../errors.ts";
 import { optionsOfElements, optionsOfKind } from "../options/operation-options.ts";
 import type { OptionNames } from "../options/option-names.ts";
 import { type Command, type Key, list, whole } from "./commands.ts";
-import type { OperationOptions, ReadOptions, Runner, ScanOptions } from "./keyspace.ts";
 import { Pages, scan } from "./pages.ts";
+import type { OperationOptions, ReadOptions, Runner, ScanOptions } from "./runner.ts";
 
 /** Whether values are returned as strings or as Buffers. */
 export type Form = "text" | "bytes";

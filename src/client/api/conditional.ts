@@ -2,7 +2,7 @@ import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { KvClientError } from "../errors.ts";
 import { type Command, isSome, type Key, type Value } from "./commands.ts";
-import type { OperationOptions, Runner } from "./keyspace.ts";
+import type { OperationOptions, Runner } from "./runner.ts";
 import type { Transaction } from "./transaction.ts";
 
 /**

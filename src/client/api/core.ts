@@ -34,10 +34,10 @@ import type { Listener, Listening } from "../pubsub/listening.ts";
 import { ReadCache } from "../pubsub/read-cache.ts";
 import { type Command, lastRevision, results } from "./commands.ts";
 import { Events } from "./events.ts";
-import type { OperationOptions } from "./keyspace.ts";
 import { type AcquireOptions, Lease } from "./lease.ts";
 import { LeaseRoute } from "./lease-route.ts";
 import type { Prefix } from "./prefix.ts";
+import type { OperationOptions } from "./runner.ts";
 
 /** How long `close` waits for the server to confirm the end of the session. */
 const closeSessionMs = 500;

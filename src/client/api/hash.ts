@@ -12,8 +12,8 @@ import {
   type Stored,
 } from "./collection.ts";
 import { bulk, counted, isDone, isSome, list, remaining, whole } from "./commands.ts";
-import type { OperationOptions } from "./keyspace.ts";
 import type { Pages } from "./pages.ts";
+import type { OperationOptions } from "./runner.ts";
 
 /** The names of the fields that may hold a number. */
 export type CounterOf<T> = string &

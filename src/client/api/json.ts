@@ -4,8 +4,8 @@ import { KvClientError } from "../errors.ts";
 import { optionsOfDocument, optionsOfElements } from "../options/operation-options.ts";
 import { bulk, type Command, isDone, type Key, list, whole } from "./commands.ts";
 import { type JsonValue, parseJson, stringifyJson } from "./json-text.ts";
-import type { OperationOptions, Runner } from "./keyspace.ts";
 import { type Prefix, prefixed } from "./prefix.ts";
+import type { OperationOptions, Runner } from "./runner.ts";
 
 /** A JSONPath expression, such as `$` for the whole document or `$.hosts[0]`. */
 export type JsonPath = `$${string}`;

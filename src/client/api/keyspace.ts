@@ -2,10 +2,9 @@ import { isUint8Array } from "node:util/types";
 import type { Reply } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import { KvClientError } from "../errors.ts";
-import type { ConsistencyOptions } from "../options/consistency.ts";
 import { optionsOfScan } from "../options/operation-options.ts";
 import { type RedisSetWord, setOptionsIn } from "../options/set-options.ts";
-import type { Bulk, Command, Conditions, Key, Revised, SetConditions, Value } from "./commands.ts";
+import type { Bulk, Conditions, Key, Revised, SetConditions, Value } from "./commands.ts";
 import * as commands from "./commands.ts";
 import { Hash } from "./hash.ts";
 import { JsonDocuments } from "./json.ts";
@@ -13,33 +12,16 @@ import { List } from "./list.ts";
 import { MemberSet } from "./member-set.ts";
 import { scan } from "./pages.ts";
 import { nested, type Prefix, prefixed, unprefixed } from "./prefix.ts";
+import type { OperationOptions, ReadOptions, Runner, ScanOptions } from "./runner.ts";
 import { Script, type ScriptArguments, type ScriptKeys, type ScriptParameters } from "./script.ts";
 import { SortedSet } from "./sorted-set.ts";
 import { type AnyFields, Stream } from "./stream.ts";
 import { Transaction } from "./transaction.ts";
 
-/** Options accepted by every operation. Omitted options default to the client's. */
-export interface OperationOptions extends ConsistencyOptions {
-  /** The timeout in milliseconds for the operation including its retries, or 0 for none. */
-  readonly timeout?: number;
-  /**
-   * Aborts the operation, which then rejects with ABORTED. A write that was already sent may still be
-   * applied.
-   */
-  readonly signal?: AbortSignal;
-}
-
 /** The option that makes a read return Buffers. */
 export interface AsBytes {
   readonly as: "bytes";
 }
-
-export interface As {
-  /** Defaults to "text". Use "bytes" for values that are not valid UTF-8, which decoding would corrupt. */
-  readonly as?: "text" | "bytes";
-}
-
-export interface ReadOptions extends OperationOptions, As {}
 
 export interface SetOptions extends OperationOptions, SetConditions {}
 /** Excludes `ifRevision` from the options. Selects the overload of `set` that resolves with a boolean. */
@@ -48,25 +30,6 @@ export interface Unrevised {
 }
 
 export interface DeleteOptions extends OperationOptions, Conditions {}
-
-export interface ScanOptions extends ReadOptions {
-  /** A glob pattern, which supports `*`, `?`, `[a-z]` and `\` escapes. Defaults to all keys. */
-  readonly match?: string;
-  /** Roughly how many keys the server examines per call. Defaults to 100. */
-  readonly count?: number;
-  /** @deprecated Use `match` instead. */
-  readonly MATCH?: string;
-  /** @deprecated Use `count` instead. */
-  readonly COUNT?: number;
-}
-
-/** Executes the commands of a `Keyspace` or a `Transaction`. */
-export interface Runner {
-  /** Set if commands are only queued. Nobody awaits them, so an invalid argument must throw instead of rejecting. */
-  readonly isQueuing?: true;
-  run<T>(command: Command<T>, options: OperationOptions | undefined): Promise<T>;
-  runAll(list: readonly Command<unknown>[], options: OperationOptions | undefined): Promise<unknown[]>;
-}
 
 /**
  * Operations on the keys of a database, optionally restricted to a key prefix.

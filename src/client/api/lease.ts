@@ -7,8 +7,8 @@ import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
 import { aborted, withTimeout } from "../operations/timeout.ts";
 import { optionsOfLease } from "../options/operation-options.ts";
 import { changesConnection, isRead } from "./call.ts";
-import type { ReadOptions } from "./keyspace.ts";
 import type { LeaseRoute } from "./lease-route.ts";
+import type { ReadOptions } from "./runner.ts";
 
 export interface AcquireOptions {
   /**

@@ -1,7 +1,7 @@
 import { Collection, type Form, type FormOptions, type Stored, severalOf } from "./collection.ts";
 import { bulk, list, type Value, whole } from "./commands.ts";
-import type { OperationOptions } from "./keyspace.ts";
 import { Pages, pageSize } from "./pages.ts";
+import type { OperationOptions } from "./runner.ts";
 
 /** The list stored at a key. Its methods are named after those of JavaScript arrays. */
 export class List<T extends Value> extends Collection {

@@ -7,8 +7,8 @@ import {
   type Stored,
 } from "./collection.ts";
 import { bulk, isSome, type Value, whole } from "./commands.ts";
-import type { OperationOptions } from "./keyspace.ts";
 import type { Pages } from "./pages.ts";
+import type { OperationOptions } from "./runner.ts";
 
 /** The set stored at a key: unique members in no particular order. */
 export class MemberSet<T extends Value> extends Collection {

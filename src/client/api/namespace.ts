@@ -22,8 +22,9 @@ import {
 import { type SubscribeOptions, Subscription } from "../pubsub/subscription.ts";
 import type { Key, Value } from "./commands.ts";
 import type { ClientCore } from "./core.ts";
-import { Keyspace, type OperationOptions } from "./keyspace.ts";
+import { Keyspace } from "./keyspace.ts";
 import { nested, type Prefix, prefixed } from "./prefix.ts";
+import type { OperationOptions } from "./runner.ts";
 import type { AnyFields } from "./stream.ts";
 
 /**

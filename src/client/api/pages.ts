@@ -2,8 +2,8 @@ import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { optionsOfScan } from "../options/operation-options.ts";
 import { list } from "./commands.ts";
-import type { Runner, ScanOptions } from "./keyspace.ts";
 import { type Prefix, patternUnder } from "./prefix.ts";
+import type { Runner, ScanOptions } from "./runner.ts";
 
 /** The default number of elements per page. */
 export const pageSize = 100;

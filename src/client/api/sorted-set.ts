@@ -4,9 +4,9 @@ import { optionsOfRange, optionsOfScores } from "../options/operation-options.ts
 import { appendOptions, scoreWords } from "../options/set-options.ts";
 import { Collection, entriesOf, type Form, type FormOptions, pairs, type Stored } from "./collection.ts";
 import { type Key, list, type Value, whole } from "./commands.ts";
-import type { OperationOptions, ReadOptions } from "./keyspace.ts";
 import { Pages, pageSize } from "./pages.ts";
 import { prefixed } from "./prefix.ts";
+import type { OperationOptions, ReadOptions } from "./runner.ts";
 
 /** Conditions that are checked for each member before its score is set. */
 export interface ScoreConditions {

@@ -3,8 +3,8 @@ import { optionsOfStream, optionsOfStreamRange } from "../options/operation-opti
 import { Collection, entriesOf, type Form, type FormOptions, pairs } from "./collection.ts";
 import { list, type Value, whole } from "./commands.ts";
 import type { FieldsOf } from "./hash.ts";
-import type { OperationOptions } from "./keyspace.ts";
 import { Pages, pageSize } from "./pages.ts";
+import type { OperationOptions } from "./runner.ts";
 
 /** A stream entry. IDs increase with each entry and start with a timestamp in Unix milliseconds. */
 export interface StreamEntry<T, A extends Form = "text"> {

@@ -4,7 +4,8 @@ import { type RedisSetWord, setOptionsIn } from "../options/set-options.ts";
 import type { Bulk, Command, Conditions, Key, Revised, SetConditions, Value } from "./commands.ts";
 import * as commands from "./commands.ts";
 import { type Comparison, IfConditions, type KeyFact } from "./conditional.ts";
-import type { As, AsBytes, Keyspace, OperationOptions, Runner, Unrevised } from "./keyspace.ts";
+import type { AsBytes, Keyspace, Unrevised } from "./keyspace.ts";
+import type { As, OperationOptions, Runner } from "./runner.ts";
 
 /**
  * Commands that are executed atomically, with no other client's command in between. Each method adds one

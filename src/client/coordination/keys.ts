@@ -3,9 +3,9 @@ import { prefixEnd } from "../../base/prefix-end.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Bulk, Key } from "../api/commands.ts";
-import type { ReadOptions, Runner } from "../api/keyspace.ts";
 import type { AcquireOptions, Lease } from "../api/lease.ts";
 import { type Prefix, prefixed, unprefixed } from "../api/prefix.ts";
+import type { ReadOptions, Runner } from "../api/runner.ts";
 import type { SharedWatches } from "./shared-watches.ts";
 
 /** The part of the client that locks, leases, watches and the other coordination classes depend on. */

@@ -1,7 +1,7 @@
 import { prefixEnd } from "../../base/prefix-end.ts";
 import type { Bulk, Key } from "../api/commands.ts";
-import type { ReadOptions } from "../api/keyspace.ts";
 import { Pages } from "../api/pages.ts";
+import type { ReadOptions } from "../api/runner.ts";
 import { KvClientError } from "../errors.ts";
 import { awaitHistory } from "./history.ts";
 import { type Bounds, type Coordinator, isBounds, type KeyEntry, type Reading, readKeys } from "./keys.ts";

@@ -1,7 +1,7 @@
 import type { Reply } from "../../protocol/reply.ts";
 import * as commands from "../api/commands.ts";
-import type { OperationOptions } from "../api/keyspace.ts";
 import { type Prefix, prefixed } from "../api/prefix.ts";
+import type { OperationOptions } from "../api/runner.ts";
 import { KvClientError } from "../errors.ts";
 import { optionsOfKind } from "../options/operation-options.ts";
 import { type ConfigField, type ConfigPath, validValue, writesFor } from "./config-changes.ts";

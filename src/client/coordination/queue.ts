@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { isSome, type Value } from "../api/commands.ts";
-import type { ReadOptions } from "../api/keyspace.ts";
 import { prefixed } from "../api/prefix.ts";
+import type { ReadOptions } from "../api/runner.ts";
 import { KvClientError } from "../errors.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "./key-lease.ts";
 import { type Coordinator, either, type Reading, readKeys } from "./keys.ts";

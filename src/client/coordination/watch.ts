@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { Bulk, Key } from "../api/commands.ts";
-import type { As } from "../api/keyspace.ts";
 import { type Prefix, prefixed, unprefixed } from "../api/prefix.ts";
+import type { As } from "../api/runner.ts";
 import { isTransientError, type KvClientError } from "../errors.ts";
 import { beginHistory } from "./history.ts";
 import {

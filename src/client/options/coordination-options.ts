@@ -1,4 +1,4 @@
-import type { OperationOptions } from "../api/keyspace.ts";
+import type { OperationOptions } from "../api/runner.ts";
 import type { ConsumeOptions } from "../coordination/consumer.ts";
 import type { LeaseOptions } from "../coordination/key-lease.ts";
 import type { KeyRangeOptions } from "../coordination/listing.ts";

@@ -1,8 +1,8 @@
 import type { Conditions, SetConditions } from "../api/commands.ts";
 import type { FieldConditions } from "../api/hash.ts";
 import type { PathConditions } from "../api/json.ts";
-import type { As, OperationOptions, ScanOptions } from "../api/keyspace.ts";
 import type { AcquireOptions } from "../api/lease.ts";
+import type { As, OperationOptions, ScanOptions } from "../api/runner.ts";
 import type { RangeOptions, ScoreConditions } from "../api/sorted-set.ts";
 import type { AddOptions, StreamRangeOptions } from "../api/stream.ts";
 import type { OperationKind } from "../operations/operation.ts";

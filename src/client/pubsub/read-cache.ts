@@ -5,7 +5,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { definitionOf } from "../api/call.ts";
 import type { Command } from "../api/commands.ts";
-import type { OperationOptions } from "../api/keyspace.ts";
+import type { OperationOptions } from "../api/runner.ts";
 import type { Connection } from "../connection/connection.ts";
 import { ConnectionError } from "../errors.ts";
 import { keepListening, type Listening } from "./listening.ts";
