@@ -158,7 +158,7 @@ export const stepsPerLogLine = 5_000;
 export const stepsPerRemovedKey = 2_800;
 /** Steps to find the previous version of a key in the history. */
 export const stepsPerEarlierVersion = 1_200;
-/** Steps per stored byte to format a JSON document for a range, a comparison or DUMP. */
+/** Steps per byte of text to format a JSON document for a range, a comparison or DUMP. */
 export const stepsPerFormattedByte = 8;
 /** Steps to read one change in a scan of the history. */
 export const stepsPerScannedChange = 50;

@@ -23,15 +23,15 @@ export abstract class ByteOutput {
   extend(size: number): number {
     const at = this.length;
     this.check(at + size);
-    if (at + size > this.bytes.length) this.reserve(Math.max(size, at));
+    if (at + size > this.bytes.length) this.reserve(size);
     this.length = at + size;
     return at;
   }
 
-  /** Makes space for `size` more bytes, so that they are not copied as the output grows. */
+  /** Makes space for `size` more bytes, so that they are not copied later. The space at least doubles if it grows. */
   reserve(size: number): void {
     if (this.length + size <= this.bytes.length) return;
-    const wanted = this.length + size + spareBytes;
+    const wanted = this.length + Math.max(size, this.length) + spareBytes;
     const grown = wanted > pooledBytesMax ? allocateBuffer(wanted) : Buffer.allocUnsafe(wanted);
     copyBytes(this.bytes, 0, this.length, grown, 0);
     this.bytes = grown;

@@ -9,7 +9,7 @@ import { numberAt } from "./numbers.ts";
  * are ordered by their bytes. Returns NaN for arrays, objects and values of different types, except two numbers.
  */
 export function compare(a: Buffer, aAt: number, b: Buffer, bAt: number, meter: Meter): number {
-  meter.spend(stepsPerValue);
+  meter.spend(2 * stepsPerValue);
   if (isNumber(a, aAt) && isNumber(b, bAt)) {
     const left = numberAt(a, aAt, meter);
     const right = numberAt(b, bAt, meter);

@@ -24,6 +24,6 @@ export const stepsPerConversion = 400;
 /** Steps to sort one match or change by its offset. */
 export const stepsPerSortedRow = 100;
 /** Steps to plan and apply one change of a document. */
-export const stepsPerChange = 200;
+export const stepsPerChange = 300;
 /** Number of bytes that one step moves within a document. */
 export const movedBytesPerStep = 8;

@@ -6,6 +6,7 @@ import type { Builder } from "./builder.ts";
 import { movedBytesPerStep, stepsPerAllocation, stepsPerChange, stepsPerSkip } from "./costs.ts";
 import { IntList } from "./int-list.ts";
 import { countOf, depthOf, endOf, formAt, forms, payloadOf } from "./node.ts";
+import { textBytesOf } from "./print.ts";
 
 /**
  * A row of `Edit.#changes` replaces the bytes [from, to) with the bytes [addedFrom, addedTo) of `Edit.added`. They are the
@@ -29,12 +30,16 @@ export class Edit {
   /** The buffer of the unchanged document. */
   bytes: Buffer = none;
   root = 0;
+  /** The change in the size of the compact text. `prepare` sets it. */
+  textGrowth = 0;
   #size = 0;
   readonly #changes = new IntList();
   readonly #patches = new IntList();
   /** The order of the changes by node, if it differs from that of the list, and the rank of the next one. */
   #order: Float64Array | undefined;
   #next = 0;
+  /** The last nodes of `added` that were measured. A write often inserts the same ones for each match. */
+  readonly #measured = { from: 0, to: 0, depth: 0, textBytes: 0 };
 
   constructor(added: Builder) {
     this.added = added;
@@ -111,15 +116,14 @@ export class Edit {
     return part?.result();
   }
 
-  /** Returns a changed copy of the document. Throws like `prepare`. */
-  result(): Buffer {
+  /** Returns a changed copy of the root node, after `headBytes` unused bytes. Throws like `prepare`. */
+  result(headBytes: number = 0): Buffer {
     const size = this.prepare();
-    const end = endOf(this.bytes, this.root);
-    this.added.meter.spend(stepsPerAllocation + end - this.root);
-    const copy = allocatePooled(Math.max(size, end - this.root));
-    copyBytes(this.bytes, this.root, end, copy, 0);
-    this.apply(copy, 0);
-    return copy.subarray(0, size);
+    this.added.meter.spend(stepsPerAllocation + this.#size);
+    const copy = allocatePooled(headBytes + Math.max(size, this.#size));
+    copyBytes(this.bytes, this.root, this.root + this.#size, copy, headBytes);
+    this.apply(copy, headBytes);
+    return copy.subarray(0, headBytes + size);
   }
 
   /** Returns the size of the changed document. Throws KvorumError if it exceeds a limit. */
@@ -129,6 +133,8 @@ export class Edit {
     this.#order = this.#changes.sortedRows(change.width, meter);
     this.#next = 0;
     this.#patches.length = 0;
+    this.#measured.to = -1;
+    this.textGrowth = 0;
     const size = this.#size + (this.isEmpty ? 0 : this.#visit(this.root, 0));
     // A document can already be above the limit, if a member with less memory has joined.
     if (size > this.#size) meter.checkDocument(size);
@@ -229,7 +235,7 @@ export class Edit {
         inner === child &&
         this.#field(this.#next, change.count) < 0
       ) {
-        growth += this.#patch(form === forms.object ? previous : child, childEnd, 0, 0);
+        growth += this.#exchange(form === forms.object ? previous : child, childEnd, 0, 0, depth);
         count--;
         this.#dropChangesBefore(childEnd);
       } else growth += this.#visit(child, depth + 1);
@@ -237,6 +243,8 @@ export class Edit {
     }
     if (growth === 0 && count === 0) return 0;
     added.meter.checkDocument(growth);
+    // The closing bracket counts as the separator after the last child, so an empty container has a byte more.
+    this.textGrowth += Number(end + growth === payload) - Number(end === payload);
     const written = added.header(form, end - payload + growth, countOf(bytes, at, added.meter) + count);
     this.#patches.set(header + patch.to, payload);
     this.#patches.set(header + patch.addedFrom, written);
@@ -244,16 +252,36 @@ export class Edit {
     return growth + this.#growthOf(header);
   }
 
-  /** Adds the patch for the change with this rank, whose nodes will be within `depth` containers. Returns its growth. */
+  /** Calls `#exchange` for the change with this rank. */
   #insert(rank: number, depth: number): number {
-    const from = this.#field(rank, change.addedFrom);
-    const to = this.#field(rank, change.addedTo);
-    if (depth > 0 && depth + depthOf(this.added.bytes, from, to, this.added.meter) > limits.jsonDepthMax)
+    const from = this.#field(rank, change.from);
+    const to = this.#field(rank, change.to);
+    return this.#exchange(
+      from,
+      to,
+      this.#field(rank, change.addedFrom),
+      this.#field(rank, change.addedTo),
+      depth,
+    );
+  }
+
+  /** Adds the patch that exchanges whole nodes within `depth` containers. Returns its growth in bytes. */
+  #exchange(from: number, to: number, addedFrom: number, addedTo: number, depth: number): number {
+    const { bytes, meter } = this.added;
+    const measured = this.#measured;
+    if (measured.from !== addedFrom || measured.to !== addedTo) {
+      measured.from = addedFrom;
+      measured.to = addedTo;
+      measured.depth = depthOf(bytes, addedFrom, addedTo, meter);
+      measured.textBytes = textBytesOf(bytes, addedFrom, addedTo, meter);
+    }
+    if (depth + measured.depth > limits.jsonDepthMax)
       throw new KvorumError(
         "ERR",
         `recursion limit exceeded: the document would have more than ${limits.jsonDepthMax} levels`,
       );
-    return this.#patch(this.#field(rank, change.from), this.#field(rank, change.to), from, to);
+    this.textGrowth += measured.textBytes - textBytesOf(this.bytes, from, to, meter);
+    return this.#patch(from, to, addedFrom, addedTo);
   }
 
   #patch(from: number, to: number, addedFrom: number, addedTo: number): number {

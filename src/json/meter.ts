@@ -6,7 +6,7 @@ export interface JsonLimits {
   readonly steps: number;
   /** Maximum number of values that a path selects, or that an edit changes. */
   readonly matches: number;
-  /** Maximum stored size of a document. */
+  /** Maximum size of a document, both stored and as compact text. */
   readonly documentBytes: number;
   /** Maximum size of a reply. */
   readonly outputBytes: number;

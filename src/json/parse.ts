@@ -1,6 +1,20 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { type Builder, needsEscape } from "./builder.ts";
+import {
+  BACKSLASH,
+  CLOSE_BRACE,
+  CLOSE_BRACKET,
+  COLON,
+  COMMA,
+  MINUS,
+  OPEN_BRACE,
+  OPEN_BRACKET,
+  PLUS,
+  POINT,
+  QUOTE,
+  ZERO,
+} from "./characters.ts";
 import { stepsPerAllocation, stepsPerParsedByte, stepsPerValue } from "./costs.ts";
 import { MemberIndex } from "./member-index.ts";
 import { endOf, type Form, forms, payloadOf, tags } from "./node.ts";
@@ -16,19 +30,6 @@ export function parseJson(text: Buffer, from: number, to: number, out: Builder):
   out.meter.checkDocument(out.length - at);
   return at;
 }
-
-const QUOTE = 0x22;
-const PLUS = 0x2b;
-const COMMA = 0x2c;
-const MINUS = 0x2d;
-const POINT = 0x2e;
-const ZERO = 0x30;
-const COLON = 0x3a;
-const BACKSLASH = 0x5c;
-const OPEN_BRACKET = 0x5b;
-const CLOSE_BRACKET = 0x5d;
-const OPEN_BRACE = 0x7b;
-const CLOSE_BRACE = 0x7d;
 
 class Parser {
   readonly #text: Buffer;

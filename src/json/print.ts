@@ -1,9 +1,10 @@
 import { copyBytes } from "../base/words.ts";
 import { needsEscape } from "./builder.ts";
 import { ByteOutput } from "./byte-output.ts";
-import { stepsPerPrintedByte, stepsPerValue } from "./costs.ts";
+import { CLOSE_BRACE, CLOSE_BRACKET, COLON, COMMA, OPEN_BRACE, OPEN_BRACKET, QUOTE } from "./characters.ts";
+import { stepsPerPrintedByte, stepsPerSkip, stepsPerValue } from "./costs.ts";
 import type { Meter } from "./meter.ts";
-import { endOf, formAt, forms, payloadOf, tags, typeAt } from "./node.ts";
+import { endOf, formAt, forms, isContainer, payloadOf, tags, typeAt } from "./node.ts";
 
 /** The strings of the options INDENT, NEWLINE and SPACE of JSON.GET. */
 export interface Layout {
@@ -11,8 +12,6 @@ export interface Layout {
   readonly newline: Buffer;
   readonly space: Buffer;
 }
-
-const QUOTE = 0x22;
 
 /**
  * Writes nodes as JSON text. A caller can also write an array or object of its own: `begin`, then `next` before each
@@ -63,13 +62,13 @@ export class Printer extends ByteOutput {
 
   begin(type: "array" | "object"): void {
     this.meter.spend(stepsPerValue);
-    this.byte(type === "array" ? 0x5b : 0x7b);
+    this.byte(type === "array" ? OPEN_BRACKET : OPEN_BRACE);
     this.#depth++;
     this.#isEmpty = true;
   }
 
   next(): void {
-    if (!this.#isEmpty) this.byte(0x2c);
+    if (!this.#isEmpty) this.byte(COMMA);
     this.#isEmpty = false;
     if (this.layout !== undefined) this.#newLine(this.layout);
   }
@@ -77,7 +76,7 @@ export class Printer extends ByteOutput {
   /** Writes the string node at `at` as the name of a member. */
   name(bytes: Buffer, at: number): void {
     this.value(bytes, at);
-    this.byte(0x3a);
+    this.byte(COLON);
     if (this.layout !== undefined) this.#repeat(this.layout.space, 1);
   }
 
@@ -85,7 +84,7 @@ export class Printer extends ByteOutput {
     this.#depth--;
     if (this.layout !== undefined && !this.#isEmpty) this.#newLine(this.layout);
     this.#isEmpty = false;
-    this.byte(type === "array" ? 0x5d : 0x7d);
+    this.byte(type === "array" ? CLOSE_BRACKET : CLOSE_BRACE);
   }
 
   #newLine({ newline, indent }: Layout): void {
@@ -120,6 +119,35 @@ export class Printer extends ByteOutput {
     this.copy(bytes, start, to);
     this.byte(QUOTE);
   }
+}
+
+/** Returns the size of the compact text of the siblings in [from, to), with one comma, colon or bracket after each. */
+export function textBytesOf(bytes: Buffer, from: number, to: number, meter: Meter): number {
+  let size = 0;
+  let steps = 0;
+  // The children of a container follow its header, so one loop visits all descendants.
+  for (let at = from; at < to; steps += 2 * stepsPerSkip) {
+    const tag = bytes[at]!;
+    const payload = payloadOf(bytes, at);
+    const end = endOf(bytes, at);
+    if (isContainer(bytes, at)) {
+      size += payload === end ? 3 : 2;
+      at = payload;
+      continue;
+    }
+    if (typeAt(bytes, at) !== "string") size += payload < end ? end - at : tag === tags.false ? 6 : 5;
+    else {
+      size += end - payload + 3;
+      if (formAt(bytes, at) === forms.escapedString) {
+        steps += (end - payload) * stepsPerPrintedByte;
+        for (let i = payload; i < end; i++)
+          if (needsEscape(bytes[i]!)) size += escapes[bytes[i]!]!.length - 1;
+      }
+    }
+    at = end;
+  }
+  meter.spend(steps);
+  return size;
 }
 
 /** The escape sequence of each byte that needs one. */

@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { documentHeadBytes, textBytesAt } from "./document.ts";
 import { Meter } from "./meter.ts";
 import {
   countOf,
@@ -11,10 +12,14 @@ import {
   tags,
   typeAt,
 } from "./node.ts";
+import { textBytesOf } from "./print.ts";
 
-/** Whether bytes[from, to) are exactly one node with valid headers, so that it can be traversed. Text is not examined. */
+/** Whether bytes[from, to) are a document with valid headers and sizes, so that it can be traversed. Text is not examined. */
 export function isDocument(bytes: Buffer, from: number, to: number): boolean {
-  return from < to && endOf(bytes, from) === to && isNode(bytes, from, 0, new Meter());
+  const root = from + documentHeadBytes;
+  const meter = new Meter();
+  if (root >= to || endOf(bytes, root) !== to || !isNode(bytes, root, 0, meter)) return false;
+  return textBytesAt(bytes, from) === textBytesOf(bytes, root, to, meter) - 1;
 }
 
 function isNode(bytes: Buffer, at: number, depth: number, meter: Meter): boolean {

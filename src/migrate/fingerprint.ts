@@ -2,7 +2,7 @@ import { KvorumError } from "../base/errors.ts";
 import { halfSipHash } from "../base/hash/half-sip-hash.ts";
 import type { StreamId } from "../base/stream-id.ts";
 import { viewOf } from "../base/words.ts";
-import { encodeDocument } from "../json/text.ts";
+import { encodeDocument } from "../json/document.ts";
 import { systemRandom } from "../platform/random.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
 

@@ -5,7 +5,7 @@ import { tooMuch } from "../../sim/run/collections.ts";
 import type { Engine } from "../../src/engine/engine.ts";
 import { bytesOf, valueLength, valueStart } from "../../src/engine/storage/memory/record.ts";
 import { typedHeadBytes } from "../../src/engine/storage/trees/head.ts";
-import { encodeDocument } from "../../src/json/text.ts";
+import { encodeDocument } from "../../src/json/document.ts";
 import { isDocument } from "../../src/json/validate.ts";
 import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";

@@ -199,10 +199,10 @@ export const dataLimits = {
   multipliedBytesMax: 1_073_741_824, // 1 GiB
 
   /**
-   * Maximum stored size of a JSON document, which is usually a little less than its compact text. It equals
-   * `valueBytesMax`, because a document is one record that a write may have to copy.
+   * Maximum size of a JSON document, both as compact text and as stored, which is usually a little less. With its
+   * headers it fits into `valueBytesMax`, because it is one record that a write may have to copy.
    */
-  documentBytesMax: 67_108_864, // 64 MiB
+  documentBytesMax: 67_108_858, // 64 MiB - 6 bytes
   /** Maximum nesting of arrays and objects in a JSON document, as in Redis. It bounds the recursion. */
   jsonDepthMax: 127,
   /**

@@ -77,7 +77,10 @@ export function isJson(value: unknown): boolean {
 
 /** Formats member names and array indexes as JSONPath selectors, such as `["hosts"][0]`. */
 export function selectorsOf(path: readonly (string | number)[]): string {
-  return path.map((step) => `[${JSON.stringify(step)}]`).join("");
+  // A path has no escapes other than these two, so a control character stands for itself.
+  return path
+    .map((step) => (typeof step === "number" ? `[${step}]` : `["${step.replace(/["\\]/g, "\\$&")}"]`))
+    .join("");
 }
 
 function described(value: unknown): string {

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
+import { documentHeadBytes, documentText, textBytesAt } from "../../json/document.ts";
 import { endOf } from "../../json/node.ts";
-import { documentText } from "../../json/text.ts";
 import { isDocument } from "../../json/validate.ts";
 import { beginDocument, endDocument } from "../../rdb/module.ts";
 import type { Output } from "../../rdb/output.ts";
@@ -17,7 +17,11 @@ export const jsonType: ValueType = {
   name: "ReJSON-RL",
   contiguous: { isValid },
   tree: undefined,
-  text: { stepsPerByte: stepsPerFormattedByte, format: textAt },
+  text: {
+    stepsPerByte: stepsPerFormattedByte,
+    length: (bytes, from) => textBytesAt(bytes, from + typedHeadBytes),
+    format: textAt,
+  },
   encoding: () => "raw",
   // Redis' digest covers only the type of a document. This one also covers the text, so that it detects changes.
   digest(digest, { arena }, handle) {
@@ -36,8 +40,10 @@ export const jsonType: ValueType = {
 
 /** Traversing a large document would block the event loop, so only its size is checked. Checksums cover the rest. */
 function isValid(bytes: Buffer, from: number, to: number): boolean {
-  const root = from + typedHeadBytes;
-  return to - from > limits.copyBytesPerStep ? endOf(bytes, root) === to : isDocument(bytes, root, to);
+  const at = from + typedHeadBytes;
+  return to - from > limits.copyBytesPerStep
+    ? endOf(bytes, at + documentHeadBytes) === to
+    : isDocument(bytes, at, to);
 }
 
 function textAt(bytes: Buffer, from: number, prefixBytes?: number): Buffer {

@@ -43,8 +43,10 @@ interface TreeForm {
 
 /** Converts a contiguous value to text. */
 export interface TextFormat {
-  /** The cost of `format` per stored byte. */
+  /** The cost of `format` per byte of text. */
   readonly stepsPerByte: number;
+  /** Returns the size of the text of the value whose header is at `from`, in constant time. */
+  length(bytes: Buffer, from: number): number;
   /** Returns a new buffer with the text of the value whose header is at `from`, or at least its first `prefixBytes`. */
   format(bytes: Buffer, from: number, prefixBytes?: number): Buffer;
 }

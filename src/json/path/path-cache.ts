@@ -1,3 +1,4 @@
+import { QUESTION_MARK } from "../characters.ts";
 import type { Meter } from "../meter.ts";
 import { parsePath } from "./parse-path.ts";
 import type { Path } from "./path.ts";
@@ -32,7 +33,7 @@ export function cachedPath(bytes: Buffer, from: number, to: number, meter: Meter
   const text = Buffer.allocUnsafeSlow(to - from);
   bytes.copy(text, 0, from, to);
   // The literals of a filter would keep pooled buffers alive.
-  if (!text.includes(0x3f)) entries[hash >>> 22] = { text, path, steps: meter.steps - before };
+  if (!text.includes(QUESTION_MARK)) entries[hash >>> 22] = { text, path, steps: meter.steps - before };
   return path;
 }
 

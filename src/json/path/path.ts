@@ -1,4 +1,17 @@
 import { limits } from "../../base/limits.ts";
+import {
+  APOSTROPHE,
+  BACKSLASH,
+  CLOSE_BRACKET,
+  COLON,
+  COMMA,
+  DOLLAR,
+  OPEN_BRACKET,
+  POINT,
+  QUESTION_MARK,
+  QUOTE,
+  STAR,
+} from "../characters.ts";
 
 /** A parsed JSONPath. */
 export interface Path {
@@ -49,8 +62,8 @@ export function isStatic({ segments }: Path): boolean {
 
 /** Whether the path in bytes[from, to) has the legacy syntax. `$a` is the legacy path of a member with that name. */
 export function isLegacyPath(bytes: Buffer, from: number, to: number): boolean {
-  if (from === to || bytes[from] !== 0x24) return true;
-  return to > from + 1 && bytes[from + 1] !== 0x2e && bytes[from + 1] !== 0x5b;
+  if (from === to || bytes[from] !== DOLLAR) return true;
+  return to > from + 1 && bytes[from + 1] !== POINT && bytes[from + 1] !== OPEN_BRACKET;
 }
 
 /**
@@ -60,12 +73,20 @@ export function isLegacyPath(bytes: Buffer, from: number, to: number): boolean {
 export function repeatsMax(bytes: Buffer, from: number, to: number): number {
   let repeats = 0;
   let descents = 0;
+  let brackets = 0;
+  let quote = 0;
   for (let at = from; at < to; at++) {
     const byte = bytes[at]!;
-    if (byte === 0x2c) repeats = 2 * (repeats || 1);
-    else if (byte === 0x2a || byte === 0x3a || byte === 0x3f) repeats ||= 1;
+    if (quote !== 0) {
+      if (byte === BACKSLASH) at++;
+      else if (byte === quote) quote = 0;
+    } else if (byte === QUOTE || byte === APOSTROPHE) quote = byte;
+    else if (byte === OPEN_BRACKET) brackets++;
+    else if (byte === CLOSE_BRACKET) brackets--;
+    else if (byte === COMMA) repeats = 2 * (repeats || 1);
+    else if (byte === STAR || byte === QUESTION_MARK || (byte === COLON && brackets > 0)) repeats ||= 1;
     // A second `..` reaches a value once from each of its ancestors.
-    else if (byte === 0x2e && bytes[at + 1] === 0x2e)
+    else if (byte === POINT && bytes[at + 1] === POINT)
       repeats = (repeats || 1) * (descents++ > 0 ? limits.jsonDepthMax : 1);
   }
   return repeats;

@@ -48,14 +48,17 @@ export class Selection {
     }
   }
 
-  #applySegment(at: number, segment: Segment): void {
+  /** Descends without recursion, because filters can nest segments and the call may be deep in a script. */
+  #applySegment(start: number, { isRecursive, selectors }: Segment): void {
     const bytes = this.#bytes;
-    this.#meter.spend(stepsPerSkip);
-    if (!isContainer(bytes, at)) return;
-    for (const selector of segment.selectors) this.#applySelector(at, selector);
-    if (!segment.isRecursive) return;
-    for (let child = payloadOf(bytes, at), end = endOf(bytes, at); child < end; child = endOf(bytes, child))
-      this.#applySegment(child, segment);
+    const end = isRecursive ? endOf(bytes, start) : start + 1;
+    for (let at = start; at < end; ) {
+      this.#meter.spend(2 * stepsPerSkip);
+      if (isContainer(bytes, at)) {
+        for (const selector of selectors) this.#applySelector(at, selector);
+        at = payloadOf(bytes, at);
+      } else at = endOf(bytes, at);
+    }
   }
 
   #applySelector(at: number, selector: Selector): void {

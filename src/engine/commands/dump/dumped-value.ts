@@ -11,7 +11,7 @@ import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
-import { valueLength } from "../../storage/memory/record.ts";
+import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { type Kind, kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
@@ -81,8 +81,10 @@ export function writeContiguous(x: Execution, out: Output): RdbVersion {
   const { arena } = keyspace;
   const handle = peekKey(x, 1);
   const size = new DumpSize();
-  let counted = valueLength(arena, handle);
-  x.work += counted * (textFormatOf(kindOf(arena, handle))?.stepsPerByte ?? 0);
+  const format = textFormatOf(kindOf(arena, handle));
+  let counted =
+    format?.length(bytesOf(arena, handle), valueStart(arena, handle)) ?? valueLength(arena, handle);
+  x.work += counted * (format?.stepsPerByte ?? 0);
   size.begins(x);
   size.add(counted);
   const value = valueTypeOf(arena, handle).openRdb(keyspace, handle, x.state.wallAheadMs);

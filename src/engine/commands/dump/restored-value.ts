@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import { encodeDocument } from "../../../json/text.ts";
+import { encodeDocument } from "../../../json/document.ts";
 import { decodeDump } from "../../../rdb/dump.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import type { Execution } from "../../executor/execution.ts";

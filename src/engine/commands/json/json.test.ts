@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { beforeEach, test } from "node:test";
 import { type EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
+import { limits } from "../../../base/limits.ts";
+import { allocations } from "../../../base/memory/allocations.ts";
+import { documentHeadBytes } from "../../../json/document.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
+import { typedHeadBytes } from "../../storage/trees/head.ts";
 
 let c: EngineClient;
 
@@ -145,4 +151,39 @@ test("a transaction can append to a large document 20,000 times", () => {
   const replies = c.transaction(...Array(20_000).fill(["JSON.ARRAPPEND", "k", ".log", '{"event":1}']));
   assert.equal(replies.at(-1), "20000");
   assert.equal(call("JSON.ARRLEN", "k", ".log"), 20_000);
+});
+
+test("the compact text is limited too, although it can be six times the stored size", () => {
+  using _ = lowerLimits({ documentBytesMax: 1_000 });
+  const falses = (count: number) => JSON.stringify(Array(count).fill(false));
+  assert.equal(call("JSON.SET", "k", "$", falses(166)), "OK");
+  assert.match(String(call("JSON.ARRAPPEND", "k", "$", "false")), /^-TOO_LARGE a document/);
+  assert.match(String(call("JSON.MSET", "k", "$[0]", falses(2))), /^-TOO_LARGE a document/);
+  assert.match(String(call("JSON.SET", "other", "$", falses(167))), /^-TOO_LARGE a document/);
+  assert.equal(call("JSON.GET", "k"), falses(166));
+});
+
+test("the record of the largest document is a valid value in a snapshot", () => {
+  assert.ok(typedHeadBytes + documentHeadBytes + limits.documentBytesMax <= limits.valueBytesMax);
+});
+
+test("many values in one command are copied a constant number of times", () => {
+  call("JSON.SET", "k", "$", "[]");
+  const before = allocations.bytes;
+  const values = Array(2_000).fill(`"${"x".repeat(498)}"`);
+  assert.equal(call("JSON.ARRAPPEND", "k", ".", ...values), 2_000);
+  assert.ok(allocations.bytes - before < 20 * 1_000_000, `${allocations.bytes - before} bytes for 1 MB`);
+});
+
+test("the deepest path works on the deepest document with a small stack", () => {
+  const filters = limits.jsonFilterDepthMax - 1;
+  const pattern = `${"(".repeat(limits.regexDepthMax)}a${")".repeat(limits.regexDepthMax)}`;
+  const path = `${'$..[?@=="a"&&'.repeat(filters)}$..[?@=~"${pattern}"&&$==$]${"]".repeat(filters)}`;
+  const script = `
+    const c = (await import(process.argv[1])).newestClient();
+    c.run("JSON.SET", "k", "$", "[".repeat(127) + '"a"' + "]".repeat(127));
+    console.log(c.reply("JSON.GET", "k", process.argv[2]).toString());`;
+  const harness = new URL("../../../../test/support/engine/harness.js", import.meta.url).href;
+  const options = ["--stack-size=200", "--input-type=module", "--eval", script, harness, path];
+  assert.equal(execFileSync(process.execPath, options, { encoding: "utf8" }), '["a"]\n');
 });

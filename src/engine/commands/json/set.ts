@@ -1,4 +1,5 @@
 import { KvorumError } from "../../../base/errors.ts";
+import { completeDocument, documentHeadBytes } from "../../../json/document.ts";
 import { Edit } from "../../../json/edit.ts";
 import { mergePatch } from "../../../json/merge.ts";
 import { endOf, typeAt } from "../../../json/node.ts";
@@ -30,7 +31,7 @@ function set(x: Execution, w: Workspace): void {
   if (args.count > 4 && !isNx && !isXx) throw new KvorumError("ERR", "syntax error");
   const handle = openDocument(x, w);
   const path = readPath(x, w, 2);
-  const value = readValue(x, w, 3);
+  const value = readRoot(x, w, 3);
   if (handle === 0) {
     if (!isXx) putDocument(x, 1, newDocument(w, path, value), 0);
   } else {
@@ -46,7 +47,7 @@ function merge(x: Execution, w: Workspace): void {
   const { edit, added } = w;
   const handle = openDocument(x, w);
   const path = readPath(x, w, 2);
-  const patch = readValue(x, w, 3);
+  const patch = readRoot(x, w, 3);
   let isMatched = false;
   if (handle === 0) putDocument(x, 1, newDocument(w, path, patch), 0);
   else {
@@ -82,14 +83,15 @@ function mset(x: Execution, w: Workspace): void {
       const copy = copies[number];
       added.length = 0;
       const path = readPath(x, w, index + 1);
-      const value = readValue(x, w, index + 2);
+      const value = readRoot(x, w, index + 2);
       copiedBytes -= copy.document?.length ?? 0;
-      if (copy.document !== undefined) edit.open(copy.document, 0);
+      if (copy.document !== undefined) edit.open(copy.document, documentHeadBytes);
       if (copy.document === undefined && openDocument(x, w, index) === 0)
         copy.document = Buffer.from(newDocument(w, path, value));
       else {
         planSet(w, path, value, true);
-        if (!edit.isEmpty) copy.document = edit.result();
+        if (!edit.isEmpty)
+          copy.document = completeDocument(edit.result(documentHeadBytes), documentHeadBytes, w.meter);
       }
       copiedBytes += copy.document?.length ?? 0;
       if (copiedBytes > state.limits.multipliedBytesMax)
@@ -113,10 +115,16 @@ function mset(x: Execution, w: Workspace): void {
 const keys = new MemberTable();
 const key = new Span();
 
-/** Returns the document for a key that does not exist: the node of `w.added` at `value`. */
-function newDocument({ added: { bytes } }: Workspace, path: Path, value: number): Buffer {
+/** Like `readValue`, but leaves space before the node, so that it can become a document without a copy. */
+function readRoot(x: Execution, w: Workspace, index: number): number {
+  w.added.extend(documentHeadBytes);
+  return readValue(x, w, index);
+}
+
+/** Returns the document for a key that does not exist. `root` is the result of `readRoot`. */
+function newDocument({ added, meter }: Workspace, path: Path, root: number): Buffer {
   if (path.segments.length > 0) throw new KvorumError("ERR", "new objects must be created at the root");
-  return bytes.subarray(value, endOf(bytes, value));
+  return completeDocument(added.bytes, root, meter);
 }
 
 /** Plans to replace the matches of a path, or with `mayAdd` to add a member if there are none. */

@@ -1,4 +1,5 @@
 import { copyBytes } from "../../../base/words.ts";
+import { documentHeadBytes, setTextBytes, textBytesAt } from "../../../json/document.ts";
 import type { IntList } from "../../../json/int-list.ts";
 import type { Path } from "../../../json/path/path.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -21,7 +22,7 @@ export function openDocument(x: Execution, w: Workspace, index: number = 1): num
 /** Opens a record in `w.edit`. Returns false if it holds no document. */
 export function openRecord({ keyspace: { arena } }: Execution, w: Workspace, handle: number): boolean {
   if (kindOf(arena, handle) !== kinds.json) return false;
-  w.edit.open(bytesOf(arena, handle), valueStart(arena, handle) + typedHeadBytes);
+  w.edit.open(bytesOf(arena, handle), valueStart(arena, handle) + typedHeadBytes + documentHeadBytes);
   return true;
 }
 
@@ -30,20 +31,26 @@ export function select({ selection, edit }: Workspace, { segments }: Path): IntL
   return selection.select(edit.bytes, edit.root, segments);
 }
 
-/** Applies `w.edit` to the record `handle`, which keeps its TTL. Throws like `Edit.prepare`, before any change. */
+/** Applies `w.edit` to the record `handle`, which keeps its TTL. Throws KvorumError before any change. */
 export function commitEdit(
   x: Execution,
-  { edit }: Workspace,
+  { edit, meter }: Workspace,
   handle: number,
   size: number = edit.prepare(),
 ): void {
-  if (!edit.isEmpty) resize(x, handle, size, (bytes, root) => edit.apply(bytes, root));
+  if (edit.isEmpty) return;
+  const textBytes = textBytesAt(edit.bytes, edit.root - documentHeadBytes) + edit.textGrowth;
+  if (edit.textGrowth > 0) meter.checkDocument(textBytes);
+  resize(x, handle, documentHeadBytes + size, (bytes, at) => {
+    setTextBytes(bytes, at, textBytes);
+    edit.apply(bytes, at + documentHeadBytes);
+  });
 }
 
 /** Replaces the document in the record `handle`, which keeps its TTL. */
 export function replaceDocument(x: Execution, handle: number, encoded: Buffer): void {
   x.work += encoded.length;
-  resize(x, handle, encoded.length, (bytes, root) => copyBytes(encoded, 0, encoded.length, bytes, root));
+  resize(x, handle, encoded.length, (bytes, at) => copyBytes(encoded, 0, encoded.length, bytes, at));
 }
 
 /** Creates the next version of a record. `write` gets the old document, with space for one of `size` bytes. */
@@ -51,7 +58,7 @@ function resize(
   x: Execution,
   handle: number,
   size: number,
-  write: (bytes: Buffer, root: number) => void,
+  write: (bytes: Buffer, at: number) => void,
 ): void {
   const { keyspace } = x;
   const { arena } = keyspace;

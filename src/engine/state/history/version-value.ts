@@ -8,7 +8,7 @@ import type { TextFormat } from "../../types/value-type.ts";
 /**
  * The value of a `KeyVersion`, as a range of bytes. Many readers need only its size, so the bytes are produced on
  * demand: a chunked string is copied into one buffer when `bytes` or `view` is read, and a value with a `TextFormat`
- * is formatted when these, `from`, `to` or `length` are read.
+ * is formatted when these, `from` or `to` are read.
  */
 export class VersionValue {
   readonly #stored = new Span();
@@ -36,7 +36,8 @@ export class VersionValue {
   }
 
   get length(): number {
-    return this.#text().length;
+    const { bytes, from, length } = this.#stored;
+    return this.#format === undefined ? length : this.#format.length(bytes, from);
   }
 
   /** The number of bytes that the history saves. For a string, it equals `length`. */
@@ -54,9 +55,7 @@ export class VersionValue {
 
   /** The steps to format the value, or its first `prefixBytes`, whether or not that has been done. 0 for a string. */
   stepsToFormat(prefixBytes: number = Number.POSITIVE_INFINITY): number {
-    return this.#format === undefined
-      ? 0
-      : Math.min(this.storedLength, prefixBytes) * this.#format.stepsPerByte;
+    return this.#format === undefined ? 0 : Math.min(this.length, prefixBytes) * this.#format.stepsPerByte;
   }
 
   /** Sets the stored bytes. Without `format`, they are the value itself. */
