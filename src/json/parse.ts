@@ -26,12 +26,12 @@ export function parseJson(text: Buffer, from: number, to: number, out: Builder):
   out.meter.spend((to - from) * stepsPerParsedByte);
   out.reserve(Math.min(to - from, out.meter.limits.documentBytes));
   const at = out.length;
-  new Parser(text, from, to, out).parse();
+  new JsonParser(text, from, to, out).parse();
   out.meter.checkDocument(out.length - at);
   return at;
 }
 
-class Parser {
+class JsonParser {
   readonly #text: Buffer;
   readonly #from: number;
   readonly #to: number;

@@ -8,6 +8,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Engine } from "../engine.ts";
 import { isCostly } from "./work.ts";
 
+const json = (line: string): string => `JSON.${line}`;
 const calls = [
   ...["SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE"].map((name) => `${name} to s few`),
   ...["ZUNIONSTORE", "ZINTERSTORE", "ZDIFFSTORE"].map((name) => `${name} to 2 z few`),
@@ -43,6 +44,10 @@ const calls = [
   "XREADGROUP GROUP g c CLAIM 0 STREAMS x2 >",
   "XAUTOCLAIM x2 g d 0 0 COUNT 1000",
   "XCLAIM x2 g c 0 1 3",
+  ...["NUMINCRBY j $..n 1", "NUMMULTBY j ..n 1.5", "TOGGLE j $..on", 'STRAPPEND j $..s "x"'].map(json),
+  ...["ARRAPPEND j $..a 1 2", "ARRINSERT j $..a 0 3", "ARRPOP j $..a", "ARRTRIM j $..a 1 1"].map(json),
+  ...['SET j $[0].s "longer"', "MSET j $[1].s 1 j2 $ []", 'MERGE j $[*] {"on":null}'].map(json),
+  ...["CLEAR j $..a", "DEL j $[?(@.n>9)]", "FORGET j $..s"].map(json),
 ].map((line) => line.split(" "));
 
 /** Any command counts inside a script. These visit or remove whole tree nodes. */
@@ -88,7 +93,9 @@ for (const size of [10, 600, 3 * limits.elementsAtOnce])
     // Deletions leave partly filled nodes, which a snapshot does not preserve.
     for (let i = 2; i <= size; i += 2)
       run(`SREM s ${i}`, `ZREM z ${i}`, "RPOP l", `HDEL h ${i}`, `XDEL x ${i}`);
-    for (const key of "szlhx") run(`EXPIRE ${key} 1000`);
+    const items = Array.from({ length: size }, (_, n) => ({ n, on: true, s: "", a: [] }));
+    run(`JSON.SET j $ ${JSON.stringify(items)}`);
+    for (const key of "szlhxj") run(`EXPIRE ${key} 1000`);
     const resp3 = stepsOf(loadedCopy(client.engine), Object.assign(new ReplyWriter(), { protocol: 3 }));
     const muted = new ReplyWriter();
     muted.muted = true;

@@ -59,10 +59,10 @@ const alphanumerics = `${digits}abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUV
 
 /** Parses a pattern in the syntax of Rust's `regex` crate. */
 export function parsePattern(pattern: string): Tree {
-  return new Parser(pattern).parse();
+  return new PatternParser(pattern).parse();
 }
 
-class Parser {
+class PatternParser {
   readonly #text: string;
   #at = 0;
   #depth = 0;
