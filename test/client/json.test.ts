@@ -144,6 +144,15 @@ test("a configuration follows documents, whose types are exact", async () => {
   await assert.rejects(client.config("c", { schema: z.object({ load: z.string() }) }), /refused: load/);
 });
 
+test("a configuration that rewrites a document keeps its 64-bit integers", async () => {
+  const id = 2n ** 60n + 1n;
+  await client.json.set("c/d", "$", { id, text: String(id), users: [{ id }] });
+  await using config = await client.config<{ d: { users: object[] } }>("c");
+  const { d } = config.current;
+  await config.set("d", { ...d, users: [{ id: "7" }, ...d.users] });
+  assert.deepEqual(await client.json.get("c/d"), { id, text: String(id), users: [{ id: "7" }, { id }] });
+});
+
 test("a configuration sets a field inside its document", async () => {
   await client.call("JSON.SET", "c/d", "$", '{"load":2.0,"hosts":["a"],"off":null}');
   await using config = await client.config<{ d: Record<string, unknown> }>("c");

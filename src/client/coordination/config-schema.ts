@@ -29,8 +29,8 @@ export interface Setting {
   readonly value: unknown;
   /** A second interpretation of the stored text, which is used if the schema rejects `value`. */
   readonly alternative?: string | number | undefined;
-  /** Set if the key holds a JSON document. */
-  readonly isDocument?: true;
+  /** The compact text, if the key holds a JSON document. */
+  readonly documentText?: string;
 }
 
 /**
@@ -44,7 +44,7 @@ export function settingOf(path: string, text: string): Setting {
 
 /** Interprets a document, whose types are unambiguous. Unsafe integers become strings, as in `settingOf`. */
 export function documentSettingOf(path: string, text: string): Setting {
-  return { path, value: parseJson(text, String), isDocument: true };
+  return { path, value: parseJson(text, String), documentText: text };
 }
 
 /** The result of validating a configuration. */
