@@ -97,7 +97,7 @@ export class EtcdWrites {
       const held = before.hasText ? `a value of the type ${before.typeName}` : "a collection of Redis";
       throw new EtcdFault(
         "failedPrecondition",
-        `the key holds ${held}, which a put does not replace: delete it first`,
+        `the key holds ${held}, which a put does not replace: ${before.hasText ? "change it with a Redis client, or " : ""}delete it first`,
       );
     }
   }

@@ -170,7 +170,11 @@ class PathParser {
     else if (this.#accept("false")) out.literal(false);
     else if (this.#accept("null")) out.literal(null);
     else {
-      const text = this.#match(number) ?? this.fail("expected @, $, a number, a string, true, false or null");
+      const text =
+        this.#match(number) ??
+        this.fail(
+          "expected @, $, a number, a string, true, false or null; filters have no negation or functions",
+        );
       if (!writeNumberText(out, text, !/[.eE]/.test(text))) this.fail("number out of range", start);
     }
   }

@@ -27,15 +27,14 @@ export function replyString({ out }: Execution, w: Workspace, bytes: Buffer, at:
   out.bulk(bytes, payloadOf(bytes, at), endOf(bytes, at));
 }
 
-/** Replies with a number node as a RESP integer or double. */
+/** Replies with a number node as a RESP integer, big number or double. */
 export function replyNumber(x: Execution, bytes: Buffer, at: number, meter: Meter): void {
   const value = numberAt(bytes, at, meter);
-  if (typeAt(bytes, at) === "integer" && (typeof value === "number" || value <= int64Max))
-    replyInteger(x, value);
-  else {
+  if (typeAt(bytes, at) === "number") {
     meter.spend(stepsPerConversion);
     x.out.double(formatDouble(Number(value)));
-  }
+  } else if (typeof value === "bigint" && value > int64Max) x.out.bigNumber(String(value));
+  else replyInteger(x, value);
 }
 
 /** Replies with a node as JSON.RESP does: an array or object is a RESP array that begins with its opening bracket. */

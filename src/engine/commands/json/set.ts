@@ -28,7 +28,8 @@ function set(x: Execution, w: Workspace): void {
   const { args } = x;
   const isNx = args.count === 5 && args.is(4, "nx");
   const isXx = args.count === 5 && args.is(4, "xx");
-  if (args.count > 4 && !isNx && !isXx) throw new KvorumError("ERR", "syntax error");
+  if (args.count > 4 && !isNx && !isXx)
+    throw new KvorumError("ERR", "syntax error: the only options are NX or XX");
   const handle = openDocument(x, w);
   const path = readPath(x, w, 2);
   const value = readRoot(x, w, 3);
