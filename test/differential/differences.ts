@@ -425,6 +425,11 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "in a transaction no reply depends on member-local state",
   },
   {
+    title: "`OBJECT IDLETIME` in a read-only script, such as `EVAL_RO`, in a cluster without an LRU policy",
+    file: "test/embedded/idle-time.slow.test.ts",
+    test: "OBJECT IDLETIME is 0 in a read-only script, which cannot ask the other members",
+  },
+  {
     title: `More than ${count(limits.subscriptionsMax)} subscriptions of all clients, or 128 MiB of their names`,
     file: "test/pubsub/delivery.slow.test.ts",
     test: "a message over the limit, and more subscriptions than there may be, are refused",

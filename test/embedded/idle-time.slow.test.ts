@@ -24,6 +24,18 @@ async function idleHours(member: Member, ...keys: string[]): Promise<number[]> {
   return replies.map((seconds) => hoursOf(Number(seconds) * 1000));
 }
 
+test("OBJECT IDLETIME is 0 in a read-only script, which cannot ask the other members", async () => {
+  await using cluster = await startCluster();
+  const [member] = cluster.members as [Member];
+  await call(member, "SET", "idle", 1);
+  await cluster.advanceTime(hourMs);
+  assert.deepEqual(await idleHours(member, "idle"), [1]);
+  assert.equal(
+    await call(member, "EVAL_RO", "return redis.call('OBJECT', 'IDLETIME', KEYS[1])", 1, "idle"),
+    0,
+  );
+});
+
 for (const maxmemoryPolicy of ["noeviction", "volatile-ttl", "allkeys-lru"])
   test(`OBJECT IDLETIME counts the reads at every member under ${maxmemoryPolicy}`, async () => {
     await using cluster = await startCluster({ maxmemoryPolicy, enableDebugCommand: "yes" });
