@@ -170,6 +170,8 @@ export const introducedIn = {
   clusterClientPorts: 9,
   /** A script gets an error for a command such as KEYS or FLUSHALL if its shard has only some of the keys. */
   scriptsRejectPartialCommands: 9,
+  /** RESTORE counts the work of decompressing its payload, even if that is then rejected. */
+  countedDecoding: 9,
 } as const;
 
 /** The highest engine version that this release supports. */

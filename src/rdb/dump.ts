@@ -34,6 +34,7 @@ export function decodeDump(
   const input = new RdbInput(bytes, from, to - dumpFooterBytes, textBytesMax);
   input.setRounding(roundsLargeIntegers);
   input.dialect = dialectOfDump(bytes, to)!;
+  input.spend = (steps) => sink.spend?.(steps);
   if (!input.hasBytes(1)) input.refuse("no value");
   if (input.dialect === "redis8" && bytes[from] === codes.keyMetadata) {
     sink.unknown("a value with metadata of a module");

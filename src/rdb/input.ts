@@ -1,5 +1,6 @@
 import { limits } from "../base/limits.ts";
 import { viewOf } from "../base/words.ts";
+import { costs } from "./costs.ts";
 import { refuseData } from "./fault.ts";
 import { canUnpackTo } from "./lzf.ts";
 import { Text } from "./text.ts";
@@ -38,6 +39,8 @@ export class RdbInput {
   /** String values longer than this are skipped without being buffered. */
   stringBytesMax: number = Number.POSITIVE_INFINITY;
   dialect: Dialect = "redis7";
+  /** See `ValueSink.spend`. */
+  spend: (steps: number) => void = () => {};
   readonly textBytesMax: number;
   /** Offset just past the length that `#lengthAt` last decoded. */
   #lengthEnd = 0;
@@ -163,7 +166,9 @@ export class RdbInput {
     const packedBytes = this.#lengthAt(this.at + 1);
     const length = this.#lengthAt(this.#lengthEnd);
     const from = this.#lengthEnd;
-    if (!canUnpackTo(packedBytes, length) || !into.unpack(this.bytes, from, from + packedBytes, length))
+    const isPlausible = canUnpackTo(packedBytes, length);
+    if (isPlausible) this.spend(length * costs.unpackedByte);
+    if (!isPlausible || !into.unpack(this.bytes, from, from + packedBytes, length))
       this.refuse("a damaged compressed text");
   }
 

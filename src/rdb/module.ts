@@ -1,6 +1,5 @@
-import { KvorumError } from "../base/errors.ts";
 import { readCbor } from "./document/cbor.ts";
-import { JsonText } from "./document/json-text.ts";
+import { JsonText, OversizedDocument } from "./document/json-text.ts";
 import { readNodes } from "./document/nodes.ts";
 import { type RdbInput, readText, type Steps, skipLongText } from "./input.ts";
 import { enterPart, moduleId, partKinds, readModuleId, skipModuleParts } from "./module-parts.ts";
@@ -42,12 +41,12 @@ function* readDocument(input: RdbInput, version: number, sink: ValueSink): Steps
     yield* readText(input, first);
   }
   if (version === versions.nodes || version === versions.cbor) {
-    const json = new JsonText(bytesMax);
+    const json = new JsonText(bytesMax, input.spend);
     try {
       if (version === versions.cbor) readCbor(first, json, (what) => input.refuse(what));
       else yield* readNodes(input, json);
     } catch (error) {
-      if (error instanceof KvorumError && error.code === "TOO_LARGE") return error.message;
+      if (error instanceof OversizedDocument) return error.message;
       throw error;
     }
     first.set(json.out.bytes, 0, json.out.end);

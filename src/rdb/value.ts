@@ -50,6 +50,11 @@ export interface ValueSink {
    * module MBbloom--".
    */
   unknown(what: string): void;
+  /**
+   * Called by `decodeDump` with the cost (costs.ts) of decompressing or converting a part of the value. That work can
+   * far exceed the size of the payload, and is also done for one that turns out to be corrupt.
+   */
+  spend?(steps: number): void;
 }
 
 /**

@@ -1,14 +1,17 @@
 import type { Prng } from "../../sim/prng.ts";
 import { denseBytes, headerBytes } from "../../src/engine/structures/hyperloglog/registers.ts";
 import { dumpFooterBytes } from "../../src/rdb/dump.ts";
+import { valueTypes } from "../../src/rdb/value.ts";
 import { newestClient } from "../support/engine/harness.ts";
+import { hex, moduleDump, moduleValue } from "../support/rdb/documents.ts";
 import { payload } from "../support/rdb/old-forms.ts";
 import { otherForms } from "../support/rdb/old-values.ts";
 import { filled, size, times } from "./values.ts";
 
 /** Returns a RESTORE payload with a correct checksum: highly compressed, with an extreme count, or a mutated valid one. */
 export function restorePayload(random: Prng): string {
-  const bytes = random.chance(0.4) ? craftedValue(random) : mutated(random, random.pick(samples));
+  const craft = random.chance(0.2) ? craftedDocument : craftedValue;
+  const bytes = random.chance(0.4) ? craft(random) : mutated(random, random.pick(samples));
   return payload(bytes[0] ?? 0, bytes.subarray(1)).toString("latin1");
 }
 
@@ -36,10 +39,13 @@ function ownDumps(): Buffer[] {
   client.run("XDEL", "stream", "2-1");
   client.run("HSETEX", "hash", "EX", 100, "FIELDS", 2, "0", "a", "1", "b");
   client.run("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 1 end)");
+  client.run("JSON.SET", "document", "$", '{"a":[1,2.5,"b",null]}');
   const stream = client.reply("DUMP", "stream");
   return [
     ...times(8, () => stream),
     client.reply("DUMP", "hash"),
+    client.reply("DUMP", "document"),
+    moduleDump(moduleValue(4, [hex("a1 6161 84 01 f94100 6162 d854 44 0038 cd34")])),
     client.reply("FUNCTION", "DUMP"),
   ] as Buffer[];
 }
@@ -75,6 +81,19 @@ function craftedValue(random: Prng): Buffer {
   });
   const announced = random.chance(0.9) ? count : size(random, 2 ** 32 - 1);
   return Buffer.concat([Buffer.of(type), length32(announced), ...elements.flat()]);
+}
+
+/** Builds a compressed document of Redis 8.8: an array of small values, or of numbers that are slow to format. */
+function craftedDocument(random: Prng): Buffer {
+  const [head, unit] = random.pick([
+    ["9a", "f6"],
+    ["9a", "20"],
+    ["d854 5a", "cd34"],
+    ["d855 5a", "ffff7f00"],
+  ] as const);
+  const body = Buffer.alloc(4 * size(random, 1 << 18), hex(unit));
+  const cbor = Buffer.concat([hex(head), length32(body.length).subarray(1), body]);
+  return Buffer.concat([Buffer.of(valueTypes.module), moduleValue(4, [cbor])]);
 }
 
 /** Encodes a string of about `bytes` bytes that ends with `id`, with the highest compression ratio of LZF. */

@@ -48,6 +48,9 @@ const calls = [
   ...["ARRAPPEND j $..a 1 2", "ARRINSERT j $..a 0 3", "ARRPOP j $..a", "ARRTRIM j $..a 1 1"].map(json),
   ...['SET j $[0].s "longer"', "MSET j $[1].s 1 j2 $ []", 'MERGE j $[*] {"on":null}'].map(json),
   ...["CLEAR j $..a", "DEL j $[?(@.n>9)]", "FORGET j $..s"].map(json),
+  ...["s", "z", "l", "h", "x", "text", "j"].map((key) => `RESTORE restored 0 dump:${key} REPLACE`),
+  "RESTORE-ASKING asked 0 dump:s",
+  "XRESTORE continued dump:x",
 ].map((line) => line.split(" "));
 
 /** Any command counts inside a script. These visit or remove whole tree nodes. */
@@ -64,11 +67,21 @@ class LendingWriter extends ReplyWriter {
   }
 }
 
-function stepsOf({ executor }: Engine, out: ReplyWriter): Record<string, number> {
+/** `dumps` has the payloads that replace arguments such as "dump:s". */
+function stepsOf(
+  { executor }: Engine,
+  out: ReplyWriter,
+  dumps: ReadonlyMap<string, Buffer>,
+): Record<string, number> {
   return Object.fromEntries(
     [...calls, ...scripts].map((words) => {
       executor.costlySteps = 0;
-      const slice = executor.execute(commandOf(words), argumentsOf(words), 0, out);
+      const slice = executor.execute(
+        commandOf(words),
+        argumentsOf(words.map((word) => dumps.get(word) ?? word)),
+        0,
+        out,
+      );
       while (slice !== undefined && !slice());
       assert.equal(out.errors, 0, words.join(" "));
       return [words.join(" "), executor.costlySteps];
@@ -96,11 +109,19 @@ for (const size of [10, 600, 3 * limits.elementsAtOnce])
     const items = Array.from({ length: size }, (_, n) => ({ n, on: true, s: "", a: [] }));
     run(`JSON.SET j $ ${JSON.stringify(items)}`);
     for (const key of "szlhxj") run(`EXPIRE ${key} 1000`);
-    const resp3 = stepsOf(loadedCopy(client.engine), Object.assign(new ReplyWriter(), { protocol: 3 }));
+    run("XGROUP CREATE continued other 0 MKSTREAM");
+    const dumps = new Map(
+      [..."szlhxj", "text"].map((key) => [`dump:${key}`, client.reply("DUMP", key) as Buffer]),
+    );
+    const resp3 = stepsOf(
+      loadedCopy(client.engine),
+      Object.assign(new ReplyWriter(), { protocol: 3 }),
+      dumps,
+    );
     const muted = new ReplyWriter();
     muted.muted = true;
-    assert.deepEqual(stepsOf(loadedCopy(client.engine), muted), resp3);
-    assert.deepEqual(stepsOf(client.engine, new LendingWriter()), resp3);
+    assert.deepEqual(stepsOf(loadedCopy(client.engine), muted, dumps), resp3);
+    assert.deepEqual(stepsOf(client.engine, new LendingWriter(), dumps), resp3);
     assert.ok(resp3["SORT s STORE to"]! > size);
     assert.ok(resp3["SETRANGE sparse 2000000 x"]! > 2e6);
   });

@@ -12,6 +12,8 @@ const costlyWrites: ReadonlySet<string> = new Set([
   ...["geosearchstore", "georadius", "georadiusbymember", "sort", "pfmerge"],
   ...["copy", "move", "rename", "renamenx", "persist", "getex", "setrange", "setbit", "bitfield", "bitop"],
   ...["lrem", "linsert", "lmove", "rpoplpush", "xreadgroup", "xclaim", "xautoclaim"],
+  // A compressed payload can be 88 times smaller than its value.
+  ...["restore", "restore-asking", "xrestore"],
 ]);
 
 /**

@@ -1,4 +1,5 @@
 import { viewOf } from "../../base/words.ts";
+import { costs } from "../costs.ts";
 import type { Text } from "../text.ts";
 import { bfloat16, float16, shortestFloat16, shortestFloat32 } from "./floats.ts";
 import type { JsonText } from "./json-text.ts";
@@ -64,8 +65,8 @@ class CborReader {
   #value(): void {
     const head = this.#head();
     const major = head >>> 5;
-    if (major === majors.unsigned) this.#json.ascii(String(this.#argument(head)));
-    else if (major === majors.negative) this.#json.ascii(String(-1n - BigInt(this.#argument(head))));
+    if (major === majors.unsigned) this.#json.integer(this.#argument(head));
+    else if (major === majors.negative) this.#json.integer(-1n - BigInt(this.#argument(head)));
     else if (major === majors.text) this.#string(head);
     else if (major === majors.array) this.#array(this.#length(head));
     else if (major === majors.map) this.#object(this.#length(head));
@@ -123,9 +124,10 @@ class CborReader {
     json.open("[");
     for (let at = from; at < this.#at; at += elementBytes) {
       if (at > from) json.ascii(",");
+      if (isDouble && elementBytes < 8) json.spend(costs.shortestDecimal);
       const element = read(this.#view, at);
       if (isDouble) json.double(Number(element));
-      else json.ascii(String(element));
+      else json.integer(element);
     }
     json.close("]");
   }

@@ -1,25 +1,28 @@
-import { KvorumError } from "../../base/errors.ts";
+import { costs } from "../costs.ts";
 import { Output } from "../output.ts";
 
 /** Bounds the recursion of the decoders. It is above the depth of any document that Redis can load. */
 const depthMax = 256;
 
-/**
- * Builds the JSON text of a document that is stored in a binary form. Throws KvorumError with the code
- * TOO_LARGE, and a description of the document as its message, if it gets too long or too deep.
- */
+/** A document is too long or too deep to convert. The message describes the document. */
+export class OversizedDocument extends Error {}
+
+/** Builds the JSON text of a document that is stored in a binary form. Throws OversizedDocument above a limit. */
 export class JsonText {
   readonly out: Output = new Output();
+  /** See `ValueSink.spend`. */
+  readonly spend: (steps: number) => void;
   readonly #bytesMax: number;
   #depth = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, spend: (steps: number) => void) {
     this.#bytesMax = bytesMax;
+    this.spend = spend;
   }
 
   open(bracket: "[" | "{"): void {
     if (++this.#depth > depthMax)
-      throw new KvorumError("TOO_LARGE", `a JSON document with more than ${depthMax} levels`);
+      throw new OversizedDocument(`a JSON document with more than ${depthMax} levels`);
     this.ascii(bracket);
   }
 
@@ -28,15 +31,21 @@ export class JsonText {
     this.ascii(bracket);
   }
 
-  /** Appends punctuation, a literal or an integer. */
+  /** Appends punctuation or a literal. */
   ascii(text: string): void {
     const { out } = this;
     this.#reserve(text.length);
     for (let i = 0; i < text.length; i++) out.bytes[out.end++] = text.charCodeAt(i);
   }
 
+  integer(value: number | bigint): void {
+    this.spend(costs.number);
+    this.ascii(String(value));
+  }
+
   /** Appends a number with a fraction or an exponent, so that it is parsed as a double again. */
   double(value: number): void {
+    this.spend(costs.number);
     // JSON has no infinity or NaN. Redis loads them as null.
     if (!Number.isFinite(value)) this.ascii("null");
     else if (Object.is(value, -0)) this.ascii("-0.0");
@@ -64,7 +73,8 @@ export class JsonText {
 
   #reserve(count: number): void {
     if (this.out.end + count > this.#bytesMax)
-      throw new KvorumError("TOO_LARGE", `a JSON document of more than ${this.#bytesMax} bytes`);
+      throw new OversizedDocument(`a JSON document of more than ${this.#bytesMax} bytes`);
+    this.spend(costs.convertedPart + count * costs.convertedByte);
     this.out.reserve(count);
   }
 }

@@ -1,4 +1,5 @@
 import { viewOf } from "../../base/words.ts";
+import { costs } from "../costs.ts";
 import { type RdbInput, readLength, readText, type Steps } from "../input.ts";
 import { enterPart, partKinds } from "../module-parts.ts";
 import type { JsonText } from "./json-text.ts";
@@ -16,6 +17,7 @@ const nodeTypes = {
 
 /** Converts a document of RedisJSON 1 to JSON text. Each node is a part with its type, and parts with its value. */
 export function* readNodes(input: RdbInput, json: JsonText): Steps {
+  json.spend(costs.node);
   const type = yield* readUnsigned(input);
   switch (type) {
     case nodeTypes.null:
@@ -27,7 +29,7 @@ export function* readNodes(input: RdbInput, json: JsonText): Steps {
       while (!input.hasBytes(8)) yield;
       return json.double(input.double());
     case nodeTypes.integer:
-      return json.ascii(String(yield* readSigned(input)));
+      return json.integer(yield* readSigned(input));
     case nodeTypes.boolean:
       yield* enterPart(input, partKinds.string);
       yield* readText(input, input.first);

@@ -204,6 +204,13 @@ export class DumpSize {
   }
 }
 
+/** Counts `steps` of decompressing or converting a payload. Throws KvorumError if the transaction has no time left. */
+export function countDecoding(x: Execution, steps: number): void {
+  if (!x.state.rules.countedDecoding) return;
+  x.work += steps;
+  if (isOutOfWork(x)) throw new KvorumError("TOO_LARGE", takesTooLong(x));
+}
+
 /** The error for a value that exceeds a limit of DUMP and RESTORE. `accepted` describes that limit. */
 export function tooLarge({ command, state }: Execution, accepted: string): KvorumError {
   return new KvorumError(

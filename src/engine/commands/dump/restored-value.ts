@@ -3,6 +3,7 @@ import { limits } from "../../../base/limits.ts";
 import { encodeDocument } from "../../../json/document.ts";
 import { decodeDump } from "../../../rdb/dump.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
+import { workMaxOf } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -15,7 +16,13 @@ import { meterOf } from "../json/execute.ts";
 import { MemberTable } from "../set/member-table.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { putBytes } from "../shared/values.ts";
-import { checkElementBytes, checkFieldsWithDeadlines, DumpSize, dumpBytesMaxOf } from "./dumped-value.ts";
+import {
+  checkElementBytes,
+  checkFieldsWithDeadlines,
+  countDecoding,
+  DumpSize,
+  dumpBytesMaxOf,
+} from "./dumped-value.ts";
 
 /**
  * Validates a value for RESTORE: checks its size, and that no field or member is duplicated. Throws
@@ -79,6 +86,10 @@ export class ValueCheck implements ValueSink {
     throw new KvorumError("ERR", `kvorum cannot hold ${what}`);
   }
 
+  spend(steps: number): void {
+    countDecoding(this.#x, steps);
+  }
+
   /** Counts an element of `bytes` bytes. `more` is the size of its field name, if it has one. */
   #count(bytes: number, more: number = 0): void {
     const limit =
@@ -113,10 +124,23 @@ export function documentAt(x: Execution, index: number): Buffer {
 class DocumentParser extends ValueCheck {
   encoded: Buffer | undefined;
   readonly #x: Execution;
+  readonly #workMax: number;
 
   constructor(x: Execution) {
     super();
+    this.begins(x);
     this.#x = x;
+    this.#workMax = workMaxOf(x);
+  }
+
+  /** The limit on the size of a binary document does not bound the time that its numbers take. */
+  override spend(steps: number): void {
+    super.spend(steps);
+    if (this.#x.work > this.#workMax)
+      throw new KvorumError(
+        "TOO_LARGE",
+        "converting this document takes too long: copy it with kvorum import, or with JSON.GET and JSON.SET",
+      );
   }
 
   document(text: Buffer, from: number, to: number): void {
