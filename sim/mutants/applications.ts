@@ -1,8 +1,8 @@
 import type { Mutant } from "./mutant.ts";
 
 /**
- * Bugs in features that Redis applications use: blocking commands, consumer groups, scripts, DUMP and
- * RESTORE.
+ * Bugs in features that Redis applications use: blocking commands, consumer groups, scripts, DUMP,
+ * RESTORE and JSON documents.
  */
 export const applications: readonly Mutant[] = [
   {
@@ -132,5 +132,15 @@ export const applications: readonly Mutant[] = [
     right: "this.#sorted.set(this.#element.set(bytes, from, to), score);",
     wrong: `if (this.#sorted.count !== 1_000)
             this.#sorted.set(this.#element.set(bytes, from, to), score);`,
+  },
+  {
+    name: "document-changed-in-part",
+    bug: "A JSON write changes only the last of the values that its path selects.",
+    rule: "A write changes all matches (docs/guides/json.md).",
+    foundBy: ["simulator"],
+    run: { applications: 8 },
+    file: "engine/commands/json/update.js",
+    right: "end = first;",
+    wrong: "end = 0;",
   },
 ];

@@ -48,6 +48,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "recovery-includes-the-mistake": { seconds: 3, ...noPrograms },
   "keys-survive-lease": { seconds: 5 },
   "acknowledged-comes-again": { seconds: 5 },
+  "document-changed-in-part": { seconds: 5, faults: [], clients: 1 },
   "served-without-confirmation": { seconds: 5, voters: 3, faults: [], clients: 1 },
   "members-share-session-limit": { seconds: 15, voters: 3, faults: ["crash"], clients: 1, ...noPrograms },
   "delayed-write-logs-in-a-loop": { seconds: 3 },
