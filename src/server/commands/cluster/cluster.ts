@@ -98,7 +98,7 @@ function withMasters(write: (out: ReplyWriter, shards: readonly RedisShard[]) =>
 }
 
 /**
- * Wraps a handler to wait for the end of an election, up to a timeout and never inside EXEC. CLUSTER INFO
+ * Wraps a handler to wait for the end of an election or a restart, up to a timeout and never inside EXEC. CLUSTER INFO
  * waits too: if ioredis reads "fail" from it, the promise of `connect` never settles.
  */
 function afterElection(write: (connection: ClientContext, map: SlotMap) => void): LocalHandler {
@@ -110,13 +110,13 @@ function afterElection(write: (connection: ClientContext, map: SlotMap) => void)
       else write(connection, map);
     };
     const map = slotMapOf(server, first);
-    if (isUsable(map) || !mayAnswerLater) {
+    if (isUsable(server, map) || !mayAnswerLater) {
       answer(map);
       return;
     }
     const replyNow = (): void => answer();
     const poll = server.clock.every(pollMs, () => {
-      if (late.isBlocked && !isUsable(current())) return;
+      if (late.isBlocked && !isUsable(server, current())) return;
       poll.cancel();
       late.unblockFrom(replyNow);
     });
@@ -125,7 +125,9 @@ function afterElection(write: (connection: ClientContext, map: SlotMap) => void)
 }
 
 /** Whether a client can work with a map. One shard without a leader must not delay clients of the others. */
-function isUsable(map: SlotMap | undefined): boolean {
+function isUsable({ replica }: ServerContext, map: SlotMap | undefined): boolean {
+  // The entries that a restarted member has yet to apply may contain the first split.
+  if (replica.isCatchingUp && !replica.store.shard.isSharded) return false;
   const shards = map?.shards ?? [];
   return shards.some(({ isUp }) => isUp) && shards.every(({ master }) => master !== undefined);
 }
