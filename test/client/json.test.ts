@@ -153,6 +153,15 @@ test("a configuration that rewrites a document keeps its 64-bit integers", async
   assert.deepEqual(await client.json.get("c/d"), { id, text: String(id), users: [{ id: "7" }, { id }] });
 });
 
+test("a configuration rewrites a long array of 64-bit integers, and keeps a string with the same digits", async () => {
+  const ids = Array.from({ length: 100_000 }, (_, i) => 2n ** 60n + BigInt(i));
+  const document = { ids: [...ids, String(ids[0])] };
+  await client.json.set("c/d", "$", document);
+  await using config = await client.config<{ d: object }>("c");
+  await config.set("d", config.current.d);
+  assert.deepEqual(await client.json.get("c/d"), document);
+});
+
 test("a configuration sets a field inside its document", async () => {
   await client.call("JSON.SET", "c/d", "$", '{"load":2.0,"hosts":["a"],"off":null}');
   await using config = await client.config<{ d: Record<string, unknown> }>("c");

@@ -37,33 +37,44 @@ export function writesInto(document: Setting, changes: readonly Setting[]): Docu
       jsonPath += selectorsOf([Array.isArray(value) ? Number(name) : name]);
       value = exists ? (value as Record<string, JsonValue>)[name] : undefined;
     }
-    texts.set(jsonPath, stringifyJson(withIntegersOf([value], change.value)));
+    texts.set(jsonPath, stringifyJson(withIntegers(change.value, value, integersOf(value))));
   }
   return Array.from(texts, ([jsonPath, json]) => ({ path: document.path, jsonPath, json }));
 }
 
-/**
- * A configuration presents unsafe integers as strings. Returns `value` with such strings as integers again, where one of
- * the `replaced` values has that integer at the same place. Array elements may have moved.
- */
-function withIntegersOf(replaced: readonly unknown[], value: unknown): unknown {
-  if (typeof value === "string")
-    return replaced.find((old) => typeof old === "bigint" && String(old) === value) ?? value;
-  if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) {
-    const elements = replaced.filter(Array.isArray).flat().filter(mayHoldInteger);
-    return value.map((element) => withIntegersOf(elements, element));
-  }
-  const members = Object.entries(value).map(([name, member]) => {
-    const old = replaced.map((object) => (object as Record<string, unknown> | null | undefined)?.[name]);
-    return [name, withIntegersOf(old, member)];
-  });
-  return Object.fromEntries(members);
+/** The digits of the unsafe integers at one place in a value, and below it. All elements of an array share a place. */
+interface Integers {
+  readonly digits: Set<string>;
+  readonly children: Map<string | undefined, Integers>;
 }
 
-function mayHoldInteger(value: unknown): boolean {
-  return (
-    typeof value === "bigint" ||
-    (typeof value === "object" && value !== null && Object.values(value).some(mayHoldInteger))
+function integersOf(value: unknown, into: Integers = { digits: new Set(), children: new Map() }): Integers {
+  if (typeof value === "bigint") into.digits.add(String(value));
+  else if (typeof value === "object" && value !== null)
+    for (const [name, child] of Object.entries(value)) {
+      const place = Array.isArray(value) ? undefined : name;
+      into.children.set(place, integersOf(child, into.children.get(place)));
+    }
+  return into;
+}
+
+/**
+ * A configuration presents unsafe integers as strings. Returns `value` with such strings as integers again, where the
+ * `old` value had that integer at the same place. Array elements may have moved.
+ */
+function withIntegers(value: unknown, old: unknown, integers: Integers | undefined): unknown {
+  if (integers === undefined || value === old) return value;
+  if (typeof value === "string") return integers.digits.has(value) ? BigInt(value) : value;
+  if (typeof value !== "object" || value === null) return value;
+  const oldAt = (name: string | number): unknown =>
+    (old as Record<string, unknown> | null | undefined)?.[name];
+  const { children } = integers;
+  if (Array.isArray(value))
+    return value.map((element, i) => withIntegers(element, oldAt(i), children.get(undefined)));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, member]) => [
+      name,
+      withIntegers(member, oldAt(name), children.get(name)),
+    ]),
   );
 }
