@@ -69,19 +69,18 @@ test("all members show the same slots, and never the learners of a split", redis
 
 test("a restarted member applies its log before it shows the slots", async () => {
   await using cluster = await ShardedCluster.start();
-  // Replaying these scripts delays the entries of the split.
-  for (let i = 0; i < 10; i++)
-    await ask(cluster, "n1", "EVAL", "for i = 1, 1e4 do redis.call('incr', KEYS[1]) end", "1", "n");
+  // Replaying these scripts takes longer than CLUSTER SLOTS waits.
+  for (let i = 0; i < 12; i++)
+    await ask(cluster, "n1", "EVAL", "for i = 1, 1e5 do redis.call('incr', KEYS[1]) end", "1", "n");
   await cluster.split();
   const leader = await cluster.leaderOf(0);
   const follower = cluster.idsOf(0).find((id) => id !== leader)!;
   await cluster.kill(follower);
   await cluster.startNode(follower);
   await until(async () => {
-    const startMs = performance.now();
+    assert.doesNotMatch(String(await ask(cluster, follower, "CLUSTER", "NODES")), /connected 0-16383/);
     const slots = await ask(cluster, follower, "CLUSTER", "SLOTS");
-    // On a very slow machine, the member's wait of 800 ms ends first.
-    if (!Array.isArray(slots) || performance.now() - startMs > 750) return false;
+    if (!Array.isArray(slots)) return false;
     assert.equal(slots.length, 2);
     return true;
   });

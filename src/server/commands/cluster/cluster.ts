@@ -71,7 +71,13 @@ function slotMapOf(server: ServerContext, topology: Topology): SlotMap | undefin
     return isCurrent ? shardedSlotMap(server, shards.map, topology) : undefined;
   // A member of a later shard is in this state while it applies the part of its log before the first split.
   const isBeforeFork = !isCurrent && replica.unavailability?.everything === undefined;
-  return isBeforeFork ? undefined : unsplitSlotMap(topology);
+  return isBeforeFork || isReplaying(server, topology) ? undefined : unsplitSlotMap(topology);
+}
+
+/** Whether a restarted member knows its leader, but has not applied its log, which may contain the first split. */
+function isReplaying({ replica }: ServerContext, { leader }: Topology): boolean {
+  const { isCatchingUp, appliedIndex = 0, status } = replica;
+  return isCatchingUp === true && leader !== undefined && appliedIndex < (status?.lastIndex ?? 0);
 }
 
 function withSlotMap(
@@ -126,7 +132,7 @@ function afterElection(write: (connection: ClientContext, map: SlotMap) => void)
 
 /** Whether a client can work with a map. One shard without a leader must not delay clients of the others. */
 function isUsable({ replica }: ServerContext, map: SlotMap | undefined): boolean {
-  // The entries that a restarted member has yet to apply may contain the first split.
+  // A restarted member may have missed the first split.
   if (replica.isCatchingUp && !replica.store.shard.isSharded) return false;
   const shards = map?.shards ?? [];
   return shards.some(({ isUp }) => isUp) && shards.every(({ master }) => master !== undefined);
