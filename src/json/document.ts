@@ -19,7 +19,7 @@ export function encodeDocument(text: Buffer, from: number, to: number, meter: Me
   return completeDocument(out.bytes, root, meter);
 }
 
-/** Writes the head before the node at `root`, and returns both. Throws KvorumError if the text is too large. */
+/** Writes the header before the node at `root`, and returns both. Throws KvorumError if the text is too large. */
 export function completeDocument(bytes: Buffer, root: number, meter: Meter): Buffer {
   const end = endOf(bytes, root);
   const textBytes = textBytesOf(bytes, root, end, meter) - 1;

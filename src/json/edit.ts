@@ -243,7 +243,7 @@ export class Edit {
     }
     if (growth === 0 && count === 0) return 0;
     added.meter.checkDocument(growth);
-    // The closing bracket counts as the separator after the last child, so an empty container has a byte more.
+    // The closing bracket counts as the separator after the last child, so an empty container is one byte longer.
     this.textGrowth += Number(end + growth === payload) - Number(end === payload);
     const written = added.header(form, end - payload + growth, countOf(bytes, at, added.meter) + count);
     this.#patches.set(header + patch.to, payload);
@@ -265,7 +265,7 @@ export class Edit {
     );
   }
 
-  /** Adds the patch that exchanges whole nodes within `depth` containers. Returns its growth in bytes. */
+  /** Adds the patch that replaces whole nodes within `depth` containers. Returns its growth in bytes. */
   #exchange(from: number, to: number, addedFrom: number, addedTo: number, depth: number): number {
     const { bytes, meter } = this.added;
     const measured = this.#measured;

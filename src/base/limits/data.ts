@@ -199,7 +199,7 @@ export const dataLimits = {
   multipliedBytesMax: 1_073_741_824, // 1 GiB
 
   /**
-   * Maximum size of a JSON document, both as compact text and as stored, which is usually a little less. With its
+   * Maximum size of a JSON document, in both text and stored form. The stored form is usually smaller. With its
    * headers it fits into `valueBytesMax`, because it is one record that a write may have to copy.
    */
   documentBytesMax: 67_108_858, // 64 MiB - 6 bytes

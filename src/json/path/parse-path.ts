@@ -173,7 +173,7 @@ class PathParser {
       const text =
         this.#match(number) ??
         this.fail(
-          "expected @, $, a number, a string, true, false or null; filters have no negation or functions",
+          "expected @, $, a number, a string, true, false or null (negation and functions are not supported)",
         );
       if (!writeNumberText(out, text, !/[.eE]/.test(text))) this.fail("number out of range", start);
     }

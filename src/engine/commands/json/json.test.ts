@@ -164,6 +164,15 @@ test("the compact text is limited too, although it can be six times the stored s
   assert.equal(call("JSON.GET", "k"), falses(166));
 });
 
+test("a document above a lowered limit may shrink, but not grow", () => {
+  call("JSON.SET", "k", "$", JSON.stringify(Array(400).fill(false)));
+  using _ = lowerLimits({ documentBytesMax: 1_000 });
+  for (const [index, name] of ["JSON.SET", "JSON.MSET"].entries()) {
+    assert.equal(call(name, "k", `$[${index}]`, "1"), "OK");
+    assert.match(String(call(name, "k", `$[${index}]`, "10")), /^-TOO_LARGE a document/);
+  }
+});
+
 test("the record of the largest document is a valid value in a snapshot", () => {
   assert.ok(typedHeadBytes + documentHeadBytes + limits.documentBytesMax <= limits.valueBytesMax);
 });

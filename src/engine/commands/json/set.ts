@@ -14,7 +14,7 @@ import { findKey } from "../shared/lookup.ts";
 import { readPath, readValue, wrongArgumentCount } from "./arguments.ts";
 import type { Workspace } from "./execute.ts";
 import { jsonWrite } from "./registration.ts";
-import { commitEdit, openDocument, putDocument, replaceDocument, select } from "./stored.ts";
+import { commitEdit, editedCopy, openDocument, putDocument, replaceDocument, select } from "./stored.ts";
 import { forEachDistinct } from "./update.ts";
 
 /** The commands that create documents, and set or merge values in them. */
@@ -29,7 +29,7 @@ function set(x: Execution, w: Workspace): void {
   const isNx = args.count === 5 && args.is(4, "nx");
   const isXx = args.count === 5 && args.is(4, "xx");
   if (args.count > 4 && !isNx && !isXx)
-    throw new KvorumError("ERR", "syntax error: the only options are NX or XX");
+    throw new KvorumError("ERR", "syntax error: the only options are NX and XX");
   const handle = openDocument(x, w);
   const path = readPath(x, w, 2);
   const value = readRoot(x, w, 3);
@@ -91,8 +91,7 @@ function mset(x: Execution, w: Workspace): void {
         copy.document = Buffer.from(newDocument(w, path, value));
       else {
         planSet(w, path, value, true);
-        if (!edit.isEmpty)
-          copy.document = completeDocument(edit.result(documentHeadBytes), documentHeadBytes, w.meter);
+        if (!edit.isEmpty) copy.document = editedCopy(w);
       }
       copiedBytes += copy.document?.length ?? 0;
       if (copiedBytes > state.limits.multipliedBytesMax)

@@ -34,17 +34,31 @@ export function select({ selection, edit }: Workspace, { segments }: Path): IntL
 /** Applies `w.edit` to the record `handle`, which keeps its TTL. Throws KvorumError before any change. */
 export function commitEdit(
   x: Execution,
-  { edit, meter }: Workspace,
+  w: Workspace,
   handle: number,
-  size: number = edit.prepare(),
+  size: number = w.edit.prepare(),
 ): void {
+  const { edit } = w;
   if (edit.isEmpty) return;
-  const textBytes = textBytesAt(edit.bytes, edit.root - documentHeadBytes) + edit.textGrowth;
-  if (edit.textGrowth > 0) meter.checkDocument(textBytes);
+  const textBytes = editedTextBytes(w);
   resize(x, handle, documentHeadBytes + size, (bytes, at) => {
     setTextBytes(bytes, at, textBytes);
     edit.apply(bytes, at + documentHeadBytes);
   });
+}
+
+/** Returns a copy of the open document with `w.edit` applied. Throws KvorumError if it exceeds a limit. */
+export function editedCopy(w: Workspace): Buffer {
+  const copy = w.edit.result(documentHeadBytes);
+  setTextBytes(copy, 0, editedTextBytes(w));
+  return copy;
+}
+
+/** The size of the compact text after the prepared edit. A document that is above a lowered limit may still shrink. */
+function editedTextBytes({ edit, meter }: Workspace): number {
+  const textBytes = textBytesAt(edit.bytes, edit.root - documentHeadBytes) + edit.textGrowth;
+  if (edit.textGrowth > 0) meter.checkDocument(textBytes);
+  return textBytes;
 }
 
 /** Replaces the document in the record `handle`, which keeps its TTL. */
