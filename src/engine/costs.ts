@@ -30,6 +30,8 @@ export const stepsPerRandomKey = 8_000;
 export const stepsPerFlush = 30_000;
 /** Steps per element that DUMP encodes or RESTORE decodes. */
 export const stepsPerDumpedElement = 200;
+/** Steps per element of a stream's payload that RESTORE decodes and discards, such as a field of a deleted entry. */
+export const stepsPerUnusedElement = 90;
 /** Steps per byte that DUMP encodes or RESTORE decodes, including the checksum. */
 export const stepsPerDumpedByte = 4;
 

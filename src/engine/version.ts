@@ -170,7 +170,7 @@ export const introducedIn = {
   clusterClientPorts: 9,
   /** A script gets an error for a command such as KEYS or FLUSHALL if its shard has only some of the keys. */
   scriptsRejectPartialCommands: 9,
-  /** RESTORE counts the work of decompressing its payload, even if that is then rejected. */
+  /** RESTORE counts the work of decompressing a payload and of skipping deleted entries, even if it then fails. */
   countedDecoding: 9,
 } as const;
 

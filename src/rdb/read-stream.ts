@@ -15,11 +15,13 @@ export type StreamPart = "node" | "entry" | "group" | "consumer" | "pending";
 export interface StreamLimits {
   /** Called with the uncompressed size of each part before more are read. Throws if the total is too large. */
   count(part: StreamPart, bytes: number): void;
+  /** Called for listpack elements that belong to no entry: a node's field names, and those of a deleted entry. */
+  countUnused(elements: number): void;
   /** Maximum number of fields in one entry. */
   readonly fieldsMax: number;
 }
 
-const unbounded: StreamLimits = { count() {}, fieldsMax: Number.POSITIVE_INFINITY };
+const unbounded: StreamLimits = { count() {}, countUnused() {}, fieldsMax: Number.POSITIVE_INFINITY };
 
 /**
  * Reads a stream in any of its RDB encodings, skipping deleted entries. Throws KvorumError if it is
@@ -66,6 +68,9 @@ export function* readStream(
   sink.end({ lastId, deletedId, added, groups, ...(hasIdempotentIds && { hasIdempotentIds }) });
 }
 
+/** An entry's flags, the two parts of its ID, and its number of elements. */
+const numbersPerEntry = 4;
+
 function* readNode(
   input: RdbInput,
   size: StreamLimits,
@@ -98,6 +103,7 @@ function* readNode(
   };
   const count = Number(number()) + Number(number());
   const fields = Array.from({ length: fieldCount() }, next);
+  size.countUnused(fields.length);
   number();
   for (let i = 0; i < count; i++) {
     const flags = Number(number());
@@ -105,10 +111,12 @@ function* readNode(
     id.addTime(...halves(number()));
     id.addSequence(...halves(number()));
     const texts: Buffer[] = [];
-    if ((flags & entryFlags.sameFields) !== 0) for (const field of fields) texts.push(field, next());
+    const hasSameFields = (flags & entryFlags.sameFields) !== 0;
+    if (hasSameFields) for (const field of fields) texts.push(field, next());
     else for (let left = 2 * fieldCount(); left > 0; left--) texts.push(next());
     number();
     if ((flags & entryFlags.deleted) === 0) take(id, texts);
+    else size.countUnused(numbersPerEntry + (hasSameFields ? fields.length : texts.length));
   }
 }
 

@@ -8,7 +8,7 @@ import { Output } from "../../../rdb/output.ts";
 import { valueTypes } from "../../../rdb/value.ts";
 import { introducedIn } from "../../version.ts";
 
-/** A megabyte that is no valid encoding of anything, compressed to 12 KB. */
+/** A megabyte of invalid data, compressed to 12 KB. */
 function compressedGarbage(): Buffer {
   const out = new Output();
   out.text(Buffer.alloc(1e6, 0xfc), 0, 1e6);
@@ -23,7 +23,8 @@ const corruptPayloads = {
 
 /** Restores a payload 50 times in a script that may take 50 ms, and returns the last reply. */
 function restoreRepeatedly(client: EngineClient, value: Buffer): string {
-  const script = "local r for i = 1, 50 do r = redis.pcall('restore', KEYS[1], 0, ARGV[1]) end return r";
+  const script =
+    "local r for i = 1, 50 do r = redis.pcall('restore', KEYS[1], 0, ARGV[1], 'replace') end return r";
   client.run("KVORUM", "SCRIPTTIME", 50);
   return client.run("EVAL", script, 1, "k", value);
 }
@@ -39,6 +40,20 @@ test("old log entries are not aborted for decompressing", () => {
   const old = new EngineClient();
   old.engine.raiseVersion(introducedIn.countedDecoding - 1);
   assert.match(restoreRepeatedly(old, corruptPayloads.set), /^-ERR Bad data format/);
+});
+
+test("the deleted entries of a stream count toward the time and size limits", () => {
+  const fields = Array(100).fill(1);
+  const deletedEntry = [3, 0, 0, ...fields, 0];
+  const integers = [0, 100, fields.length, ...fields, 0, ...Array(100).fill(deletedEntry).flat()];
+  const listpack = Buffer.from([0, 0, 0, 0, 0xff, 0xff, ...integers.flatMap((each) => [each, 1]), 0xff]);
+  listpack.writeUInt32LE(listpack.length);
+  const node = [text(Buffer.alloc(16)), text(listpack)];
+  const value = payload(valueTypes.stream, Buffer.concat([length(2), ...node, ...node, Buffer.alloc(4)]));
+  assert.equal(newestClient().run("RESTORE", "k", 0, value), "OK");
+  assert.match(restoreRepeatedly(newestClient(), value), /^-.*(?:time|long)/);
+  using _limits = lowerLimits({ dumpElementsMax: 10_000 });
+  assert.match(newestClient().run("RESTORE", "k", 0, value), /^-TOO_LARGE RESTORE takes streams/);
 });
 
 test("converting the numbers of a binary document has the time limit of a command", () => {

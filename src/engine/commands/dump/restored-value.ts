@@ -133,7 +133,7 @@ class DocumentParser extends ValueCheck {
     this.#workMax = workMaxOf(x);
   }
 
-  /** The limit on the size of a binary document does not bound the time that its numbers take. */
+  /** The limit on the size of a binary document does not bound the time needed to convert its numbers. */
   override spend(steps: number): void {
     super.spend(steps);
     if (this.#x.work > this.#workMax)

@@ -1,7 +1,8 @@
 import { limits } from "../../../base/limits.ts";
 import type { StreamLimits, StreamPart } from "../../../rdb/read-stream.ts";
+import { stepsPerUnusedElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { checkElementBytes, DumpSize, tooLarge } from "./dumped-value.ts";
+import { checkElementBytes, countDecoding, DumpSize, tooLarge } from "./dumped-value.ts";
 
 /**
  * Enforces the limits of a stream in DUMP and RESTORE. Both count the same parts, so RESTORE accepts every
@@ -18,6 +19,7 @@ export class StreamSize implements StreamLimits {
   readonly #countsAll: boolean;
   #entries = 0;
   #fields = 0;
+  #unused = 0;
   #rows = 0;
   #nodeBytes = 0;
 
@@ -40,6 +42,16 @@ export class StreamSize implements StreamLimits {
     this.#fields += fields;
     if (this.#countsAll && this.#fields > this.#x.state.limits.dumpElementsMax)
       throw tooLarge(this.#x, `streams of up to ${this.#x.state.limits.dumpElementsMax} fields`);
+  }
+
+  /** The limit is above the field names of any payload that DUMP returns, which has no deleted entries. */
+  countUnused(elements: number): void {
+    const x = this.#x;
+    countDecoding(x, elements * stepsPerUnusedElement);
+    this.#unused += elements;
+    const unusedMax = 2 * x.state.limits.dumpElementsMax;
+    if (x.state.rules.countedDecoding && this.#unused > unusedMax)
+      throw tooLarge(x, `streams with up to ${unusedMax} elements in deleted entries`);
   }
 
   /** Counts a stream for DUMP under engine versions before 8, which used the size of its nodes. */
