@@ -7,7 +7,7 @@ import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
 
-/** Time without a leader does not count toward the TTL of a lease. */
+/** Expiry while there is no leader or no quorum. Time without a leader does not count toward the TTL of a lease. */
 
 const ids = ["n1", "n2", "n3"];
 const ttlMs = 3_000;
@@ -94,4 +94,20 @@ test("a leader that has lost its quorum expires no lease before it steps down", 
   const absent = ids.find((id) => id !== leaderId)!;
   cluster.loses = ({ from, to }) => from === absent || to === absent;
   await expectRenewal(cluster.nodes.get(await cluster.leader())!, lease, shortTtlMs);
+});
+
+test("a leader whose entries do not commit logs few of them for an expired key", async (t) => {
+  const cluster = await ClusterRun.start(ids, {}, patientRaft);
+  t.after(() => cluster.close());
+  const leader = cluster.nodes.get(await cluster.leader())!;
+  const { member } = leader.durable;
+  await leader.client().call("SET", "k", "v", "PX", "100");
+  cluster.loses = (sent) => sent.type === "consensus" && sent.message.type === "appendReply";
+  const [before, startMs] = [member.status.lastIndex, performance.now()];
+  await sleep(1_000);
+  // Up to 11 entries in the first 100 ms, and then one in every 100 ms.
+  const added = member.status.lastIndex - before;
+  ok(added <= 15 + (performance.now() - startMs) / 100, `${added} entries`);
+  cluster.loses = () => false;
+  equal(await leader.client().call("GET", "k"), gone);
 });
