@@ -44,7 +44,10 @@ export class StreamSize implements StreamLimits {
       throw tooLarge(this.#x, `streams of up to ${this.#x.state.limits.dumpElementsMax} fields`);
   }
 
-  /** The limit is above the field names of any payload that DUMP returns, which has no deleted entries. */
+  /**
+   * Counts the elements of a deleted entry, or the field names of a node. Throws KvorumError above a limit that no
+   * payload of DUMP reaches, because DUMP omits deleted entries.
+   */
   countUnused(elements: number): void {
     const x = this.#x;
     countDecoding(x, elements * stepsPerUnusedElement);
