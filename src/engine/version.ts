@@ -172,6 +172,10 @@ export const introducedIn = {
   scriptsRejectPartialCommands: 9,
   /** RESTORE counts the work of decompressing a payload and of skipping deleted entries, even if it then fails. */
   countedDecoding: 9,
+
+  // Release 0.4.0
+  /** A write serves blocked commands immediately, and their replies are held until their clients are confirmed. */
+  heldReplies: 10,
 } as const;
 
 /** The highest engine version that this release supports. */

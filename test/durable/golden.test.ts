@@ -329,7 +329,7 @@ for (const folder of folders) {
 }
 
 test("the layout of records in a snapshot is unchanged", async () => {
-  const { files } = readGolden(folders.at(-1)!);
+  const { files } = readGolden(`node-${engineVersionMax}`);
   const path = [...files.keys()].find((each) => each.endsWith(".snapshot"))!;
   const chunks: Buffer[] = [];
   const meta = await readSnapshotFile(
