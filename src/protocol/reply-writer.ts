@@ -153,6 +153,12 @@ export class ReplyWriter {
     return bytes;
   }
 
+  /** Returns the replies after the first `length` bytes as latin1 text. */
+  textFrom(length: number): string {
+    if (this.#lent.length === 0) return this.buffer.toString("latin1", length, this.length);
+    return Buffer.concat(this.#partsFrom(length)).toString("latin1");
+  }
+
   /** Preallocates space for a long reply of about `bytes` bytes. */
   expects(bytes: number): void {
     if (!this.muted) this.#reserve(bytes);

@@ -12,12 +12,12 @@ class Follower extends EngineClient {
   readonly id: number = Number(this.run("KVORUM", "LINK", "OPEN", 60_000));
 
   /** Applies a numbered command, and returns its stored reply. */
-  applyNumbered(sequence: number, line: string): string | undefined {
+  applyNumbered(sequence: number, line: string, link?: ReplyWriter): string | undefined {
     const args = encodeArguments(
       `SESSION ID ${this.id} ${sequence} 1 ${line}`.split(" ").map((word) => Buffer.from(word)),
     );
-    const out = new ReplyWriter();
-    out.muted = true;
+    const out = link ?? new ReplyWriter();
+    out.muted = link === undefined;
     const slice = this.engine.executor.execute(commandOf(args), args, 0, out);
     while (slice?.() === false);
     return this.engine.sessions.find(this.id)!.replies.get(sequence);
@@ -66,4 +66,21 @@ test("a sealed session executes nothing, reports the same outcomes again, and st
   writeSession(chunk, 0, session);
   const { link, replies } = readSession(chunk, 0).session;
   assert.deepEqual([link, replies], ["sealed", session.replies]);
+});
+
+test("the member with the link stores the same reply, although its client has a backlog of output", () => {
+  const member = new Follower();
+  member.run("RPUSH", "list", ...Array.from({ length: 2 * limits.elementsAtOnce }, () => "x"));
+  const backlog = new ReplyWriter();
+  backlog.ok();
+  backlog.continuesInSlices =
+    ({ name }, _args, slice) =>
+    () => {
+      if (name === "lrange") backlog.setAside();
+      return slice();
+    };
+  assert.equal(
+    member.applyNumbered(2, "LRANGE list 0 -1", backlog),
+    member.applyNumbered(4, "LRANGE list 0 -1"),
+  );
 });

@@ -125,6 +125,7 @@ function applyOnce(x: Execution, session: Session, sequence: number): void {
   const command = commandOf(inner);
   const { waiters } = state;
   if (waiters.caller !== undefined) waiters.caller = { ...waiters.caller, session: session.id, sequence };
+  const kept = spareWriter;
   kept.limitBytes = state.limits.outputBytesMax;
   const slice = mayBeNumbered(command) ? x.executor.executeWithin(command, inner, kept) : undefined;
   if (!mayBeNumbered(command)) kept.error(`ERR '${command.fullName}' cannot be numbered`);
@@ -134,6 +135,8 @@ function applyOnce(x: Execution, session: Session, sequence: number): void {
     keepReply(state.sessions, session, sequence, kept, out);
     return;
   }
+  // Another engine of this process may execute a write between the slices.
+  spareWriter = new KeptReplyWriter();
   x.slice = () => {
     const isDone = slice();
     if (isDone) keepReply(state.sessions, session, sequence, kept, out, writeLong);
@@ -171,7 +174,7 @@ function readCount(x: Execution, index: number): number {
 
 /**
  * The arguments and the reply of the command that SESSION ID wraps. One of each is enough: SESSION ID cannot
- * be nested, and no other write starts while one runs in time slices.
+ * be nested.
  */
 const inner = new Arguments();
-const kept = new KeptReplyWriter();
+let spareWriter = new KeptReplyWriter();

@@ -36,12 +36,15 @@ export class LinkReply {
   /** Runs a command or one of its time slices. */
   capture<Result>(write: (out: ReplyWriter) => Result): Result {
     const { out } = this;
-    const { length, lentBytes } = out;
+    if (this.#text === undefined) return write(out);
+    const { length, lentBytes, willBeCut } = out;
+    // All members must store the same reply, however the writer of the link holds it.
+    out.willBeCut = true;
     const result = write(out);
-    if (this.#text === undefined) return result;
-    const isWhole = !out.overflowed && out.lentBytes === lentBytes;
-    const fits = this.#text.length + out.length - length <= limits.sessionReplyBytesMax;
-    this.#text = isWhole && fits ? this.#text + out.buffer.toString("latin1", length, out.length) : undefined;
+    out.willBeCut = willBeCut;
+    const bytes = this.#text.length + out.length - length + out.lentBytes - lentBytes;
+    const fits = !out.overflowed && bytes <= limits.sessionReplyBytesMax;
+    this.#text = fits ? this.#text + out.textFrom(length) : undefined;
     return result;
   }
 
