@@ -258,6 +258,11 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   answered(): void {
+    if (!this.isWaiting) {
+      this.rejectSurplusReply();
+      return;
+    }
+    this.out.hasUnclaimedReply = false;
     this.state.routing?.answered?.();
     this.#replies.answered();
     if (!this.isWaiting) {
@@ -268,6 +273,16 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       this.#endCommand();
     }
     this.#flushSoon();
+  }
+
+  /** Closes the connection after a reply that no command awaits, which the client would take for that of its next one. */
+  rejectSurplusReply(): void {
+    if (this.isGone) return;
+    const { remoteAddress, lastCommand } = this.state;
+    this.server.logger.error(
+      `client ${remoteAddress} is disconnected because a command was answered twice (last command: ${lastCommand}): please report this bug`,
+    );
+    this.kill();
   }
 
   refused(error: string): void {
@@ -387,7 +402,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * write would pin a whole buffer, even for a short reply.
    */
   sendReplies(): void {
-    const { length, heldBytes, overflowed } = this.out;
+    const { heldBytes, overflowed } = this.out;
+    const length = this.out.length + this.out.lentBytes;
     if (this.isGone || length + heldBytes === 0 || this.#text?.isTranslating) return;
     if (length > 0 && !overflowed && this.stream.unsentBytes === 0) this.#writeToStream();
     this.checkOutput();

@@ -38,7 +38,11 @@ export class InputBuffer {
     if (this.length === 0) return;
     this.start += count;
     if (this.length === 0) this.clear();
-    else if (count > limits.wholeArgumentBytesMax || this.length < this.bytes.length / 4) this.#shrink();
+    else if (
+      count > limits.wholeArgumentBytesMax ||
+      this.capacity > Math.max(4 * this.length, retainedCapacityMax)
+    )
+      this.#moveTo(allocateBuffer(Math.max(this.length, capacityMin)));
   }
 
   clear(): void {
@@ -64,11 +68,6 @@ export class InputBuffer {
     const expected = announced >= length && announced <= length * 8 ? announced + spare : 0;
     const doubled = Math.min(this.bytes.length * 2, limits.commandBytesMax + limits.receiveBytes);
     return Math.max(length, expected, doubled, capacityMin);
-  }
-
-  #shrink(): void {
-    if (this.bytes.length <= retainedCapacityMax) return;
-    this.#moveTo(allocateBuffer(Math.max(this.length, capacityMin)));
   }
 }
 

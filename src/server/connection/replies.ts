@@ -27,6 +27,11 @@ export class ClientReplies extends ReplyWriter {
   ownReplyBytes = 0;
   /** The ID of the session in which a link numbers its commands; 0 for other connections. */
   linkSession = 0;
+  /**
+   * Whether the engine has written the reply to a queued command, and the replica has neither reported it with
+   * `answered` nor taken it back. The engine must not begin another command of this client until then.
+   */
+  hasUnclaimedReply = false;
   #isInTransaction = false;
   /** Whether the running command's key accesses are excluded from LRU/LFU tracking (CLIENT NO-TOUCH). */
   #mutesAccesses = false;
@@ -157,6 +162,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   override begins(command: Command, args: Arguments): void {
+    if (this.hasUnclaimedReply) this.#connection.rejectSurplusReply();
     if (this.#isLinkPrefix(command, args)) return;
     this.#depth++;
     const { tracker, noTouch } = this.#connection.state;
@@ -174,9 +180,19 @@ export class ClientReplies extends ReplyWriter {
     if (this.#isLinkPrefix(command, args)) return;
     this.#depth--;
     if (this.#mutesAccesses) this.#muteAccesses(false);
+    if (command.route !== "local" && this.#writtenBytes() > this.#writtenBefore) this.#completeReply();
     // An internal command wraps the one that the client sent, which is recorded by itself.
     if (command.isInternal === undefined) this.#record(command, args);
     if (this.#held.length > 0) this.#release();
+  }
+
+  #completeReply(): void {
+    this.hasUnclaimedReply = this.#depth === 0 && !this.#isInTransaction && this.#connection.isWaiting;
+  }
+
+  override truncate(length: number): void {
+    super.truncate(length);
+    this.hasUnclaimedReply = false;
   }
 
   #record(command: Command, args: Arguments): void {
@@ -272,6 +288,7 @@ export class ClientReplies extends ReplyWriter {
         this.#recordDuration(command, savedArgs, spentMs);
         this.#show(command, savedArgs);
         this.#isInSlices = false;
+        this.#completeReply();
         if (this.#held.length > 0) this.#release();
       }
       return isDone;
