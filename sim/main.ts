@@ -49,6 +49,7 @@ program
     "check readiness and timeouts under this many long faults; 10 has all kinds",
     whole,
   )
+  .option("--commands <number>", "check the replies to this many pipelines of all commands per client", whole)
   .option("--failovers <number>", "check forwarded commands under this many faults; 6 has all kinds", whole)
   .option(
     "--operations <number>",
@@ -106,6 +107,7 @@ interface SeedOptions {
   readonly shards?: number;
   readonly stalls?: number;
   readonly failovers?: number;
+  readonly commands?: number;
   readonly operations?: number;
   readonly aims?: readonly string[];
   readonly voters?: number;
@@ -131,6 +133,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
       ...(seconds !== undefined && { seconds }),
       ...(shards !== undefined && { shards }),
       ...(options.failovers !== undefined && { failovers: options.failovers }),
+      ...(options.commands !== undefined && { commands: options.commands }),
       ...(options.stalls !== undefined && { stalls: options.stalls }),
       ...(options.operations !== undefined && { operations: options.operations }),
       ...(aims !== undefined && { aims }),

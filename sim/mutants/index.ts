@@ -13,6 +13,7 @@ import { pairs } from "./pairs.ts";
 import { readLeases } from "./read-leases.ts";
 import { reads } from "./reads.ts";
 import { replication } from "./replication.ts";
+import { replies } from "./replies.ts";
 import { sessions } from "./sessions.ts";
 import { shards } from "./shards.ts";
 import { stateCheck } from "./state-check.ts";
@@ -28,6 +29,7 @@ export const mutants: readonly Mutant[] = [
   ...replication,
   ...storage,
   ...reads,
+  ...replies,
   ...pairs,
   ...readLeases,
   ...sessions,

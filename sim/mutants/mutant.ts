@@ -40,6 +40,14 @@ export interface Mutant extends Patch {
    */
   readonly run?: Pick<
     RunOptions,
-    "shards" | "stalls" | "failovers" | "operations" | "programs" | "applications" | "faults" | "aims"
+    | "shards"
+    | "stalls"
+    | "failovers"
+    | "commands"
+    | "operations"
+    | "programs"
+    | "applications"
+    | "faults"
+    | "aims"
   >;
 }

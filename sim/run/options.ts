@@ -14,6 +14,8 @@ export interface RunOptions {
   readonly stalls?: number;
   /** Selects a run with shards that ends with this many faults that forwarding must hide: see sim/shards/forwarding. */
   readonly failovers?: number;
+  /** Selects a run of whole nodes in which each client sends this many pipelines of all commands: see sim/commands. */
+  readonly commands?: number;
   /** Selects a run in which the controller and the supervisors execute this many operations: see sim/shards/control. */
   readonly operations?: number;
   readonly voters?: number;
@@ -71,6 +73,7 @@ export function argumentsOf(options: RunOptions): string {
     shards === undefined ? "" : `--shards ${shards}`,
     options.operations ? `--operations ${options.operations}` : "",
     options.failovers ? `--failovers ${options.failovers}` : "",
+    options.commands ? `--commands ${options.commands}` : "",
     options.stalls ? `--stalls ${options.stalls}` : "",
     seconds === undefined ? "" : `--seconds ${seconds}`,
     options.aims?.length ? `--aims "${options.aims.join(",")}"` : "",

@@ -10,7 +10,7 @@ export type Run = Pick<SimRun, "world" | "description" | "size" | "run">;
 /** Returns the kind of run that the options select. */
 export function runOf(seed: number, options: RunOptions, progress?: Progress): Run {
   if (options.operations) return new ControlRun(seed, options, progress);
-  return isSharded(options) || options.stalls || options.failovers
+  return isSharded(options) || options.stalls || options.failovers || options.commands
     ? new ShardRun(seed, options, progress)
     : new SimRun(seed, options, progress);
 }

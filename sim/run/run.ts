@@ -151,6 +151,7 @@ export class SimRun {
         shards: 1,
         stalls: 0,
         failovers: 0,
+        commands: 0,
         operations: 0,
         aims: [],
         programs,

@@ -32,7 +32,7 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
   const totals = new Totals(
     options.run.operations
       ? controlEvents
-      : options.run.stalls || options.run.failovers
+      : options.run.stalls || options.run.failovers || options.run.commands
         ? []
         : isSharded(options.run)
           ? aimedFaultNames

@@ -25,8 +25,11 @@ export interface NodeParts {
   readonly failed: (text: string) => void;
 }
 
-/** How a node with an empty directory enters the cluster. */
-export type Entry = { readonly cluster: string } | { readonly join: string; readonly split?: number };
+/** How a node with an empty directory enters the cluster. An in-memory node stays alone. */
+export type Entry =
+  | { readonly cluster: string }
+  | { readonly join: string; readonly split?: number }
+  | { readonly memory: true };
 
 /** What clients and observers know of a node, whether the simulator or a supervisor starts it. */
 export type NodeView = TimedNode &
@@ -108,7 +111,8 @@ export class ShardNode {
   #run({ process, clock, disk, random }: Platform): () => void {
     const { sockets, started, failed } = this.#parts;
     const { split, ...entry } = { split: undefined, ...this.entry };
-    const own = { id: this.id, listen: this.client, "peer-listen": this.peer, data: "/data", insecure: true };
+    const durable = "memory" in entry ? {} : { "peer-listen": this.peer, data: "/data" };
+    const own = { id: this.id, listen: this.client, insecure: true, ...durable };
     const { config } = readConfig({ flags: { ...own, ...this.#parts.flags, ...entry }, environment: {} });
     const place = { ...config.place, ...(split !== undefined && { split }) };
     const network = { net: sockets.netOf(process), dialer: sockets.dialerOf(process) };

@@ -62,6 +62,7 @@ export abstract class NodesRun {
       voters: members,
       stalls: this.plan.stalls,
       failovers: this.plan.failovers,
+      commands: this.plan.commands,
       operations: this.plan.operations,
       clients,
       seconds,

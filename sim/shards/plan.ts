@@ -15,6 +15,8 @@ export interface Plan {
   readonly stalls: number;
   /** The number of faults after that, which forwarding must hide. */
   readonly failovers: number;
+  /** The number of pipelines of random commands that each client sends after that. */
+  readonly commands: number;
   /** The number of operations that the controller executes; 0 if the simulator takes its place. */
   readonly operations: number;
   /** The simulated time after which faults end, even if splits remain. */
@@ -27,16 +29,18 @@ export interface Plan {
 
 export function drawPlan(random: Prng, options: RunOptions): Plan {
   const drawn = { members: random.pick([1, 3, 3, 3]), isCalm: random.chance(0.5) };
-  const { stalls = 0, failovers = 0, operations = 0 } = options;
-  const isTimed = stalls + failovers > 0;
+  const { stalls = 0, failovers = 0, commands = 0, operations = 0 } = options;
+  const isTimed = stalls + failovers + commands > 0;
   if (failovers > 0) drawn.members = 3;
-  const { shards = operations > 0 ? 4 : stalls > 0 ? 1 : 2, voters: members = drawn.members } = options;
+  const { shards = operations > 0 ? 4 : stalls + commands > 0 ? 1 : 2, voters: members = drawn.members } =
+    options;
   const allowed: readonly string[] = options.faults ?? (isTimed ? [] : splitFaults);
   return {
     shards,
     members,
     stalls,
     failovers,
+    commands,
     operations,
     clients: options.clients ?? (isTimed ? 0 : 11),
     seconds: options.seconds ?? Math.max(usualSeconds, operations * (options.aims?.length ? 30 : 5)),
@@ -54,16 +58,23 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
       "election-timeout": random.pick(["200", "500"]),
       "write-timeout": random.pick(["1000", "5000"]),
       ...(isTimed && { redirect: "forward", "write-timeout": "5000" }),
+      ...(commands > 0 && { databases: "64" }),
       ...(shards === 1 && random.chance(0.25) && { "write-quorum": String(members) }),
     },
   };
 }
 
 /** Draws the machines' parameters. Their disks sync fast enough for a learner to catch up with small segments. */
-export function drawMachines(random: Prng, { stalls, failovers, operations }: RunOptions): Knobs {
+export function drawMachines(random: Prng, { stalls, failovers, commands, operations }: RunOptions): Knobs {
   const knobs = drawKnobs(random);
   // Deadlines are checked against simulated time, and no member may stall by chance.
   const quick = { minMs: 0.05, meanMs: 0.2 };
+  if (commands) {
+    // Each slice takes an event loop iteration, and there are thousands.
+    const clock = { ...knobs.clock, turnMs: Math.min(knobs.clock.turnMs, 0.1) };
+    const sync = { minMs: 0.05, meanMs: random.pick([0.2, 2]) };
+    return { ...knobs, driftMax: 0, skewMsMax: 0, clock, disk: { call: quick, sync } };
+  }
   if (stalls || failovers) return { ...knobs, driftMax: 0, skewMsMax: 0, disk: { call: quick, sync: quick } };
   const sync = { ...knobs.disk.sync, meanMs: Math.min(knobs.disk.sync.meanMs, 5) };
   // Clients check TTLs against simulated time.

@@ -1,3 +1,4 @@
+import { CommandPhase } from "../commands/command-phase.ts";
 import { StallPhase } from "../health/stall-phase.ts";
 import type { RunOptions } from "../run/options.ts";
 import type { Progress } from "../run/progress.ts";
@@ -18,6 +19,8 @@ import { Steps } from "./steps.ts";
 
 /** How long faults and clients continue after the last split, which covers its adoption and sweeps. */
 const afterSplitsMs = 1_000;
+/** The time after which a reply of the command phase counts as missing. */
+const commandsMsMax = 120_000;
 
 /**
  * One run in which a cluster of whole nodes is split repeatedly, derived from a seed.
@@ -36,6 +39,7 @@ export class ShardRun extends NodesRun {
   readonly #auditor: Auditor;
   readonly #stallPhase: StallPhase | undefined;
   readonly #failoverPhase: FailoverPhase | undefined;
+  readonly #commandPhase: CommandPhase | undefined;
 
   constructor(seed: number, options: RunOptions, progress?: Progress) {
     super(seed, options, progress);
@@ -68,6 +72,7 @@ export class ShardRun extends NodesRun {
     ];
     if (plan.stalls > 0) this.#stallPhase = new StallPhase({ ...nodeParts, shards });
     if (plan.failovers > 0) this.#failoverPhase = new FailoverPhase({ ...nodeParts, shards });
+    if (plan.commands > 0) this.#commandPhase = new CommandPhase({ ...nodeParts, shards }, plan.commands);
   }
 
   protected async runPhases(): Promise<void> {
@@ -76,6 +81,7 @@ export class ShardRun extends NodesRun {
     await this.#settle();
     await this.#repeat(this.#stallPhase, this.plan.stalls);
     await this.#repeat(this.#failoverPhase, this.plan.failovers);
+    await this.#sendCommands();
   }
 
   protected findings(): Pick<RunResult, "violations" | "reached"> {
@@ -132,6 +138,20 @@ export class ShardRun extends NodesRun {
       });
       await this.expect(() => (isDone ? "" : "a request gets no reply"));
     }
+  }
+
+  async #sendCommands(): Promise<void> {
+    const phase = this.#commandPhase;
+    if (phase === undefined) return;
+    const { scheduler } = this.world;
+    let isDone = false;
+    scheduler.after(0, async () => {
+      await phase.run();
+      isDone = true;
+    });
+    if (!(await this.until(() => isDone, scheduler.nowMs + commandsMsMax)))
+      this.violations.add(phase.pending);
+    if (this.violations.all.length === 0) await this.expect(() => this.#unsettled);
   }
 
   get #unsettled(): string {

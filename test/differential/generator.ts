@@ -41,7 +41,7 @@ const data: readonly Maker[] = [
   ...streamGroupCommands,
   ...keyCommands,
 ];
-const everything: readonly Maker[] = [...data, ...connectionCommands, ...serverCommands];
+export const everything: readonly Maker[] = [...data, ...connectionCommands, ...serverCommands];
 
 const turns = 60;
 const connections = 3;
@@ -84,7 +84,7 @@ class Generator {
     const count = 1 + this.#chance.below(most);
     return this.#say(
       connection,
-      Array.from({ length: count }, () => this.#command(makers)).flatMap(freshForSort),
+      Array.from({ length: count }, () => randomCommand(this.#words, makers)).flatMap(freshForSort),
     );
   }
 
@@ -104,11 +104,11 @@ class Generator {
       // Both use the same database, so that they interact.
       const begin = [step("DISCARD"), step("SELECT", this.#chance.below(2))];
       said.push(this.#say(connection, [...begin, step("WATCH", ...this.#words.keys(3))]));
-      if (this.#chance.percent(70)) said.push(this.#say(other, [...begin, this.#command(data)]));
+      if (this.#chance.percent(70)) said.push(this.#say(other, [...begin, randomCommand(this.#words, data)]));
     }
-    const queued = Array.from({ length: this.#chance.below(8) }, () => this.#command(everything)).flatMap(
-      freshForSort,
-    );
+    const queued = Array.from({ length: this.#chance.below(8) }, () =>
+      randomCommand(this.#words, everything),
+    ).flatMap(freshForSort);
     const end = this.#chance.percent(85) ? [step("EXEC")] : [step("DISCARD")];
     const parts = this.#chance.percent(50)
       ? [[step("MULTI"), ...queued, ...end]]
@@ -129,31 +129,32 @@ class Generator {
     if (share < 99) return { kind: "garbage", connection, bytes: toBytes(this.#chance.pick(garbage)) };
     return { kind: "kill", connection };
   }
+}
 
-  #command(makers: readonly Maker[]): Step {
-    const { name, make } = this.#chance.pickWeighted(makers);
-    const args = [this.#words.word(name), ...make(this.#words)];
-    const isInline = this.#chance.percent(4) && name !== "";
-    const said = step(...this.#spoil(args));
-    return { ...said, isInline: isInline && fitsLine(said) };
-  }
+/** Draws a command, which is occasionally malformed. */
+export function randomCommand(words: Words, makers: readonly Maker[]): Step {
+  const { name, make } = words.chance.pickWeighted(makers);
+  const args = [words.word(name), ...make(words)];
+  const isInline = words.chance.percent(4) && name !== "";
+  const said = step(...spoil(words, args));
+  return { ...said, isInline: isInline && fitsLine(said) };
+}
 
-  /** Occasionally adds, drops or misplaces an argument. */
-  #spoil(args: readonly Word[]): readonly Word[] {
-    const chance = this.#chance;
-    if (!chance.percent(4)) return args;
-    const at = 1 + chance.below(args.length);
-    const [head, tail] = [args.slice(0, at), args.slice(at)];
-    switch (chance.below(4)) {
-      case 0:
-        return head;
-      case 1:
-        return [...head, this.#words.odd(), ...tail];
-      case 2:
-        return [...args, this.#words.odd()];
-      default:
-        return [...head, ...tail.slice(1)];
-    }
+/** Occasionally adds, drops or misplaces an argument. */
+function spoil(words: Words, args: readonly Word[]): readonly Word[] {
+  const { chance } = words;
+  if (!chance.percent(4)) return args;
+  const at = 1 + chance.below(args.length);
+  const [head, tail] = [args.slice(0, at), args.slice(at)];
+  switch (chance.below(4)) {
+    case 0:
+      return head;
+    case 1:
+      return [...head, words.odd(), ...tail];
+    case 2:
+      return [...args, words.odd()];
+    default:
+      return [...head, ...tail.slice(1)];
   }
 }
 
