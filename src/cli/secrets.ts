@@ -1,4 +1,5 @@
 import { commandNamed } from "../protocol/commands/table.ts";
+import { redact, redacted } from "../settings/secret-arguments.ts";
 import { splitLine, upper } from "./shell/words.ts";
 
 /** Keywords that precede a password in Redis commands and settings that kvorum lacks. */
@@ -14,14 +15,8 @@ export function holdsSecret(line: string): boolean {
       .split(/[\s"']+/)
       .filter(Boolean)
       .map((word) => Buffer.from(word));
-  const [name = "", second = "", ...others] = words.map(upper);
-  const command = commandNamed(`${name}|${second}`.toLowerCase()) ?? commandNamed(name.toLowerCase());
-  const secret = command?.secret;
-  if (command !== undefined && secret === undefined) return false;
-  if (secret === "all") return true;
-  const keywords = Object.keys(secret ?? {}).map((keyword) => keyword.toUpperCase());
-  return (
-    keywords.includes(second) ||
-    others.some((other) => keywords.includes(other) || redisSecretWords.includes(other))
-  );
+  const texts = words.map(upper);
+  return commandNamed(texts[0]?.toLowerCase() ?? "") === undefined
+    ? texts.slice(2).some((text) => redisSecretWords.includes(text))
+    : redact(texts).includes(redacted);
 }

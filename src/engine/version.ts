@@ -176,6 +176,8 @@ export const introducedIn = {
   // Release 0.4.0
   /** A write serves blocked commands immediately, and their replies are held until their clients are confirmed. */
   heldReplies: 10,
+  /** KVORUM USER can require that the user exists, or that it does not. */
+  conditionalUserChanges: 10,
 } as const;
 
 /** The highest engine version that this release supports. */

@@ -26,7 +26,8 @@ export class DefaultUser {
   async reset(): Promise<void> {
     const { access, settings, parts, replica } = this.#server;
     settings.update({ requirepass: settings.initial.requirepass });
-    await access.requirepass.store("");
+    // Without a quorum, this write is retried in the background.
+    access.requirepass.store("")?.catch(() => {});
     const hasPassword = settings.requirepass !== "";
     const isAlone = replica.leads && (replica.status?.configuration.members.length ?? 1) === 1;
     // Without a password or other members, drop the stored ACL rules, so that each member uses its own

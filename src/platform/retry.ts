@@ -82,3 +82,12 @@ export async function retry<T>(clock: Clock, options: RetryOptions, attempt: () 
   const earlier = failure === undefined ? "" : `; the last error was: ${failure.message}`;
   throw new KvorumError("UNKNOWN_OUTCOME", `timed out after ${options.timeoutMs} ms${earlier}`);
 }
+
+/** Waits for `work` for at most `timeoutMs`, and resolves with whether it has finished. The work is not canceled. */
+export async function finishesWithin(
+  clock: Clock,
+  timeoutMs: number,
+  work: Promise<unknown>,
+): Promise<boolean> {
+  return (await poll(clock, { timeoutMs, backoff: { minMs: 0 } }, () => work.then(() => true))) ?? false;
+}

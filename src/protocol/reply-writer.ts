@@ -239,7 +239,7 @@ export class ReplyWriter {
   }
 
   /** Offset in `buffer` at which the current transaction's reply starts. */
-  #transactionAt = 0;
+  protected transactionAt = 0;
 
   /** Whether replies go directly to a client, rather than to a script or a write session. They may then differ between members. */
   get isForClient(): boolean {
@@ -248,12 +248,12 @@ export class ReplyWriter {
 
   /** Called before the commands of a transaction. `begins` and `ends` are called for each of them, too. */
   beginsTransaction(): void {
-    this.#transactionAt = this.length;
+    this.transactionAt = this.length;
   }
 
   /** Discards the replies of a transaction that was rolled back. */
   undoesTransaction(): void {
-    this.truncate(this.#transactionAt);
+    this.truncate(this.transactionAt);
   }
 
   /**

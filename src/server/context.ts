@@ -57,7 +57,7 @@ export interface ClientContext {
   /** The client's reusable request object. It holds the read mode and quorums for its next commands. */
   readonly request: Request;
   readonly late: DeferredReply;
-  /** Whether a handler may defer its reply. False inside EXEC, because the reply to EXEC is being written. */
+  /** Whether a handler may make the next command wait. False inside EXEC, where only `late.when` can defer a reply. */
   readonly mayAnswerLater: boolean;
   readonly server: ServerContext;
 

@@ -1,9 +1,9 @@
 import { limits } from "../base/limits.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
+import { redact } from "../settings/secret-arguments.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { ClientContext } from "./context.ts";
-import { isSecret } from "./stats/command-log.ts";
 
 /** The clients that have sent MONITOR. They receive the non-admin commands that this node's clients run. */
 export class Monitors {
@@ -26,7 +26,7 @@ export class Monitors {
 
   /** Sends a command of a client or a script to all monitors. Admin commands are omitted, as in Redis. */
   show(
-    { flags, secret }: Command,
+    { flags }: Command,
     args: Arguments,
     {
       db,
@@ -37,27 +37,25 @@ export class Monitors {
   ): void {
     if (flags.includes("admin")) return;
     const source = socketPath === undefined ? remoteAddress : `unix:${socketPath}`;
-    const line = `${(wallMs / 1000).toFixed(6)} [${db} ${source}] ${formatArguments(args, secret)}`;
+    const line = `${(wallMs / 1000).toFixed(6)} [${db} ${source}] ${formatArguments(args)}`;
     for (const client of this.#clients) client.sendMonitorLine(line);
   }
 }
 
 /** Formats the arguments in quotes. A long command is truncated, with a note on how much is missing. */
-function formatArguments(args: Arguments, secret: Command["secret"]): string {
-  const formatted: string[] = [];
+function formatArguments(args: Arguments): string {
+  const words: string[] = [];
   let remainingBytes = limits.monitorLineBytes;
-  for (let i = 0; i < args.count; i++) {
-    if (remainingBytes <= 0) {
-      formatted.push(`"... (${args.count - i} more arguments)"`);
-      break;
-    }
+  for (let i = 0; i < args.count && remainingBytes > 0; i++) {
     const length = args.lengthOf(i);
     const start = args.start[i]!;
     const shown = args.bytes.toString("latin1", start, start + Math.min(length, remainingBytes));
     const more = length > remainingBytes ? `... (${length - remainingBytes} more bytes)` : "";
-    formatted.push(isSecret(args, i, secret) ? '"(redacted)"' : quoted(shown + more));
+    words.push(shown + more);
     remainingBytes -= length;
   }
+  const formatted = redact(words).map(quoted);
+  if (words.length < args.count) formatted.push(`"... (${args.count - words.length} more arguments)"`);
   return formatted.join(" ");
 }
 

@@ -19,8 +19,12 @@ export interface SharedState {
   callHome(args: readonly CallArgument[]): Promise<Reply>;
   /** Copies the users of shard 0 to this member's shard, and waits until this member has them. */
   refreshUsers(): Promise<void>;
-  /** Waits until all shards have the stored changes. Rejects with an error that names those that lack them. */
-  spread(kind: "users" | "settings"): Promise<void>;
+  /** Waits until all shards, and all reachable members, have the stored users. Rejects with an error that names those that lack them. */
+  spreadUsers(): Promise<void>;
+  /** Like `spreadUsers`, for this member's log and the named settings. A shard without a quorum gets them later. */
+  spreadSettings(names: readonly string[]): Promise<void>;
+  /** Sets `busy-reply-threshold` in the other shards. Rejects if one is unavailable, which then keeps its value. */
+  spreadScriptTime(ms: number): Promise<void>;
 }
 
 /** The shards of the cluster, as the server sees them. src/shards implements this. */

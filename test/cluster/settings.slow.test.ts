@@ -93,7 +93,8 @@ test("settings change while writes are paused, in MULTI and without a quorum", a
   await cluster.kill("n3");
   using isolated = await cluster.client("n1");
   assert.match(String(await isolated.call("DBSIZE")), /^-/);
-  await set(cluster, "n1", events, "Kg", "maxmemory", "2gb");
+  const repair = await isolated.call("CONFIG", "SET", events, "Kg", "maxmemory", "2gb");
+  assert.match(String(repair), /^-UNKNOWN_OUTCOME the change is in effect on this node/);
   assert.equal(await get(cluster, "n1", "maxmemory"), String(2 * gb));
   // The majority changes one of the two settings later, and that change must win.
   cluster.pause("n1");

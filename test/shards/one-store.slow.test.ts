@@ -38,7 +38,10 @@ describe("settings and functions", { concurrency: true }, () => {
     for (const [at, id] of [...cluster.nodes.keys()].entries()) {
       const setting = ["maxmemory", `${at + 1}000000000`];
       assert.equal(await callAt(cluster, id, "CONFIG", "SET", ...setting), "OK");
-      await untilAll(cluster, "CONFIG GET maxmemory", setting);
+      assert.deepEqual(await askAll(cluster, "CONFIG", "GET", "maxmemory"), [setting, setting, setting]);
+      const time = ["busy-reply-threshold", `${at + 1}000`];
+      assert.equal(await callAt(cluster, id, "CONFIG", "SET", ...time), "OK");
+      assert.deepEqual(await askAll(cluster, "CONFIG", "GET", time[0]!), [time, time, time]);
     }
     await Promise.all([cluster.kill("n1"), cluster.kill("n1.1")]);
     assert.equal(await callAt(cluster, "n1.2", "CONFIG", "SET", "maxmemory-policy", "allkeys-lru"), "OK");

@@ -1,10 +1,11 @@
-import type { CommandFilter } from "../../backups/replay/command-filter.ts";
+import { type CommandFilter, lookUp } from "../../backups/replay/command-filter.ts";
 import { EntryCommands } from "../../backups/replay/entry-commands.ts";
 import { EntryTimes } from "../../backups/replay/entry-times.ts";
 import { type Base, entriesText, isoTime } from "../../backups/replay/history.ts";
-import { loggedCommands } from "../../engine/executor/logged-commands.ts";
+import { type LoggedCommand, loggedCommands } from "../../engine/executor/logged-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Entry } from "../../raft/types.ts";
+import { redact } from "../../settings/secret-arguments.ts";
 import type { LogLines } from "./log-lines.ts";
 import { write } from "./output.ts";
 
@@ -76,7 +77,7 @@ export class LogPrinter {
     if (kind === entryKinds.commands) {
       for (const command of isSearch ? this.#commands.read(payload) : loggedCommands(payload))
         if (isSelected && filter?.matches(command.words) !== false)
-          await this.#add(lines.entry(shown, command), index);
+          await this.#add(lines.entry(shown, withoutPasswords(command)), index);
     } else if (isSelected && filter === undefined) await this.#add(lines.entry(shown), index);
   }
 
@@ -92,4 +93,12 @@ export class LogPrinter {
     this.#buffered += `${line}\n`;
     if (this.#buffered.length >= chunkLength) await this.flush();
   }
+}
+
+/** Redacts the passwords that releases before 0.4.0 logged as part of a transaction. */
+function withoutPasswords(logged: LoggedCommand): LoggedCommand {
+  const command = lookUp(logged.words);
+  if (command?.secret === undefined || command.route !== "local") return logged;
+  const texts = redact(logged.words.map((word) => word.toString("latin1")));
+  return { ...logged, words: texts.map((text) => Buffer.from(text, "latin1")) };
 }

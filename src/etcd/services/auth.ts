@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { User } from "../../engine/state/users/user.ts";
 import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
 import type { Random } from "../../platform/random.ts";
-import { changeUser, removeUser } from "../../server/commands/acl.ts";
+import { changeUser, removeUsers } from "../../server/access/user-changes.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Call, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
@@ -11,7 +11,7 @@ import { type KeyPermissions, noPermissions } from "../calls/permissions.ts";
 import { codes, EtcdError, tooManyRequests } from "../calls/status.ts";
 import { latin1, Roles, root, rootIsNeeded } from "./roles.ts";
 import { Tokens } from "./tokens.ts";
-import { type Answering, change, forAllUsers, unary } from "./unary.ts";
+import { type Answering, forAllUsers, unary, userChange } from "./unary.ts";
 
 const authenticate = "/etcdserverpb.Auth/Authenticate";
 const memberList = "/etcdserverpb.Cluster/MemberList";
@@ -47,9 +47,9 @@ export class Auth {
         revision: host.revision,
         response: { enabled: this.#isEnabled, authRevision: 1n },
       })),
-      AuthEnable: change(host, "Nothing", () => this.#enable()),
-      AuthDisable: change(host, "Nothing", () =>
-        changeUser(server, defaultUser, "reset", ...defaultRules.split(" ")),
+      AuthEnable: userChange(host, server, "Nothing", () => this.#enable()),
+      AuthDisable: userChange(host, server, "Nothing", () =>
+        changeUser(server, defaultUser, ["reset", ...defaultRules.split(" ")]),
       ),
       UserList: unary(host, "Nothing", "AuthUserListResponse", async () => ({
         revision: host.revision,
@@ -59,28 +59,28 @@ export class Auth {
         const user = this.#requireUser(name);
         return { revision: host.revision, response: { roles: this.#roles.of(user) } };
       }),
-      UserAdd: change(host, "AuthUserAddRequest", async (request) => {
+      UserAdd: userChange(host, server, "AuthUserAddRequest", async (request) => {
         const { name, options } = request;
         if (name === "") throw noName;
         if (this.#userNamed(name) !== undefined) throw userExists;
         const login = options?.no_password === true ? [] : [passwordRule(request)];
-        await changeUser(server, latin1(name), "on", ...login);
+        await changeUser(server, latin1(name), ["on", ...login]);
       }),
-      UserDelete: change(host, "AuthUserDeleteRequest", async ({ name }) => {
+      UserDelete: userChange(host, server, "AuthUserDeleteRequest", async ({ name }) => {
         const user = this.#requireUser(name);
         if (name === root && this.#isEnabled) throw rootIsNeeded;
-        await removeUser(server, user.name);
+        await removeUsers(server, [user.name]);
       }),
-      UserChangePassword: change(host, "AuthUserChangePasswordRequest", async (request) => {
+      UserChangePassword: userChange(host, server, "AuthUserChangePasswordRequest", async (request) => {
         const user = this.#requireUser(request.name);
         // As in etcd 3.5, an empty password disables password login for the user.
         const login = request.password === "" && request.hashedPassword === "" ? [] : [passwordRule(request)];
-        await changeUser(server, user.name, "resetpass", ...login);
+        await changeUser(server, user.name, ["resetpass", ...login]);
       }),
-      UserGrantRole: change(host, "AuthUserGrantRoleRequest", async ({ user, role }) => {
+      UserGrantRole: userChange(host, server, "AuthUserGrantRoleRequest", async ({ user, role }) => {
         await this.#roles.grant(this.#requireUser(user), role);
       }),
-      UserRevokeRole: change(host, "AuthUserRevokeRoleRequest", async ({ name, role }) => {
+      UserRevokeRole: userChange(host, server, "AuthUserRevokeRoleRequest", async ({ name, role }) => {
         const user = this.#requireUser(name);
         if (name === root && role === root && this.#isEnabled) throw rootIsNeeded;
         await this.#roles.revoke(user, role);
@@ -170,7 +170,7 @@ export class Auth {
     const user = this.#userNamed(root);
     if (user === undefined) throw noRoot;
     if (!user.isRoot) throw noRootRole;
-    await changeUser(this.#server, defaultUser, "off");
+    await changeUser(this.#server, defaultUser, ["off"]);
   }
 
   /**

@@ -1,14 +1,14 @@
 import type { User } from "../../engine/state/users/user.ts";
 import type { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultUser, roleMark } from "../../engine/state/users/users.ts";
-import { changeUser, removeUser } from "../../server/commands/acl.ts";
+import { changeUser, removeUsers } from "../../server/access/user-changes.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";
 import { KeyPermissions } from "../calls/permissions.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import type { Draft, Message } from "../messages/schema.ts";
 import { rangeOf } from "../watch/key-watch.ts";
-import { type Answering, change, unary } from "./unary.ts";
+import { type Answering, unary, userChange } from "./unary.ts";
 
 /**
  * The role of unrestricted users. As in etcd, it works without RoleAdd, which only makes it appear in
@@ -37,30 +37,40 @@ export class Roles {
         const perm = role === root ? [everything] : permissionsOf(rules);
         return { revision: host.revision, response: { perm } };
       }),
-      RoleAdd: change(host, "AuthRoleAddRequest", async ({ name }) => {
+      RoleAdd: userChange(host, server, "AuthRoleAddRequest", async ({ name }) => {
         if (name === "") throw noName;
         if (this.#find(name) !== undefined) throw roleExists;
-        await changeUser(server, roleEntryName(name));
+        await changeUser(server, roleEntryName(name), []);
       }),
-      RoleDelete: change(host, "AuthRoleDeleteRequest", async ({ role }) => {
+      RoleDelete: userChange(host, server, "AuthRoleDeleteRequest", async ({ role }) => {
         if (role === root && isAuthOn()) throw rootIsNeeded;
         this.#requireRole(role);
         // The user "default" keeps the role "root". Revoking it would enable authentication, with no user
         // left who could disable it.
         for (const user of server.access.users.values())
           if (has(user, role) && !(role === root && user.name === defaultUser)) await this.revoke(user, role);
-        await removeUser(server, roleEntryName(role));
+        await removeUsers(server, [roleEntryName(role)]);
       }),
-      RoleGrantPermission: change(host, "AuthRoleGrantPermissionRequest", async ({ name, perm }) => {
-        if (perm === undefined || perm.permType > readWrite) throw noPermission;
-        this.#requireRole(name);
-        await changeUser(server, roleEntryName(name), `${rangeRuleOf(perm)}=${accessOf(perm)}`);
-      }),
-      RoleRevokePermission: change(host, "AuthRoleRevokePermissionRequest", async ({ role, ...range }) => {
-        const rangeRule = rangeRuleOf(range);
-        if (!this.#requireRole(role).grants.has(rangeRule)) throw notPermitted;
-        await changeUser(server, roleEntryName(role), `-${rangeRule}`);
-      }),
+      RoleGrantPermission: userChange(
+        host,
+        server,
+        "AuthRoleGrantPermissionRequest",
+        async ({ name, perm }) => {
+          if (perm === undefined || perm.permType > readWrite) throw noPermission;
+          this.#requireRole(name);
+          await changeUser(server, roleEntryName(name), [`${rangeRuleOf(perm)}=${accessOf(perm)}`]);
+        },
+      ),
+      RoleRevokePermission: userChange(
+        host,
+        server,
+        "AuthRoleRevokePermissionRequest",
+        async ({ role, ...range }) => {
+          const rangeRule = rangeRuleOf(range);
+          if (!this.#requireRole(role).grants.has(rangeRule)) throw notPermitted;
+          await changeUser(server, roleEntryName(role), [`-${rangeRule}`]);
+        },
+      ),
     };
   }
 
@@ -85,12 +95,12 @@ export class Roles {
 
   async grant(user: User, role: string): Promise<void> {
     if (role !== root) this.#requireRole(role);
-    await changeUser(this.#server, user.name, ...(role === root ? rootRules : [grantOf(role)]));
+    await changeUser(this.#server, user.name, role === root ? rootRules : [grantOf(role)]);
   }
 
   async revoke(user: User, role: string): Promise<void> {
     if (!has(user, role)) throw notGranted;
-    await changeUser(this.#server, user.name, ...(role === root ? revokeRootRules : [`-${grantOf(role)}`]));
+    await changeUser(this.#server, user.name, role === root ? revokeRootRules : [`-${grantOf(role)}`]);
   }
 
   get #names(): string[] {

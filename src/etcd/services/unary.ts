@@ -1,3 +1,4 @@
+import type { ServerContext } from "../../server/context.ts";
 import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Call, Method } from "../calls/call.ts";
 import { errorOf } from "../calls/status.ts";
@@ -57,6 +58,16 @@ export function change<Request extends MessageName>(
     await work(message);
     return { revision: host.revision, response: {} };
   });
+}
+
+/** Like `change`, for users and roles. `work` sees the current ones, and may run again after a concurrent change. */
+export function userChange<Request extends MessageName>(
+  host: Answering,
+  { access }: ServerContext,
+  request: Request,
+  work: (message: Message<Request>) => Promise<void>,
+): Method {
+  return change(host, request, (message) => access.store.update(() => work(message)));
 }
 
 /** Creates a unary method that any user may call, regardless of role. */

@@ -145,11 +145,8 @@ export interface CommandDefinition {
    * Engine commands declare their version with their handler.
    */
   readonly queuedSince?: number;
-  /**
-   * Arguments that the slow log redacts: all of them, or a number of arguments after each occurrence of a
-   * keyword, such as the two after AUTH in HELLO.
-   */
-  readonly secret?: "all" | { readonly [keyword: string]: number };
+  /** Set if the arguments may contain a password, which must not be logged or shown. */
+  readonly secret?: SecretArguments;
   /**
    * Set if Redis treats the subcommand as an ordinary argument, as for DEBUG. An unknown subcommand and a
    * wrong argument count then produce the same error. Subcommands inherit this.
@@ -286,4 +283,16 @@ export interface Command extends CompleteDefinition {
   readonly lastKey: number;
   readonly keyStep: number;
   readonly children: readonly Command[];
+}
+
+/** Describes the arguments that may contain a password. Whatever does not match the description counts as one. */
+interface SecretArguments {
+  /** The index of the first such argument. */
+  readonly from: number;
+  /** Set if they are the names and values of settings, or another command. */
+  readonly are?: "settings" | "command";
+  /** The options whose values are credentials, each with the number of its values. */
+  readonly credentials?: Readonly<Record<string, number>>;
+  /** The other options, each with the number of its values. */
+  readonly options?: Readonly<Record<string, number>>;
 }

@@ -61,7 +61,7 @@ export class AccessControl {
   constructor(server: ServerContext) {
     this.#server = server;
     this.logins = new Logins(server);
-    this.store = new UserStore(server.replica);
+    this.store = new UserStore(server.replica, () => this.enforce());
     this.early = new EarlyClients(server);
     this.requirepass = new StoredPassword(server);
     this.configured = new ConfiguredUsers(server);

@@ -106,13 +106,13 @@ export class ConfiguredUsers {
       const { users, problems } = loadAclFile(aclFile, requirepass);
       if (problems.length > 0)
         throw new KvorumError("ERR", asReplyText(`${problems.slice(0, 10).join(". ")}. No user was changed`));
-      await this.#catchUpWithAll();
-      await this.#replace(
-        users,
-        this.#storedUsers().map(([name]) => name),
-        anyFingerprint,
+      await this.#server.access.store.update(() =>
+        this.#replace(
+          users,
+          this.#storedUsers().map(([name]) => name),
+          anyFingerprint,
+        ),
       );
-      await this.#server.access.store.spread();
     });
   }
 
@@ -120,7 +120,7 @@ export class ConfiguredUsers {
   save(): Promise<void> {
     const { aclFile: path } = this.#server.settings;
     return this.#inTurn(async () => {
-      await this.#catchUpWithAll();
+      await this.#server.access.store.refresh();
       const lines = this.#storedUsers().map(([name, rules]) => `user ${name} ${rules}\n`);
       const bytes = Buffer.from(lines.join(""), "latin1");
       const text = bytes.toString();
@@ -247,11 +247,6 @@ export class ConfiguredUsers {
   async #catchUp(): Promise<void> {
     const error = await catchUp(this.#server.replica);
     if (error !== "") throw errorOfReply(new ReplyError(error));
-  }
-
-  async #catchUpWithAll(): Promise<void> {
-    await this.#catchUp();
-    await this.#server.access.store.refresh();
   }
 
   async #call(args: readonly CallArgument[]): Promise<Reply> {

@@ -33,7 +33,7 @@ export class InheritedPassword {
 
   /** Stores this member's configured password, or its removal. Call it once the member has caught up after its start. */
   async record(): Promise<void> {
-    const { access, settings, replica, parts, replicatedSettings } = this.#server;
+    const { access, settings, replica, parts } = this.#server;
     const { requirepass } = settings.initial;
     if (requirepass === "") return this.#recordRemoval();
     const rows = { [memberRow(parts.nodeId)]: `yes ${this.#membership}` };
@@ -46,19 +46,23 @@ export class InheritedPassword {
       if (access.requirepass.isConfiguredOne) rows[configuredPasswordRow] = `${hash} ${lastSet}`;
     }
     const changed = Object.entries(rows).filter(([name, value]) => value !== this.#row(name));
-    if (changed.length > 0) await replicatedSettings.store(Object.fromEntries(changed));
+    if (changed.length > 0) await this.#store(Object.fromEntries(changed));
   }
 
   /** The last member that gives up its password deletes the hash. */
   async #recordRemoval(): Promise<void> {
-    const { replica, parts, replicatedSettings } = this.#server;
+    const { replica, parts } = this.#server;
     if (!this.#hadPassword) return;
     const hasPassword = (id: string): boolean => this.#row(memberRow(id)).startsWith("yes ");
-    if (hasPassword(parts.nodeId))
-      await replicatedSettings.store({ [memberRow(parts.nodeId)]: `no ${this.#membership}` });
+    if (hasPassword(parts.nodeId)) await this.#store({ [memberRow(parts.nodeId)]: `no ${this.#membership}` });
     const others = replica.status?.configuration.members.filter(({ id }) => id !== parts.nodeId);
     if (this.storedHash !== undefined && others?.every(({ id }) => !hasPassword(id)))
-      await replicatedSettings.store({ [configuredPasswordRow]: "" });
+      await this.#store({ [configuredPasswordRow]: "" });
+  }
+
+  /** Ignores a failure, because the write is retried in the background. */
+  #store(rows: Readonly<Record<string, string>>): Promise<void> {
+    return this.#server.replicatedSettings.store(rows).catch(() => {});
   }
 
   get #hadPassword(): boolean {

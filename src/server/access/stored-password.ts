@@ -76,7 +76,7 @@ export class StoredPassword {
     this.hash = undefined;
   }
 
-  /** Stores the password of a CONFIG SET. If a write has started, returns a promise that resolves when the client should get its reply. */
+  /** Stores the password of a CONFIG SET. If a write has started, returns the result of `ReplicatedSettings.store`. */
   store(password: string): Promise<void> | undefined {
     const { replica, settings, replicatedSettings } = this.#server;
     // While the users are loading, it is unknown whether the client may change the password.

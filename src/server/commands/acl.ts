@@ -1,17 +1,15 @@
 import { randomBytes } from "node:crypto";
-import { KvorumError } from "../../base/errors.ts";
-import { applyChecked, joinSelectors } from "../../engine/state/users/rule-checks.ts";
+import { joinSelectors } from "../../engine/state/users/rule-checks.ts";
 import { hasSpace, type SelectorRules } from "../../engine/state/users/selector-rules.ts";
 import { denialOf } from "../../engine/state/users/user.ts";
-import { noSuchPassword, UserRules } from "../../engine/state/users/user-rules.ts";
+import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { categories, categoriesOf } from "../../protocol/commands/categories.ts";
 import { decodeRenames, originalName } from "../../protocol/commands/renames.ts";
 import { arityFits, commandNamed, commands, findSubcommand } from "../../protocol/commands/table.ts";
-import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { type CallArgument, catchUp } from "../../replica/caller.ts";
+import { changeUser, removeUsers } from "../access/user-changes.ts";
 import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { errorOf, notAnInteger, textsFrom } from "./parsing.ts";
@@ -43,7 +41,7 @@ const noFile =
 function useFile(client: ClientContext, action: "load" | "save"): void {
   const { settings, access } = client.server;
   if (settings.aclFile === "") client.out.error(noFile);
-  else changeUsers(client, () => access.configured[action]().then(() => undefined));
+  else changeUsers(client, () => access.configured[action]());
 }
 
 /** Rejects a subcommand that has more than one argument. Its arity in the command table has no maximum. */
@@ -61,6 +59,7 @@ function writeTexts(out: ReplyWriter, texts: readonly string[]): void {
 
 /** ACL SETUSER name [rule ...] */
 function setUser(client: ClientContext, args: Arguments): void {
+  const { server } = client;
   const name = args.text(2);
   if (hasSpace(name)) {
     client.out.error("ERR Usernames can't contain spaces or null characters");
@@ -69,10 +68,11 @@ function setUser(client: ClientContext, args: Arguments): void {
   const rules = joinSelectors(textsFrom(args, 3));
   if (typeof rules === "string") client.out.error(rules);
   else
-    changeUsers(client, async () =>
-      name === defaultUser && (await leavesDefaultUnchanged(client, rules))
-        ? undefined
-        : userChangeCommand(client.server, name, rules),
+    changeUsers(client, () =>
+      server.access.store.update(async () => {
+        if (name !== defaultUser || !leavesDefaultUnchanged(server, rules))
+          await changeUser(server, name, rules);
+      }),
     );
 }
 
@@ -80,112 +80,37 @@ function setUser(client: ClientContext, args: Arguments): void {
  * Whether the user "default" still uses `requirepass` and these rules would not change it. Such rules are not
  * stored, because storing any rules for that user makes `requirepass` ineffective.
  */
-async function leavesDefaultUnchanged(client: ClientContext, rules: readonly string[]): Promise<boolean> {
-  const { access } = client.server;
-  await access.store.refresh();
+function leavesDefaultUnchanged({ access }: ServerContext, rules: readonly string[]): boolean {
   if (access.isDefaultChanged) return false;
   const trial = UserRules.from(defaultRules);
   // A dummy hash is enough here, because only the presence of a password matters.
   if (access.requirepass.isRequired) trial.apply(`#${"0".repeat(64)}`);
   const { text } = trial;
-  if (!rules.every((rule) => trial.apply(rule) === "" && trial.text === text)) return false;
-  // Catch up with the leader and check again: the user may just have been changed through another member.
-  return (await catchUp(client.server.replica)) === "" && !access.isDefaultChanged;
+  return rules.every((rule) => trial.apply(rule) === "" && trial.text === text);
 }
 
-/**
- * Writes a user change to the log, and replies once it is applied here and in all shards. `command` resolves with the command,
- * or with undefined if there is nothing to write, or rejects with the error.
- */
-function changeUsers(
-  { late, out, mayAnswerLater, server }: ClientContext,
-  command: () => Promise<readonly CallArgument[] | undefined>,
-): void {
+/** Runs `change`, and replies with its result if that is a number, otherwise with OK or its error. */
+function changeUsers({ late, out, mayAnswerLater }: ClientContext, change: () => Promise<unknown>): void {
   if (!mayAnswerLater) {
     out.error("ERR users cannot be changed inside of a transaction");
     return;
   }
-  let reply: Reply = null;
-  const work = command().then(async (args) => {
-    if (args !== undefined) reply = await server.access.store.change(args);
+  let reply: unknown;
+  const work = change().then((result) => {
+    reply = result;
   });
   late.when(work, (failure) => {
-    server.access.enforce();
     if (failure !== undefined) out.error(errorOf(failure));
-    else if (reply instanceof ReplyError) out.error(reply.message);
     else if (typeof reply === "number") out.integer(reply);
     else out.ok();
   });
-}
-
-/** Changes a user as ACL SETUSER does, for clients of another protocol. Rejects with KvorumError. */
-export async function changeUser(server: ServerContext, name: string, ...rules: string[]): Promise<void> {
-  await changeNow(server, await userChangeCommand(server, name, rules));
-}
-
-/** Removes a user as ACL DELUSER does. */
-export async function removeUser(server: ServerContext, name: string): Promise<void> {
-  await changeNow(server, ["KVORUM", "DROPUSER", name]);
-}
-
-async function changeNow(server: ServerContext, args: readonly CallArgument[]): Promise<void> {
-  const reply = await server.access.store.change(args);
-  server.access.enforce();
-  if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
-}
-
-/**
- * Builds the command that changes a user, with passwords replaced by hashes. Rejects if a rule is invalid.
- */
-async function userChangeCommand(
-  server: ServerContext,
-  name: string,
-  rules: readonly string[],
-): Promise<Buffer[]> {
-  const { access, settings } = server;
-  const { passwords } = access;
-  await access.store.refresh();
-  // The change would be applied to the stored rules, which are not the ones in effect on this node.
-  if (access.configured.provisional?.some((user) => user.name === name))
-    throw new KvorumError(
-      "ERR",
-      "this user is configured on this node but not stored in the cluster; load it first",
-    );
-  const trial = UserRules.from(
-    access.users.get(name)?.rules.text ?? server.replica.store.users.find(name) ?? "",
-  );
-  const changed: string[] = [];
-  // The first change to "default" copies its password from `requirepass`.
-  if (name === defaultUser && !access.isDefaultChanged && access.requirepass.isRequired)
-    changed.push(
-      "resetpass",
-      `#${access.requirepass.hash ?? (await passwords.hash(Buffer.from(settings.requirepass)))}`,
-    );
-  for (const rule of changed) trial.apply(rule);
-  for (const rule of rules) {
-    const isNew = rule.startsWith(">");
-    const password = Buffer.from(rule.slice(1), "latin1");
-    const known = isNew || rule.startsWith("<") ? await passwords.find(password, trial.passwords) : undefined;
-    if (rule.startsWith("<") && known === undefined) throw wrongRule(rule, noSuchPassword);
-    let hashed = rule;
-    if (isNew) hashed = `#${known ?? (await passwords.hash(password))}`;
-    else if (known !== undefined) hashed = `!${known}`;
-    const problem = applyChecked(trial, hashed);
-    if (problem) throw wrongRule(rule, problem);
-    changed.push(hashed);
-  }
-  return ["KVORUM", "USER", name, ...changed].map((word) => Buffer.from(word, "latin1"));
-}
-
-function wrongRule(rule: string, problem: string): KvorumError {
-  return new KvorumError("ERR", `Error in ACL SETUSER modifier '${rule.split("\0", 1)[0]}': ${problem}`);
 }
 
 /** ACL DELUSER name [name ...] */
 function deleteUsers(client: ClientContext, args: Arguments): void {
   const names = textsFrom(args, 2);
   if (names.includes(defaultUser)) client.out.error("ERR The 'default' user cannot be removed");
-  else changeUsers(client, async () => ["KVORUM", "DROPUSER", ...names]);
+  else changeUsers(client, () => client.server.access.store.update(() => removeUsers(client.server, names)));
 }
 
 /** ACL GETUSER name */

@@ -169,6 +169,8 @@ export class Transaction {
   hasLocalCommands = false;
   /** Whether one of those may read or change the connection's state. Later commands then wait for the reply to EXEC. */
   usesConnectionState = false;
+  /** Whether one of those may contain a password. */
+  hasSecrets = false;
   /** Whether any queued command may write. If so, CLIENT PAUSE WRITE delays EXEC. */
   mayWrite = false;
   /** Whether any queued command has the denyoom flag. If so, EXEC is rejected above maxmemory. */
@@ -198,7 +200,9 @@ export class Transaction {
     if (mayWrite) this.mayWrite = true;
     if (command.route !== "local" && command.route !== "transaction") return;
     this.hasLocalCommands = true;
-    this.usesConnectionState ||= command.sharding.scope !== "any" || command.insideMulti === "select";
+    this.hasSecrets ||= command.secret !== undefined;
+    this.usesConnectionState ||=
+      this.hasSecrets || command.sharding.scope !== "any" || command.insideMulti === "select";
   }
 
   /**

@@ -265,6 +265,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.out.hasUnclaimedReply = false;
     this.state.routing?.answered?.();
     this.#replies.answered();
+    this.local.answered();
     if (!this.isWaiting) {
       this.#mayWait = false;
       this.memory.submittedBytes = 0;

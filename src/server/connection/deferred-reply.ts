@@ -1,11 +1,16 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
+import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { type BlockingTimerParts, blockingTimer } from "../long-timer.ts";
+import { type Answer, IncompleteReply } from "./incomplete-reply.ts";
 
 /** The part of a connection that `DeferredReply` uses. */
 interface Connection {
   readonly server: BlockingTimerParts;
+  readonly out: ReplyWriter;
   readonly isGone: boolean;
+  readonly isWaiting: boolean;
+  readonly mayAnswerLater: boolean;
   answersLater(): void;
   answered(): void;
 }
@@ -16,6 +21,8 @@ interface Connection {
  * connection closes first, there is no reply.
  */
 export class DeferredReply {
+  /** The reply to the running EXEC, if `when` has deferred any of its elements. */
+  execReply: IncompleteReply | undefined = undefined;
   readonly #connection: Connection;
   readonly #clock: Clock;
   #timer: Timer | undefined;
@@ -40,13 +47,31 @@ export class DeferredReply {
     this.#timer = this.#clock.after(delayMs, () => this.#end(answer));
   }
 
-  /** Replies when `work` settles. */
-  when(work: Promise<void>, answer: (failure: Error | undefined) => void): void {
+  /** Replies when `work` settles. In a transaction, the remaining commands run now, and the reply to EXEC waits. */
+  when(work: Promise<void>, answer: Answer): void {
+    if (!this.#connection.mayAnswerLater) {
+      this.execReply ??= new IncompleteReply(this.#connection.out);
+      this.execReply.defer(work, answer);
+      return;
+    }
     this.#begin();
     work.then(
       () => this.#end(() => answer(undefined)),
       (failure: Error) => this.#end(() => answer(failure)),
     );
+  }
+
+  /**
+   * Defers `execReply` once the replication layer has answered EXEC, which is the last outstanding command. Drops it
+   * if that layer has replied with an error instead, such as UNDER_REPLICATED.
+   */
+  continueExec(): void {
+    const reply = this.execReply;
+    if (reply === undefined) return;
+    const isReplaced = reply.takeError();
+    if (this.#connection.isWaiting) return;
+    this.execReply = undefined;
+    if (!isReplaced) this.when(reply.settled, () => reply.write());
   }
 
   /**

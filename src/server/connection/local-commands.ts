@@ -3,6 +3,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { Connection } from "./connection.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
+import type { WithheldArguments } from "./withheld-arguments.ts";
 
 /**
  * Executes the commands that the server handles itself (PING, CLIENT, MULTI …), keeping replies in command
@@ -14,6 +15,8 @@ export class LocalCommands {
    * EXEC is being written.
    */
   isWithinExec = false;
+  /** Set while a transaction with passwords is in flight. No later command is decoded meanwhile. */
+  withheld: WithheldArguments | undefined = undefined;
   readonly #connection: Connection;
   readonly #replies: ReplyQueue;
 
@@ -26,7 +29,8 @@ export class LocalCommands {
    * Executes a local command when the replication layer calls back: as part of EXEC, after the client's
    * earlier writes (PUBLISH), or once the data is ready to be read (WATCH).
    */
-  perform(command: Command, args: Arguments): void {
+  perform(command: Command, logged: Arguments): void {
+    const args = this.withheld?.restore(command, logged) ?? logged;
     const { out, server, state } = this.#connection;
     if (state.port.skipsMessages && command.publishes !== undefined) {
       out.raw(skippedMessage);
@@ -65,6 +69,13 @@ export class LocalCommands {
     else out.endsLater(command, args);
     if (isEarly) this.#replies.hold(before);
     return true;
+  }
+
+  /** Must be called after each reply of the replication layer that may be the one to EXEC. */
+  answered(): void {
+    const { isWaiting, late } = this.#connection;
+    if (!isWaiting) this.withheld = undefined;
+    late.continueExec();
   }
 
   /** Whether a command may be answered while replies to earlier commands are outstanding. */

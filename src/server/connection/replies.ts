@@ -329,6 +329,7 @@ export class ClientReplies extends ReplyWriter {
    */
   override undoesTransaction(): void {
     super.undoesTransaction();
+    this.#connection.late.execReply = undefined;
     const { db, replyMode, protocol, muted } = this.#before;
     this.#connection.state.db = db;
     this.#connection.state.replyMode = replyMode;
@@ -347,6 +348,7 @@ export class ClientReplies extends ReplyWriter {
     this.#recordDuration(execCommand, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
     this.#show(execCommand, execAlone);
     if (this.#held.length > 0) this.#release();
+    this.#connection.late.execReply?.detach(this.transactionAt);
   }
 
   #muteAccesses(isMuted: boolean): void {

@@ -1,3 +1,4 @@
+import { KvorumError } from "../../base/errors.ts";
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
@@ -27,8 +28,8 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
   readonly clock: Clock;
   /** Called when this member has caught up with the leader. */
   readonly onCaughtUp: () => void;
-  /** Copies the stored values to all other shards. It rejects if one lacks them, which then gets them later. */
-  readonly spread: () => Promise<void> | undefined;
+  /** See `SharedState.spreadSettings`. */
+  readonly spread: (names: readonly string[]) => Promise<void> | undefined;
 }
 
 const encodingSizes = encodingSizeKeys.map(settingWithKey);
@@ -55,11 +56,6 @@ export const confirmationRows: ReadonlyMap<Setting, string> = new Map(
  * leader's own `maxmemory-policy` disagrees with the stored one.
  */
 const leaderEvictsRow = "leader-evicts";
-/**
- * Maximum time that CONFIG SET waits for its write to commit. It then replies, and the write continues in the
- * background.
- */
-const commitWaitMs = 1_000;
 /**
  * How long after a rolling upgrade members wait for the leader to record that it evicts keys. After that,
  * they assume that it does not.
@@ -108,11 +104,13 @@ export class ReplicatedSettings {
 
   /**
    * Applies the values of a CONFIG SET to this node, and replicates those of scope `cluster`. If a write to the log has started,
-   * returns a promise that resolves when the client should get its reply.
+   * returns a promise that resolves when all reachable members have the values, or rejects with KvorumError.
    */
   set(changes: SettingChanges): Promise<void> | undefined {
     const { settings: current, replica } = this.#parts;
-    const wasEvicting = this.#evicts;
+    // While a change of the policy is uncommitted, the other members may still evict.
+    const wasEvicting =
+      this.#evicts || (replica.store.settings.isSupported && this.#writer.isPending(policy.name));
     current.update(changes);
     if (!this.#isShared) return undefined;
     const named = clusterSettings.filter(({ key }) => key in changes);
@@ -130,26 +128,21 @@ export class ReplicatedSettings {
       for (const setting of namedCache)
         this.#replacedAtMs.set(setting, this.#writer.changedAtMs(setting.name));
     }
-    const write = shared.length === 0 ? undefined : this.#replicate(shared, named);
-    return write && this.#awaitBriefly(write.then(this.#parts.spread).catch(() => {}));
+    if (shared.length === 0) return undefined;
+    const names = named.filter((setting) => shared.includes(setting)).map(({ name }) => name);
+    return this.#replicate(shared, named).then(() => this.#parts.spread(names));
   }
 
-  /** Writes rows that another module interprets. The result is as for `set`. */
-  store(rows: SettingTexts): Promise<void> | undefined {
-    const changedAtMs = this.#timeAfter(Object.keys(rows));
-    if (this.#writer.canWrite) return this.#awaitBriefly(this.#writer.write(rows, changedAtMs));
-    this.#writer.defer(rows, changedAtMs);
-    return undefined;
-  }
-
-  #awaitBriefly(write: Promise<void>): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#parts.clock.after(commitWaitMs, resolve);
-      void write.then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+  /** Writes rows to the log. Rejects with KvorumError unless they are committed, and then retries in the background. */
+  async store(rows: SettingTexts, changedAtMs: number = this.#timeAfter(Object.keys(rows))): Promise<void> {
+    const { replica, settings: current } = this.#parts;
+    const error = await this.#writer.write(rows, changedAtMs, current.writeTimeoutMs);
+    // A cluster with a member of release 0.1.0 cannot store settings, and relays them through `LegacyBridge`.
+    if (error === undefined || (error.code === "ERR" && !replica.store.settings.isSupported)) return;
+    throw new KvorumError(
+      "UNKNOWN_OUTCOME",
+      `the change is in effect on this node, but its commit failed (${error.code}): the node retries until it stops; repeat the command to confirm it`,
+    );
   }
 
   /**
@@ -214,8 +207,8 @@ export class ReplicatedSettings {
     this.#applyStored();
   }
 
-  /** Replicates this node's current values. Returns the write to the log, or undefined if it has to be deferred. */
-  #replicate(shared: readonly Setting[], named: readonly Setting[] = []): Promise<void> | undefined {
+  /** Replicates this node's current values. The result is as for `store`. */
+  #replicate(shared: readonly Setting[], named: readonly Setting[] = []): Promise<void> {
     const { settings: current, replica } = this.#parts;
     const changedAtMs = this.#timeAfter(shared.map(({ name }) => name));
     const rows: Record<string, string> = {};
@@ -226,13 +219,11 @@ export class ReplicatedSettings {
     if (hasLegacySplit(replica.store.shard))
       for (const [setting, row] of confirmationRows)
         if (named.includes(setting)) rows[row] = rows[setting.name]!;
-    if (this.#writer.canWrite) return this.#writer.write(rows, changedAtMs);
-    this.#writer.defer(rows, changedAtMs);
     if (!replica.store.settings.isSupported) {
       this.#bridge.sendValues(rows);
       if (shared.includes(policy)) this.#sendLeaderEvicts();
     }
-    return undefined;
+    return this.store(rows, changedAtMs);
   }
 
   /**
@@ -248,7 +239,7 @@ export class ReplicatedSettings {
     current.update(Object.fromEntries(changes));
     this.#writer.defer(values, changedAtMs);
     const lacksLimit = policy.name in values && !(limit.name in values);
-    if (lacksLimit && this.#evicts && this.#explicitLimit > 0) void this.#replicate(cacheSettings);
+    if (lacksLimit && this.#evicts && this.#explicitLimit > 0) this.#replicate(cacheSettings).catch(() => {});
   }
 
   /**

@@ -1,11 +1,15 @@
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
 import type { Clock } from "../../platform/clock.ts";
+import { poll } from "../../platform/retry.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { SettingTexts } from "./legacy-bridge.ts";
 
 const retryMs = 1_000;
+const loadingPollMs = 20;
+
+type Row = readonly [name: string, setting: StoredSetting];
 
 /**
  * Writes settings to the log as name-value records ("rows"), and keeps each row pending until it is applied.
@@ -25,7 +29,7 @@ export class SettingsWriter {
   }
 
   /** Whether a write is likely to succeed now: all members support KVORUM SETTINGS, and there is a leader. */
-  get canWrite(): boolean {
+  get #canWrite(): boolean {
     const { store, unavailability, leads, status } = this.#replica;
     return (
       store.settings.isSupported &&
@@ -44,10 +48,25 @@ export class SettingsWriter {
     return Math.max(stored?.changedAtMs ?? -1, this.#pending.get(name)?.changedAtMs ?? -1);
   }
 
-  /** Writes rows now, replacing whatever is stored. If that fails, they are retried as deferred rows. Never rejects. */
-  write(values: SettingTexts, changedAtMs: number): Promise<void> {
+  /**
+   * Writes rows, replacing whatever is stored. A member that is loading its data tries for `timeoutMs`. Resolves
+   * with the error if the write fails; the rows are then retried as deferred rows.
+   */
+  async write(values: SettingTexts, changedAtMs: number, timeoutMs: number): Promise<ReplyError | undefined> {
     this.defer(values, changedAtMs);
-    return this.#send("ALWAYS", Object.keys(values), changedAtMs);
+    const rows = [...this.#pending].filter(([name]) => name in values);
+    // Inside EXEC, a replica without a log would execute the write in the middle of the transaction.
+    await Promise.resolve();
+    let error: ReplyError | undefined;
+    await poll(
+      this.#clock,
+      { timeoutMs, backoff: { minMs: loadingPollMs }, finishesAttempt: true },
+      async () => {
+        error = await this.#send("ALWAYS", rows, changedAtMs);
+        return error?.code === "LOADING" ? undefined : true;
+      },
+    );
+    return error;
   }
 
   /** Queues rows for `flush`. A deferred row does not replace a stored row that was changed at the same time or later. */
@@ -57,21 +76,25 @@ export class SettingsWriter {
 
   /** Writes the pending rows, unless a write is in flight or has just failed. */
   flush(): void {
-    if (this.#inFlight > 0 || !this.canWrite || this.#clock.monotonicMs() < this.#retryAtMs) return;
+    if (this.#inFlight > 0 || !this.#canWrite || this.#clock.monotonicMs() < this.#retryAtMs) return;
     const rows = [...this.#pending];
     for (const timeMs of new Set(rows.map(([, row]) => row.changedAtMs))) {
-      const names = rows.filter(([, row]) => row.changedAtMs === timeMs).map(([name]) => name);
-      void this.#send("IFNEWER", names, timeMs);
+      const group = rows.filter(([, row]) => row.changedAtMs === timeMs);
+      void this.#send("IFNEWER", group, timeMs);
     }
   }
 
-  async #send(mode: "ALWAYS" | "IFNEWER", names: readonly string[], changedAtMs: number): Promise<void> {
-    const rows = names.map((name) => [name, this.#pending.get(name)!] as const);
+  async #send(
+    mode: "ALWAYS" | "IFNEWER",
+    rows: readonly Row[],
+    changedAtMs: number,
+  ): Promise<ReplyError | undefined> {
     const pairs = rows.flatMap(([name, { value }]) => [name, value]);
     this.#inFlight++;
     const reply = await call(this.#replica, ["KVORUM", "SETTINGS", mode, changedAtMs, ...pairs]);
     this.#inFlight--;
     if (reply instanceof ReplyError) this.#retryAtMs = this.#clock.monotonicMs() + retryMs;
     else for (const [name, row] of rows) if (this.#pending.get(name) === row) this.#pending.delete(name);
+    return reply instanceof ReplyError ? reply : undefined;
   }
 }

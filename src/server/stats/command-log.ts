@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { redact } from "../../settings/secret-arguments.ts";
 import type { Settings } from "../../settings/settings.ts";
 import type { ClientState } from "../connection/client-state.ts";
 
@@ -50,11 +51,11 @@ export class CommandLog {
     return this.#entries.size;
   }
 
-  add(value: number, { flags, secret }: Command, args: Arguments, client: ClientState): void {
+  add(value: number, { flags }: Command, args: Arguments, client: ClientState): void {
     if (flags.includes("skip_slowlog")) return;
     const { remoteAddress, name: clientName } = client;
     const id = this.#nextId++;
-    const words = shownArguments(args, secret);
+    const words = shownArguments(args);
     this.#entries.set(id, { id, wallMs: this.#clock.wallMs(), value, words, remoteAddress, clientName });
     for (const oldest of this.#entries.keys()) {
       if (this.#entries.size <= this.#entriesMax()) break;
@@ -76,12 +77,10 @@ export class CommandLog {
 }
 
 /** The arguments to show. If there are too many, the last one says how many were omitted. */
-function shownArguments(args: Arguments, secret: Command["secret"]): string[] {
+function shownArguments(args: Arguments): string[] {
   const { count } = args;
   const shownCount = count > limits.slowlogArguments ? limits.slowlogArguments - 1 : count;
-  const words: string[] = [];
-  for (let i = 0; i < shownCount; i++)
-    words.push(isSecret(args, i, secret) ? "(redacted)" : shownArgument(args, i));
+  const words = redact(Array.from({ length: shownCount }, (_, i) => shownArgument(args, i)));
   if (shownCount < count) words.push(`... (${count - shownCount} more arguments)`);
   return words;
 }
@@ -92,12 +91,4 @@ function shownArgument(args: Arguments, index: number): string {
   if (more <= 0) return args.text(index);
   const head = args.bytes.toString("latin1", start, start + limits.slowlogArgumentBytes);
   return `${head}... (${more} more bytes)`;
-}
-
-/** Whether an argument must be redacted because it is a password or the accompanying user name. */
-export function isSecret(args: Arguments, index: number, secret: Command["secret"]): boolean {
-  if (secret === undefined || secret === "all") return secret === "all" && index > 0;
-  for (const [keyword, count] of Object.entries(secret))
-    for (let i = Math.max(1, index - count); i < index; i++) if (args.is(i, keyword)) return true;
-  return false;
 }

@@ -9,7 +9,7 @@ import { syntaxError } from "../shared/errors.ts";
 /**
  * Internal commands that a cluster member writes to the Raft log for ACL SETUSER, ACL DELUSER and ACL LOAD:
  *
- *     KVORUM USER name [rule …]      creates or changes a user
+ *     KVORUM USER name [NX | XX] …   creates or changes a user; replies null if it exists (NX) or does not (XX)
  *     KVORUM DROPUSER name …         deletes users
  *     KVORUM LOADUSERS …             replaces several users at once; see `loadUsers`
  */
@@ -26,8 +26,14 @@ function user(x: Execution): void {
   const { users } = state;
   const name = args.text(2);
   const before = users.find(name);
+  const isConditional =
+    state.rules.conditionalUserChanges && args.count > 3 && (args.is(3, "nx") || args.is(3, "xx"));
+  if (isConditional && args.is(3, "nx") !== (before === undefined)) {
+    out.null();
+    return;
+  }
   const rules = UserRules.from(before ?? (name === defaultUser ? defaultRules : ""), state.version);
-  for (let i = 3; i < args.count; i++) {
+  for (let i = isConditional ? 4 : 3; i < args.count; i++) {
     const problem = rules.apply(args.text(i));
     if (problem === "") continue;
     out.error(`ERR Error in ACL SETUSER modifier '${args.quoted(i)}': ${problem}`);

@@ -41,6 +41,7 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         summary: "Checks whether a user may execute a command, without executing it",
         complexity: "O(1)",
         syntax: "username command [arg [arg ...]]",
+        secret: { from: 3, are: "command" },
       },
       {
         ...forAll,
@@ -97,7 +98,7 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         summary: "Creates a user or changes its rules",
         complexity: "O(N) where N is the number of rules",
         syntax: "username [rule [rule ...]]",
-        secret: { setuser: Number.POSITIVE_INFINITY },
+        secret: { from: 2 },
       },
       {
         ...forAdmins,

@@ -285,7 +285,11 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
     pausesAsWrite: true,
     blocksConnection: true,
     queuedSince: 9,
-    secret: { auth: 1, auth2: 2 },
+    secret: {
+      from: 6,
+      credentials: { auth: 1, auth2: 2 },
+      options: { copy: 0, replace: 0, keys: Number.POSITIVE_INFINITY },
+    },
     since: "2.6.0",
     summary: "Moves or copies keys to another server",
     complexity: "O(N) where N is the number of bytes and elements of the values",

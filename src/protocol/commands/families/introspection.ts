@@ -35,6 +35,7 @@ export const introspectionDefinitions: readonly CommandDefinition[] = family("se
         summary: "Finds the keys in a command",
         complexity: "O(N) where N is the number of arguments of the command",
         syntax: "command arg [arg ...]",
+        secret: { from: 2, are: "command" },
       },
       {
         name: "getkeysandflags",
@@ -44,6 +45,7 @@ export const introspectionDefinitions: readonly CommandDefinition[] = family("se
         summary: "Finds the keys in a command and how it accesses them",
         complexity: "O(N) where N is the number of arguments of the command",
         syntax: "command arg [arg ...]",
+        secret: { from: 2, are: "command" },
       },
       help("COMMAND", { since: "5.0.0" }),
       {

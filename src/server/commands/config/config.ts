@@ -1,10 +1,14 @@
+import { KvorumError } from "../../../base/errors.ts";
 import { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
+import { finishesWithin } from "../../../platform/retry.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
+import { catchUp } from "../../../replica/caller.ts";
 import { Invalid } from "../../../settings/definition.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
-import { syntaxError } from "../parsing.ts";
+import { clusterSettings } from "../../settings/replicated-settings.ts";
+import { errorOf, syntaxError } from "../parsing.ts";
 import {
   bindRejectionOf,
   type Parameter,
@@ -73,17 +77,29 @@ function set(client: ClientContext, args: Arguments): void {
     out.error(unavailable);
     return;
   }
-  const reply = (error?: Error): void => (error === undefined ? out.ok() : out.error(error.message));
-  const steps = stepsFor(client, changes);
-  if (steps.length === 0) {
-    const replicated = apply(changes, server);
-    if (replicated !== undefined && mayAnswerLater) late.when(replicated, reply);
-    else reply();
-  } else if (mayAnswerLater) late.when(runStepsAndSet(steps, changes, server), reply);
-  else out.error(`ERR ${steps[0]!.name} cannot be set inside a transaction: send it alone`);
+  const reply = (error?: Error): void => {
+    if (error === undefined) out.ok();
+    else out.error(error instanceof KvorumError ? errorOf(error) : error.message);
+  };
+  const [step] = stepsFor(client, changes);
+  if (mayAnswerLater && (step !== undefined || dependsOnLog(changes, server)))
+    late.when(runStepsAndSet(client, changes), reply);
+  else if (step !== undefined)
+    out.error(`ERR ${step.name} cannot be set inside a transaction: send it alone`);
+  else {
+    const committed = apply(changes, server);
+    if (committed === undefined) reply();
+    else late.when(committed, reply);
+  }
 }
 
-/** Applies the values. If some are being written to the log, returns a promise that resolves when the reply is due. */
+/** Whether the effect of the changes depends on replicated state, such as the eviction policy or the user "default". */
+function dependsOnLog(changes: SettingChanges, { replica }: ServerContext): boolean {
+  const isShared = changes.requirepass !== undefined || clusterSettings.some(({ key }) => key in changes);
+  return isShared && replica.persistence !== undefined;
+}
+
+/** Applies the values to this node. If some are written to the log, returns a promise that settles when the reply is due. */
 function apply(
   changes: SettingChanges,
   { access, replicatedSettings }: ServerContext,
@@ -91,25 +107,31 @@ function apply(
   const password =
     changes.requirepass === undefined ? undefined : access.requirepass.store(changes.requirepass);
   const others = replicatedSettings.set(changes);
-  return password?.then(() => others) ?? others;
+  return password === undefined ? others : Promise.all([password, others]).then(() => {});
 }
 
-async function runStepsAndSet(
-  steps: readonly Step[],
-  changes: SettingChanges,
-  server: ServerContext,
-): Promise<void> {
+/** How long CONFIG SET waits for the current state. A member without a quorum then continues, so that it can be repaired. */
+const catchUpMsMax = 1_000;
+
+async function runStepsAndSet(client: ClientContext, changes: SettingChanges): Promise<void> {
+  const { server } = client;
+  if (dependsOnLog(changes, server))
+    await finishesWithin(server.clock, catchUpMsMax, catchUp(server.replica));
+  let committed: Promise<void> | undefined;
   const done: Step[] = [];
   try {
-    for (const step of steps) {
+    for (const step of stepsFor(client, changes)) {
       await step.run();
       done.unshift(step);
     }
-    await apply(changes, server);
+    committed = apply(changes, server);
   } catch (error) {
     for (const step of done) await step.undo?.();
     throw error;
   }
+  // The values stay in effect here even if their commit fails, so the steps are not undone.
+  await committed;
+  if (done.some(({ isReplicated }) => isReplicated)) await server.sharedState?.spreadSettings([]);
 }
 
 /** Parses and validates the arguments of CONFIG SET. Returns the new values, or the error reply for the first invalid one. */

@@ -1,22 +1,22 @@
-import type { KvorumError } from "../../../base/errors.ts";
 import { defaultUser } from "../../../engine/state/users/users.ts";
 import { encodingSizeKeys, encodingSizeSettings } from "../../../engine/structures/encoding-sizes.ts";
 import { rulesAt } from "../../../engine/version.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import type { Persistence } from "../../../replica/contract.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
+import { changeUser } from "../../access/user-changes.ts";
 import type { Binding } from "../../client-port.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
 import { unlessDiskHangs } from "../../hung-disk.ts";
-import { changeUser } from "../acl.ts";
-import { errorOf } from "../parsing.ts";
 import { setFailure } from "./parameters.ts";
 
 /** Asynchronous work that must succeed before CONFIG SET applies its values. */
 export interface Step {
   /** The parameter that needs the step. */
   readonly name: string;
-  /** Rejects with the error reply for the client. */
+  /** Whether `run` writes a value to the log, which the other members must apply before the reply. */
+  readonly isReplicated?: true;
+  /** Rejects with KvorumError, or with an Error whose message is the reply. */
   run(): Promise<void>;
   /** Reverts `run`, if a later part of the command fails. */
   undo?(): Promise<void>;
@@ -33,7 +33,11 @@ export function stepsFor(client: ClientContext, changes: SettingChanges): Step[]
   const { scriptMsMax, requirepass, fsync, etcdDatabase } = changes;
   const steps = listenerSteps(server, changes);
   if (scriptMsMax !== undefined)
-    steps.push({ name: "busy-reply-threshold", run: () => setScriptTime(client, scriptMsMax) });
+    steps.push({
+      name: "busy-reply-threshold",
+      isReplicated: true,
+      run: () => setScriptTime(client, scriptMsMax),
+    });
   for (const key of encodingSizeKeys) {
     const size = changes[key];
     const { name } = encodingSizeSettings[key];
@@ -41,16 +45,16 @@ export function stepsFor(client: ClientContext, changes: SettingChanges): Step[]
       steps.push({ name, run: () => setEncodingSize(client, name, size) });
   }
   if (etcdDatabase !== undefined)
-    steps.push({ name: "etcd-database", run: () => setEtcdDatabase(client, etcdDatabase) });
+    steps.push({
+      name: "etcd-database",
+      isReplicated: true,
+      run: () => setEtcdDatabase(client, etcdDatabase),
+    });
   if (requirepass !== undefined && (server.access.isDefaultChanged || server.replica.store.shard.isSharded)) {
     const rule = requirepass === "" ? "nopass" : `>${Buffer.from(requirepass).toString("latin1")}`;
     steps.push({
       name: "requirepass",
-      run: () =>
-        changeUser(server, defaultUser, "resetpass", rule).catch((error: KvorumError) => {
-          // The message of an ERR is already a complete error reply.
-          throw error.code === "ERR" ? error : new Error(errorOf(error));
-        }),
+      run: () => server.access.store.update(() => changeUser(server, defaultUser, ["resetpass", rule])),
     });
   }
   if (
@@ -113,6 +117,7 @@ async function setFsync(server: ServerContext, fsync: Persistence["fsync"]): Pro
 async function setScriptTime(client: ClientContext, ms: number): Promise<void> {
   const reply = await client.server.admission.callerFor(client)(["kvorum", "scripttime", ms]);
   if (reply instanceof ReplyError) throw new Error(reply.message);
+  await client.server.sharedState?.spreadScriptTime(ms);
 }
 
 async function setEncodingSize(client: ClientContext, name: string, size: number): Promise<void> {

@@ -1,6 +1,6 @@
 import { isTransient, KvorumError } from "../../../base/errors.ts";
 import type { PeerReply } from "../../../peers/requests.ts";
-import { poll } from "../../../platform/retry.ts";
+import { finishesWithin, poll, retry } from "../../../platform/retry.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { homeShard } from "../../../protocol/shard-map.ts";
 import { type CallArgument, catchUp } from "../../../replica/caller.ts";
@@ -10,6 +10,7 @@ import { replyValue } from "../../reply-value.ts";
 import { FunctionsKind } from "./functions.ts";
 import { Home } from "./home.ts";
 import type { KindName, SharedKinds, Side } from "./kind.ts";
+import { MemberBarrier } from "./member-barrier.ts";
 import { LegacySettingsError, SettingsKind } from "./settings.ts";
 import { UsersKind } from "./users.ts";
 
@@ -18,6 +19,8 @@ const pollMs = 2_000;
 /** The minimum timeout for a copy. It allows for an election, or for a split that is canceled. */
 const timeoutMsMin = 4_000;
 const retryMs = 50;
+/** How long CONFIG SET waits for the leaders of all shards, before it waits only for the reachable members. */
+const settingsCopyMs = 1_000;
 
 /** The reconciliations of one kind. They run one at a time. */
 interface Runs {
@@ -35,6 +38,7 @@ export class Reconciler implements SharedState, ShardTask {
   readonly #parts: ShardParts;
   readonly #kinds: SharedKinds;
   readonly #home: Home;
+  readonly #barrier: MemberBarrier;
   readonly #here: Side = {
     read: (kind, name) => this.#catchUp().then(() => this.#kinds[kind].read(name)),
     write: (args) => this.#parts.own.call(...args),
@@ -60,6 +64,7 @@ export class Reconciler implements SharedState, ShardTask {
       functions: new FunctionsKind(parts),
     };
     this.#home = new Home(parts, this.#kinds);
+    this.#barrier = new MemberBarrier(parts);
     server.sharedState = server.access.store.shared = this;
     for (const kind of ["users", "settings"] as const)
       requests.onLeaderAction(`copy-${kind}`, () => this.#answerCopy(kind));
@@ -67,6 +72,9 @@ export class Reconciler implements SharedState, ShardTask {
       this.#pollAtMs = Number.NEGATIVE_INFINITY;
       return {};
     });
+    requests.onLeaderAction("set-script-time", ({ ms }) =>
+      parts.own.call("KVORUM", "SCRIPTTIME", Number(ms)).then(() => ({})),
+    );
     // A merge asks this first, because it would discard whatever only the source has.
     requests.onLeaderAction("reconcile", () =>
       this.#reconcileAll().then(
@@ -91,7 +99,41 @@ export class Reconciler implements SharedState, ShardTask {
     await this.#catchUp();
   }
 
-  async spread(kind: "users" | "settings"): Promise<void> {
+  async spreadUsers(): Promise<void> {
+    await this.#copyToShards("users");
+    await this.#barrier.wait([], this.#deadlineMs());
+  }
+
+  async spreadSettings(names: readonly string[]): Promise<void> {
+    const endMs = this.#deadlineMs();
+    const copy = this.#copyToShards("settings").catch(() => {});
+    await finishesWithin(this.#parts.server.clock, settingsCopyMs, copy);
+    await this.#barrier.wait(names, endMs);
+  }
+
+  async spreadScriptTime(ms: number): Promise<void> {
+    const {
+      directory,
+      own,
+      server: { clock },
+    } = this.#parts;
+    const timeoutMs = this.#deadlineMs() - clock.monotonicMs();
+    const options = { timeoutMs, backoff: { minMs: retryMs }, retriesAfter: isTransient };
+    const setIn = (shard: number): Promise<unknown> =>
+      retry(clock, options, () => directory.ask(shard, "set-script-time", { ms })).catch(
+        ({ code }: KvorumError) => {
+          // A release before 0.4.0 lacks the action, and has one value for each shard.
+          if (code !== "ERR")
+            throw new KvorumError(
+              "UNDER_REPLICATED",
+              `shard ${shard} has not confirmed the change (${code}): repeat the command`,
+            );
+        },
+      );
+    await Promise.all(directory.map.map(({ shard }) => shard === own.number || setIn(shard)));
+  }
+
+  async #copyToShards(kind: "users" | "settings"): Promise<void> {
     const { directory, own } = this.#parts;
     if (!own.state.isActive) return;
     const endMs = this.#deadlineMs();
