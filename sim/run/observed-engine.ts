@@ -45,6 +45,8 @@ export class ObservedEngine extends Engine {
   observer: EngineObserver | undefined;
   /** Listeners that are called after each command outside a transaction. */
   readonly onCommand: ((command: Command, args: Arguments) => void)[] = [];
+  /** Called before each command outside a transaction or session write. */
+  beforeCommand: (() => void) | undefined;
   /** Called for each blocked command that is served. */
   onServed: ((waiter: Waiter) => void) | undefined;
   /** Called after each slice of a write but the last. */
@@ -71,6 +73,7 @@ class ObservedExecutor extends Executor {
   }
 
   override execute(command: Command, args: Arguments, db: number, out: ReplyWriter): Slice | undefined {
+    if (this.#outer === undefined && !this.#engine.isWritingInSlices) this.#engine.beforeCommand?.();
     if (command.wrappedCommandAt !== undefined) this.#outer = args;
     const before = this.#engine.revision;
     const slice = this.#observed(super.execute(command, args, db, out), command);

@@ -240,14 +240,25 @@ async function writeFragileEntries(run: DurableRun): Promise<void> {
     if (!(await client.call("EVAL", loop, "0", String(count + step))).startsWith("-")) count += step;
 }
 
-/** Reserves two elements for clients of another member, and confirms the first. */
+/** Serves clients of another member, and confirms the first. Undoes a stream delivery that a later one follows. */
 async function writeOffers(run: DurableRun, key: string): Promise<void> {
   const client = run.client();
   for (let i = 0; i < 2; i++) void run.client().call("KVORUM", "WAIT", "n9", "0", "BLPOP", key, "0");
   await client.call("RPUSH", key, "a", "b");
   const { id, offer } = run.engine.waiters.all().at(-2)!;
   await client.call("KVORUM", "CONFIRM", String(id), String(offer!.revision));
-  assert.equal(await client.call("LLEN", key), ":1\r\n");
+  assert.equal(await client.call("LLEN", key), ":0\r\n");
+
+  const stream = `${key} stream`;
+  await client.call("XGROUP", "CREATE", stream, "g", "0", "MKSTREAM");
+  for (const entry of ["1", "2"]) {
+    const consumer = run.client();
+    void consumer.call(..."KVORUM WAIT n9 0 XREADGROUP GROUP g c BLOCK 0 STREAMS".split(" "), stream, ">");
+    await client.call("XADD", stream, entry, "f", "v");
+    consumer.isGone = true;
+  }
+  await client.call("KVORUM", "UNBLOCK", "GONE", String(run.engine.waiters.all().at(-2)!.id));
+  assert.match(await client.call("XPENDING", stream, "g"), /kvorum:undelivered/);
 }
 
 /** Logs a script that is within its growth limit, and one that is not. */

@@ -69,7 +69,7 @@ for (const state of ["blocked", "in flight"])
   test(`a push that overtakes an interrupted batch is not served to a disconnected client (${state})`, async (t) => {
     const { leader, follower } = await start(t, "n2");
     const worker = leader.client();
-    const block = (): void => void worker.call("BLPOP", "jobs", "0");
+    const block = (): void => void worker.call("BRPOPLPUSH", "jobs", "taken", "0");
     if (state === "blocked") {
       block();
       await until(() => leader.engine.waiters.count === 1);
@@ -82,8 +82,9 @@ for (const state of ["blocked", "in flight"])
     worker.isGone = true;
     leader.durable.member.waiting.leave(worker);
     assert.equal(await follower.client().call("RPUSH", "jobs", "job"), ":1\r\n");
-    assert.equal(await follower.client().call("RPUSH", "jobs", "job"), ":2\r\n");
+    await follower.client().call("RPUSH", "jobs", "job");
     await Promise.all(replies);
+    await until(() => leader.durable.member.isAtRest && leader.engine.waiters.count === 0);
     assert.equal(await leader.client().call("RPUSH", "jobs", "job"), ":3\r\n");
   });
 

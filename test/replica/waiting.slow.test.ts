@@ -86,8 +86,7 @@ test("nothing that is pushed after the leader's death goes to its clients", asyn
   cluster.kill(leader);
   // These wait for the next leader, and are the first that it appends.
   const pushes = others.map((id) => cluster.nodes.get(id)!.client().call("RPUSH", "l", id));
-  // The second push may find the first element still reserved.
-  for (const pushed of await Promise.all(pushes)) assert.match(pushed, /^:[12]\r\n$/);
+  assert.deepEqual(await Promise.all(pushes), [":1\r\n", ":1\r\n"]);
   await until(() => waiting[1]!.reply !== undefined && waiting[3]!.reply !== undefined);
   assert.deepEqual([waiting[1]!.reply, waiting[3]!.reply].sort(), others.map(popped).sort());
   await sameEverywhere(cluster);
@@ -250,7 +249,7 @@ test("one push serves the clients of all members in order", async () => {
   await cluster.close();
 });
 
-test("a client of the leader or of the producer's member is served by the push itself", async () => {
+test("a client of any member is served by the push itself", async () => {
   const cluster = await start();
   const leader = await cluster.leader();
   const follower = ids.find((id) => id !== leader)!;
@@ -259,10 +258,11 @@ test("a client of the leader or of the producer's member is served by the push i
       .get(follower)!
       .client()
       .call(...words);
-  for (const id of [leader, follower]) {
-    await wait(cluster, id, "BLPOP", "l", "0");
+  for (const id of ids) {
+    const waiting = await wait(cluster, id, "BLPOP", "l", "0");
     const replies = await Promise.all([call("RPUSH", "l", "a"), call("DEL", "l")]);
     assert.deepEqual(replies, [":1\r\n", ":0\r\n"]);
+    await until(() => waiting.reply === popped("a"));
     await cluster.settled();
   }
   await cluster.close();
@@ -283,6 +283,18 @@ test("a member that answers heartbeats but confirms nothing does not stop a queu
   await until(() => first.reply !== undefined);
   assert.deepEqual([second.reply, first.reply], [popped("a"), popped("b")]);
   await cluster.close();
+});
+
+test("a member that confirms nothing does not keep an element from clients that poll", async (t) => {
+  const cluster = await start();
+  t.after(() => cluster.close());
+  const leader = await cluster.leader();
+  await wait(cluster, ids.find((id) => id !== leader)!, "BLPOP", "l", "0");
+  cluster.loses = ({ type }) => type === "forward";
+  const client = cluster.nodes.get(leader)!.client();
+  await client.call("RPUSH", "l", "a");
+  await until(() => cluster.nodes.get(leader)!.engine.waiters.count === 0);
+  assert.equal(await client.call("LPOP", "l"), "$1\r\na\r\n");
 });
 
 for (const phase of ["before", "after"])

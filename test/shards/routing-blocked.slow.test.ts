@@ -113,6 +113,21 @@ for (const id of ["n1.1", "n1"])
         }
     });
 
+test("each forwarded blocking command is served before its key is deleted, also if a freeze follows", async (t) => {
+  using client = await cluster.client("n1");
+  for (const [name, [args, write]] of Object.entries(examples))
+    for (const freezes of [false, true]) {
+      await call(replica, ["DEL", key]);
+      if (write === append) await call(replica, ["XGROUP", "CREATE", key, "g", "$", "MKSTREAM"]);
+      const reply = client.call(name, ...args.split(" "));
+      await untilBlocked(t, reply);
+      void call(replica, write.split(" "));
+      void call(replica, ["DEL", key]);
+      if (freezes) await freeze().then(cancel);
+      assert.match(String(await reply), /job/, name);
+    }
+});
+
 test("a forwarded write with a long argument is sent again after a freeze", async (t) => {
   using client = await cluster.client("n1");
   using admin = await cluster.client("n1.1");

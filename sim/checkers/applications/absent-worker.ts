@@ -1,3 +1,5 @@
+import { isHeld } from "../../../src/engine/state/waiters/waiter.ts";
+import type { Waiters } from "../../../src/engine/state/waiters/waiters.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import type { SimProcess } from "../../machine/process.ts";
 import type { SimSockets } from "../../network/sockets.ts";
@@ -12,6 +14,8 @@ export interface AbsentWorkerParts {
   readonly pickAddress: () => string;
   /** Whether a node receives nothing from any other. */
   readonly isCutOff: (node: string) => boolean;
+  /** Returns the blocked commands of each running node. */
+  readonly waiters: () => readonly Waiters[];
   readonly failed: (text: string) => void;
 }
 
@@ -53,8 +57,8 @@ const queues: readonly Queue[] = [
 const roundMsMax = 3_000;
 
 /**
- * Checks that an element stays in its queue if it is pushed after the only worker has disconnected, or while
- * that worker's node is dead, paused or cut off. Each round has its own queue, so every loss is attributable.
+ * Checks that an element stays in its queue, or returns to it, if it is pushed after the only worker has disconnected,
+ * or while that worker's node is dead, paused or cut off. Each round has its own queue.
  */
 export class AbsentWorker {
   readonly #parts: AbsentWorkerParts;
@@ -103,7 +107,7 @@ export class AbsentWorker {
       const pushed = await producer.send(wordsOf(push));
       if (pushed !== 1 && pushed !== "1-1") return undefined;
       await this.#pause(random.pick([0, 20]));
-      return producer.send(wordsOf(take));
+      return this.#take(producer, wordsOf(take), key);
     };
     const taken = attempt();
     if ((await this.#holdsUntil(isAbsent, taken)) && (await taken) === null) {
@@ -113,6 +117,25 @@ export class AbsentWorker {
       );
     }
     await producer.send(["DEL", key, `${key}:to`]);
+  }
+
+  /**
+   * Repeats a pop while a node holds a reply for its key. A null counts only the second time, because the only node
+   * that had applied the push may have crashed.
+   */
+  async #take(producer: Connection, words: string[], key: string): Promise<Reply | undefined> {
+    for (let misses = 0; producer.isOpen; ) {
+      const mayReturn = this.#parts
+        .waiters()
+        .some((each) =>
+          each.all().some((waiter) => isHeld(waiter) && waiter.args.text(waiter.firstKey) === key),
+        );
+      const reply = await producer.send(words);
+      misses = mayReturn ? 0 : misses + 1;
+      if (reply !== null || misses === 2) return reply;
+      if (mayReturn) await this.#pause(50);
+    }
+    return undefined;
   }
 
   /** Waits for `end`, and resolves with whether `condition` was true throughout. */

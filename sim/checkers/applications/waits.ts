@@ -6,7 +6,7 @@ interface Waiting {
   hasEnded: boolean;
 }
 
-/** Checks that clients blocked on a key are served in the order in which they blocked. */
+/** Checks that clients blocked on a key are served in the order in which they blocked, before the next command. */
 export class WaitChecker implements Checker {
   readonly name = "waits";
   readonly #violations: Violations = new Violations(this.name);
@@ -31,6 +31,16 @@ export class WaitChecker implements Checker {
         `Who waits for ${keys} since revision ${id} is served before who waits since ${first.id}.`,
       );
     waiting.hasEnded = true;
+  }
+
+  /** Records that another command began while a key had an element for a blocked client. */
+  overtaken(id: number): void {
+    const waiting = this.#all.get(id);
+    if (waiting === undefined || waiting.hasEnded) return;
+    waiting.hasEnded = true;
+    this.#violations.add(
+      `The client that blocked on ${waiting.keys} at revision ${id} was not served before the next command.`,
+    );
   }
 
   /** Records that a client stopped waiting. `isThere` means that one of its keys had an element for it. */

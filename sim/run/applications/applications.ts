@@ -1,7 +1,7 @@
 import type { Engine } from "../../../src/engine/engine.ts";
 import type { Waiter } from "../../../src/engine/state/waiters/waiter.ts";
-import { awaitedKey, groupReaders } from "../../../src/engine/state/waiters/waiter.ts";
-import { countOf } from "../../../src/engine/storage/trees/head.ts";
+import { isHeld } from "../../../src/engine/state/waiters/waiter.ts";
+import { kindOf, kinds } from "../../../src/engine/storage/trees/head.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import { CopyChecker } from "../../checkers/applications/copies.ts";
 import { DeliveryChecker, type GroupState } from "../../checkers/applications/deliveries.ts";
@@ -32,6 +32,7 @@ export class Applications implements Team {
   readonly #scripts: ScriptChecker = new ScriptChecker();
   readonly #copies: CopyChecker = new CopyChecker();
   readonly #world: SimWorld;
+  #nodes: readonly NodeProcess[] = [];
   /** What `LeavingWorker` has reported. It is a violation unless keys were evicted or flushed. */
   readonly #losses: string[] = [];
   readonly #delivery: Violations = new Violations("absent-worker");
@@ -44,7 +45,11 @@ export class Applications implements Team {
   programOf(i: number, parts: ProgramParts): Program {
     switch (i) {
       case 0:
-        return new LeavingWorker(parts, this.#world, (text) => this.#losses.push(text));
+        return new LeavingWorker(parts, this.#world, {
+          failed: (text) => this.#losses.push(text),
+          waiters: () =>
+            this.#nodes.filter((node) => node.process.isAlive).map(({ engine }) => engine!.waiters),
+        });
       case 2:
       case 6:
         return new Consumer(parts, this.#deliveries);
@@ -58,13 +63,19 @@ export class Applications implements Team {
   }
 
   /** Reports when commands block and unblock, from the first member that applies each entry. */
-  follow({ engine }: NodeProcess): void {
+  follow(node: NodeProcess): void {
+    this.#nodes = [...this.#nodes.filter(({ process }) => process.isAlive), node];
+    const { engine } = node;
     const { waiters } = engine!;
     engine!.onCommand.push(({ fullName }) => {
       if (fullName !== "kvorum|wait") return;
       const waiter = waiters.find(engine!.revision);
       if (waiter !== undefined) this.#waits.began(waiter.id, keysOf(waiter));
     });
+    engine!.beforeCommand = () => {
+      if (waiters.count === 0 || !engine!.rules.heldReplies) return;
+      for (const waiter of waiters.all()) if (hasElements(waiter, engine!)) this.#waits.overtaken(waiter.id);
+    };
     engine!.onServed = ({ id }) => this.#waits.served(id);
     const remove = waiters.remove.bind(waiters);
     waiters.remove = (waiter) => {
@@ -100,16 +111,19 @@ function isLate({ deadline }: Waiter, { now }: Engine): boolean {
 }
 
 /**
- * Whether one of a blocked command's keys has an element that is not reserved. Streams are excluded, since
- * they exist even without new entries.
+ * Whether a blocked command is not served although one of its keys has an element. Of a stream, only reserved entries
+ * count, since it exists even without new ones.
  */
-function hasElements(waiter: Waiter, { keyspaces, waiters }: Engine): boolean {
-  if (waiter.kind === groupReaders || waiter.offer !== undefined) return false;
-  return keysOf(waiter).some((name) => {
-    const awaited = awaitedKey(0, name);
-    const handle = keyspaces[0]!.find(awaited.key, 0, name.length);
-    return handle !== 0 && countOf(keyspaces[0]!.arena, handle) > waiters.reserved(awaited, "");
-  });
+function hasElements(waiter: Waiter, { keyspaces }: Engine): boolean {
+  if (waiter.offer !== undefined) return !isHeld(waiter);
+  const keyspace = keyspaces[waiter.db]!;
+  return (
+    waiter.kind !== kinds.stream &&
+    keysOf(waiter).some((name) => {
+      const handle = keyspace.peek(Buffer.from(name, "latin1"), 0, name.length);
+      return handle !== 0 && kindOf(keyspace.arena, handle) === waiter.kind;
+    })
+  );
 }
 
 type StreamEntry = readonly [id: string, fields: readonly string[]];

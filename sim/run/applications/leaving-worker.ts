@@ -1,4 +1,4 @@
-import { AbsentWorker } from "../../checkers/applications/absent-worker.ts";
+import { AbsentWorker, type AbsentWorkerParts } from "../../checkers/applications/absent-worker.ts";
 import { SimProcess } from "../../machine/process.ts";
 import type { SimWorld } from "../../world/world.ts";
 import { clientPort } from "../node-server.ts";
@@ -8,11 +8,15 @@ import { Program, type ProgramParts } from "../programs/program.ts";
 export class LeavingWorker extends Program {
   readonly #worker: AbsentWorker;
 
-  constructor(parts: ProgramParts, { network }: SimWorld, failed: (text: string) => void) {
+  constructor(
+    parts: ProgramParts,
+    { network }: SimWorld,
+    observer: Pick<AbsentWorkerParts, "failed" | "waiters">,
+  ) {
     super(parts);
     const { name, scheduler, random, sockets, hosts } = parts;
     this.#worker = new AbsentWorker({
-      ...{ random, sockets, failed, process: new SimProcess(name, scheduler, random) },
+      ...{ random, sockets, ...observer, process: new SimProcess(name, scheduler, random) },
       pickAddress: () => `${random.pick(hosts)}:${clientPort}`,
       isCutOff: (node) => hosts.every((other) => other === node || network.isCut(other, node)),
     });

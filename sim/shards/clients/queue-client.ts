@@ -31,6 +31,7 @@ export class LeavingClient extends Client {
     ...this.parts,
     process: this.process,
     random: this.random,
+    waiters: () => this.parts.nodes.flatMap(({ member }) => member?.deadlines.waiters ?? []),
     pickAddress: () => this.pickNode().client,
     isCutOff: (node) => this.parts.nodes.every(({ id }) => id === node || this.parts.sockets.isCut(id, node)),
   });

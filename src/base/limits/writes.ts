@@ -40,6 +40,12 @@ export const writeLimits = {
    */
   waiterBytesMax: 1_048_576, // 1 MiB
   /**
+   * Elements of its destination that are searched to undo the BLMOVE of a disconnected client. A deeper element stays
+   * there. This exceeds the jobs that other workers start, and do not finish, before a disconnect is logged. A change needs
+   * a new engine version.
+   */
+  movedElementDepthMax: 100_000,
+  /**
    * The newest blocked commands are kept as JavaScript objects, and only later written as rows to the
    * internal tables. These limit their total number of keys and the size of each command. Writing all their
    * rows at once takes a few milliseconds. The limits do not affect any reply.

@@ -1,5 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { State } from "../state/state.ts";
+import type { HeldCommand } from "../state/waiters/held-replies.ts";
 import type { Shares } from "../state/waiters/waiter.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import type { introducedIn } from "../version.ts";
@@ -61,8 +62,12 @@ export interface Blocking {
    * Changes nothing.
    */
   readonly share: (x: Execution, key: number, reserved: number) => number;
+  /** Returns the state before `serve` that `undo` cannot derive from the reply. */
+  readonly checkpoint?: (x: Execution, keys: readonly number[]) => Buffer;
+  /** Reverts `serve` for a client that was not confirmed. Returns false, and changes nothing, if there is nothing to revert. */
+  readonly undo: (x: Execution, held: HeldCommand) => boolean;
   /**
-   * Returns the command that restores the elements popped for a client that has since disconnected. `key` and
+   * Returns the command that restores the elements of a client that disconnected after it was confirmed. `key` and
    * `taken` come from the RESP2 reply that it would have received. Use "nothing" if no data is lost, as with
    * BLMOVE.
    */

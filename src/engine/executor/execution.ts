@@ -3,6 +3,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ChangeNames } from "../state/changes.ts";
 import type { State } from "../state/state.ts";
+import type { Waiter } from "../state/waiters/waiter.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Branch } from "./branch.ts";
 import type { EngineCommand } from "./engine-command.ts";
@@ -97,6 +98,8 @@ export interface NestedExecutor {
    * `step` returns true.
    */
   sliceOfWrite(x: Execution, step: () => boolean): Slice;
+  /** Calls `Blocking.undo` for a waiter with a held reply. Its changes get their own revision. */
+  undo(waiter: Waiter): boolean;
 }
 
 /** The commands that an Executor runs, in arrays indexed by command id. */

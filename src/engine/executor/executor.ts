@@ -14,6 +14,7 @@ import { createdOf } from "../storage/memory/record.ts";
 import { rulesAt } from "../version.ts";
 import { applyTransaction } from "./apply-transaction.ts";
 import { Branch } from "./branch.ts";
+import type { EngineCommand } from "./engine-command.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
 import { serveWaiters } from "./serving.ts";
 import { slotRefusal } from "./slot-check.ts";
@@ -175,27 +176,51 @@ export class Executor implements NestedExecutor {
    * Retries a blocked command for the key at argument index `key`. Returns false, without changing or
    * replying anything, if the key has no data for it.
    */
-  serve({ args, db }: Waiter, key: number, out: ReplyWriter, shares?: Shares): boolean {
+  serve(waiter: Waiter, key: number, out: ReplyWriter, shares?: Shares): boolean {
     const x = this.#execution;
     this.#context.revision = this.state.revision + 1;
     x.maySlice = false;
-    const command = commandOf(args);
-    this.#prepare(command, args, db, out);
-    const serve = this.table.commandsById[command.id]?.serve;
+    const { serve } = this.#prepareBlocked(waiter, out);
     assert(serve !== undefined, "a blocking command has a serve function");
     // There is no rollback here, so the command must not stop halfway.
     x.workLeft = Number.POSITIVE_INFINITY;
     const isServed = serve(x, key, shares);
     x.workLeft = limits.transactionWorkMax;
-    if (x.changed) this.#finishWrite(db);
+    if (x.changed) this.#finishWrite(waiter.db);
     return isServed;
   }
 
   /** See `Blocking.share`. */
-  shareOf({ args, db }: Waiter, key: number, reserved: number): number {
+  shareOf(waiter: Waiter, key: number, reserved: number): number {
+    return this.#prepareBlocked(waiter).share!(this.#execution, key, reserved);
+  }
+
+  /** See `Blocking.checkpoint`. */
+  checkpointOf(waiter: Waiter, keys: readonly number[]): Buffer | undefined {
+    return this.#prepareBlocked(waiter).checkpoint?.(this.#execution, keys);
+  }
+
+  undo(waiter: Waiter): boolean {
+    const x = this.#execution;
+    const { state } = this;
+    const { command, args, db, out, changed } = x;
+    const isUndone = this.#prepareBlocked(waiter).undo!(x, state.waiters.held.commandOf(waiter));
+    if (x.changed) state.waiters.presence.restored(state.revision + 1, state.waiters.hasReady);
+    if (x.changed && !state.isInTransaction) {
+      this.#finishWrite(waiter.db);
+      this.#context.revision = state.revision + 1;
+      x.changed = false;
+    }
+    x.bind(command, args, db, out);
+    x.changed ||= changed;
+    return isUndone;
+  }
+
+  /** Binds the execution to a blocked command, and returns its registration. */
+  #prepareBlocked({ args, db }: Waiter, out: ReplyWriter = this.#discarded): EngineCommand {
     const command = commandOf(args);
-    this.#prepare(command, args, db, this.#discarded);
-    return this.table.commandsById[command.id]!.share!(this.#execution, key, reserved);
+    this.#prepare(command, args, db, out);
+    return this.table.commandsById[command.id]!;
   }
 
   sliceOfWrite(x: Execution, step: () => boolean): Slice {

@@ -14,13 +14,14 @@ import type { ReadyKey } from "../state/waiters/waiters.ts";
 import { createdOf } from "../storage/memory/record.ts";
 import { kindOf, kinds } from "../storage/trees/head.ts";
 import type { Executor } from "./executor.ts";
+import { mayHold, serveAndHold } from "./holding.ts";
 
 /** The waiters whose offers were checked for the current batch of ready keys. Any change starts another batch. */
 const checked = new Set<number>();
 /**
  * The reply bytes that the current call of `serveWaiters` may still write. One write can unblock thousands of readers
  * of the same data, whose replies are sent only afterwards. Once this is negative, waiters get offers instead, and a
- * later log entry serves them.
+ * later log entry sends their replies.
  */
 let replyBytesLeft = 0;
 /** The part of `listingBytesMax` with which `replyBytesLeft` starts. */
@@ -81,12 +82,13 @@ function serveByType(executor: Executor, ready: AwaitedKey): void {
 }
 
 /**
- * Serves an XREAD, which consumes nothing and waits for its own ID. An offer only defers it and suspends its timeout:
+ * Serves an XREAD, which consumes nothing and waits for its own ID. A reservation only defers it and suspends its timeout:
  * the confirmation returns it to the queue.
  */
 function serveReader(executor: Executor, next: QueuedWaiter): void {
   const { waiters, revision } = executor.state;
   if (replyBytesLeft >= 0) serve(executor, next);
+  else if (mayHold(executor.state)) serveAndHold(executor, next);
   else
     waiters.offer(next.waiter, {
       revision,
@@ -106,17 +108,21 @@ function serve(executor: Executor, { waiter, key }: QueuedWaiter, shares?: Share
 
 /**
  * Serves a waiter whose client is known to be connected, unless it would overtake the offers of `reserved`
- * elements. Otherwise makes it an offer. Returns false if the key has nothing for it.
+ * elements. Otherwise holds its reply or, failing that, reserves elements for it.
+ * Returns false if the key has nothing for it.
  */
 function serveOrOffer(executor: Executor, next: QueuedWaiter, reserved: number): boolean {
   const { waiters, revision } = executor.state;
   const { waiter, key } = next;
   if (reserved === 0 && replyBytesLeft >= 0 && waiters.presence.proves(waiter)) return serve(executor, next);
+  const readsAllKeys = waiter.kind >= groupClaimers && waiter.endKey - waiter.firstKey > 1;
+  const holds = reserved === 0 && mayHold(executor.state);
+  if (holds && !readsAllKeys) return serveAndHold(executor, next);
   const count = executor.shareOf(waiter, key, reserved);
   // Without data, the reply can still be an error, such as that the stream was deleted.
-  if (count === 0) return reserved === 0 && serve(executor, next);
-  const readsAllKeys = waiter.kind >= groupClaimers && waiter.endKey - waiter.firstKey > 1;
+  if (count === 0) return holds ? serveAndHold(executor, next) : reserved === 0 && serve(executor, next);
   const shares = readsAllKeys ? sharesOfAllKeys(executor, waiter) : new Map([[key, count]]);
+  if (holds) return serveAndHold(executor, next, shares);
   waiters.offer(waiter, { revision, shares, isConfirmed: false, isRenewed: false });
   return true;
 }
@@ -134,7 +140,10 @@ function sharesOfAllKeys(executor: Executor, waiter: Waiter): Shares {
   return shares;
 }
 
-/** Serves the oldest offer of a key if its client is confirmed. That marks the key as ready for the next offer. */
+/**
+ * Serves the oldest reservation of a key if its client is confirmed, or its reply can be held. That marks the key as
+ * ready for the next one.
+ */
 function serveFirstOffer(executor: Executor, ready: AwaitedKey, group: string): void {
   const { waiters, revision } = executor.state;
   const first = waiters.next(ready, offered, 0, group);
@@ -142,8 +151,8 @@ function serveFirstOffer(executor: Executor, ready: AwaitedKey, group: string): 
   const { waiter } = first;
   const { shares, isConfirmed, isRenewed } = waiter.offer!;
   checked.add(waiter.id);
-  if (!isConfirmed && !waiters.presence.proves(waiter)) return;
-  if (replyBytesLeft < 0) {
+  const mayReply = replyBytesLeft >= 0 && (isConfirmed || waiters.presence.proves(waiter));
+  if (!mayReply && !mayHold(executor.state)) {
     if (isConfirmed) waiters.offer(waiter, { revision, shares, isConfirmed: false, isRenewed });
     return;
   }
@@ -155,7 +164,7 @@ function serveFirstOffer(executor: Executor, ready: AwaitedKey, group: string): 
   // An offer is renewed only once, or a producer that keeps replacing the key would starve the client.
   else if (!isRenewed && keys.some((key) => isRecreated(executor, waiter, key)))
     waiters.offer(waiter, { revision, shares, isConfirmed: false, isRenewed: true });
-  else if (!serve(executor, first, shares)) waiters.withdraw(waiter);
+  else if (!(mayReply ? serve : serveAndHold)(executor, first, shares)) waiters.withdraw(waiter);
 }
 
 /** Whether an existing key was emptied and filled again since the offer, so that the confirmation may predate its data. */

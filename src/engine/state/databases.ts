@@ -54,6 +54,7 @@ export class Databases {
   clear(db: number): boolean {
     const { history, leases, changes, waiters, shard } = this.#parts;
     const keyspace = this.keyspaces[db]!;
+    waiters.sources?.flushed(db);
     if (keyspace.records === 0) return false;
     if (db === 0) shard.updateImport({ status: "invalid", keys: 0 });
     if (history.isKept(db)) history.clears(keyspace);

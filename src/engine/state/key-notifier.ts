@@ -44,7 +44,7 @@ export class KeyNotifier implements KeyObserver {
       this.#hasHistory() ||
       this.#leases.hasKeysIn(db) ||
       candidates !== undefined ||
-      this.#waiters.hasOffers
+      this.#waiters.hasReservations
     );
   }
 
@@ -55,7 +55,8 @@ export class KeyNotifier implements KeyObserver {
 
   updating(handle: number): void {
     // A list or sorted set can have waiters although it exists, if all its elements are reserved.
-    if (this.#waiters.hasOffers && kindOf(this.#keyspace.arena, handle) !== kinds.stream) this.ready(handle);
+    if (this.#waiters.hasReservations && kindOf(this.#keyspace.arena, handle) !== kinds.stream)
+      this.ready(handle);
     if (this.#isReported(handle)) this.#changes.set(this.#keyspace, handle, false);
     this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
     if (this.#hasHistory()) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));

@@ -21,12 +21,16 @@ interface OpenOffer {
   readonly id: number;
   readonly revision: number;
   readonly member: NodeId;
+  readonly offeredMs: number;
+  /** When `findStalled` last checked the offer. */
   sinceMs: number;
 }
 
 /** Time for which an unconfirmed offer may delay the clients of other members. It exceeds a slow commit. */
 export const offerMsMax = 1_000;
 const backoffMax = 4;
+/** The factor of that time for a held reply that no other member's client waits for. */
+const uncontendedFactor = 5;
 /** Maximum number of offers that one command confirms. Serving this many takes some milliseconds. */
 const offersPerCommandMax = 500;
 
@@ -53,7 +57,8 @@ export class Confirmations {
   }
 
   offered({ id, member, offer }: Waiter): void {
-    const open = { id, member, revision: offer!.revision, sinceMs: this.#parts.clock.monotonicMs() };
+    const nowMs = this.#parts.clock.monotonicMs();
+    const open = { id, member, revision: offer!.revision, offeredMs: nowMs, sinceMs: nowMs };
     this.#open.set(id, open);
     if (member === this.#parts.id) this.#schedule(this.#unchecked, open);
   }
@@ -78,7 +83,8 @@ export class Confirmations {
 
   /**
    * Returns a member that has not confirmed an offer for `timeoutMs`, while clients of other members wait for the
-   * same key. The timeout of a member doubles each time, so that a slow one is served eventually.
+   * same key. A held reply also hides its elements from clients that poll, so it times out later even if none waits.
+   * The timeout of a member doubles each time, so that a slow one is served eventually.
    */
   findStalled(timeoutMs: number): NodeId | undefined {
     if (this.#open.size === 0) return undefined;
@@ -86,21 +92,27 @@ export class Confirmations {
     const nowMs = clock.monotonicMs();
     const holders = new Map<string, NodeId>();
     for (const offer of this.#open.values()) {
-      if (nowMs - offer.sinceMs < timeoutMs * (this.#backoff.get(offer.member) ?? 1)) continue;
+      const backoff = this.#backoff.get(offer.member) ?? 1;
+      if (nowMs - offer.sinceMs < timeoutMs * Math.min(backoff, backoffMax)) continue;
       offer.sinceMs = nowMs;
       const waiter = engine.waiters.find(offer.id);
       if (waiter?.offer?.isConfirmed !== false || waiter.term === engine.waiters.presence.term) continue;
+      if (waiter.offer.isHeld && nowMs - offer.offeredMs >= timeoutMs * uncontendedFactor * backoff)
+        return this.#stalled(offer.member);
       for (const key of waiter.offer.shares.keys())
         if (!holders.has(queueOf(waiter, key))) holders.set(queueOf(waiter, key), waiter.member);
     }
     for (const waiter of holders.size > 0 ? engine.waiters.all() : [])
       for (let key = waiter.firstKey; key < waiter.endKey; key++) {
         const holder = holders.get(queueOf(waiter, key));
-        if (holder === undefined || holder === waiter.member) continue;
-        this.#backoff.set(holder, Math.min(2 * (this.#backoff.get(holder) ?? 1), backoffMax));
-        return holder;
+        if (holder !== undefined && holder !== waiter.member) return this.#stalled(holder, backoffMax);
       }
     return undefined;
+  }
+
+  #stalled(member: NodeId, limit: number = Number.POSITIVE_INFINITY): NodeId {
+    this.#backoff.set(member, Math.min(2 * (this.#backoff.get(member) ?? 1), limit));
+    return member;
   }
 
   /** Defers the next step until the input of this event loop iteration is read, which may include a disconnect. */

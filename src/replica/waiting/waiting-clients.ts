@@ -162,7 +162,9 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   /** Puts back the elements of a client that has left. A client's own session keeps them until it reconnects. */
-  #giveBack({ db, args, session, sequence }: Waiter, reply: Buffer): void {
+  #giveBack({ db, args, session, sequence, offer }: Waiter, reply: Buffer): void {
+    // The engine sends an unconfirmed reply only if its elements cannot be put back.
+    if (offer?.isHeld && !offer.isConfirmed) return;
     if (session !== 0 && this.#parts.engine.sessions.find(session)?.link === undefined) return;
     const writes = giveBack(args, reply);
     const writeAll = (): void => {

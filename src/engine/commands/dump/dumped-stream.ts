@@ -23,6 +23,7 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { StreamEncoder } from "../../types/stream-encoder.ts";
 import { noSuchKey, wrongType } from "../shared/errors.ts";
+import { undeliveredName } from "../stream/undelivered.ts";
 import { checkElementBytes, tooLarge } from "./dumped-value.ts";
 import { GatheredEntries } from "./gathered-entries.ts";
 import { StreamSize } from "./stream-size.ts";
@@ -159,6 +160,7 @@ function addTo(x: Execution, from: StreamValue): void {
       const consumerName = new Span().set(bytes, 0, bytes.length);
       if (!consumer.find(stream, group.number, consumerName))
         consumer.add(stream, group.number, consumerName, 0);
+      if (x.state.rules.heldReplies && bytes.equals(undeliveredName)) metadata.mayHaveUndelivered = true;
       consumer.seenAt = seenAt - wallAheadMs;
       consumer.activeAt = activeAt < 0 ? never : activeAt - wallAheadMs;
       consumer.write(stream, group.number, consumerName);

@@ -5,10 +5,10 @@ import { sessionPrefixLength } from "../../../protocol/commands/families/session
 import { commandOf } from "../../../protocol/commands/table.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Slice } from "../../executor/execution.ts";
+import { takeOver } from "../../executor/holding.ts";
 import { slotsMoving } from "../../executor/slot-check.ts";
 import { LinkReply } from "../../state/sessions/link-replies.ts";
 import type { Session } from "../../state/sessions/session.ts";
-import { takeOver } from "../../state/waiters/replies.ts";
 import { syntaxError } from "../shared/errors.ts";
 
 /**
@@ -57,7 +57,8 @@ function renew({ state: { sessions }, out }: Execution, numbers: readonly number
   out.ok();
 }
 
-function seal({ state, out }: Execution, id: number, sequences: readonly number[]): void {
+function seal(x: Execution, id: number, sequences: readonly number[]): void {
+  const { state, out } = x;
   const session = state.sessions.find(id);
   if (session?.link === undefined) {
     out.error(`NOSESSION session ${id} is unknown or has expired`);
@@ -67,8 +68,7 @@ function seal({ state, out }: Execution, id: number, sequences: readonly number[
   session.link = "sealed";
   out.array(sequences.length);
   for (const sequence of sequences) {
-    const waiter = state.waiters.findNumbered(id, sequence);
-    if (waiter !== undefined) takeOver(state, waiter);
+    takeOver(x, id, sequence);
     const reply = session.replies.get(sequence);
     if (reply !== undefined) out.bulkText(reply);
     else if (session.replies.has(sequence)) out.integer(1);

@@ -8,10 +8,10 @@ import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { takeOver } from "../../executor/holding.ts";
 import { exceedsSessionSlots, slotsMoving } from "../../executor/slot-check.ts";
 import { keepReply } from "../../state/sessions/keep-reply.ts";
 import type { Session } from "../../state/sessions/session.ts";
-import { takeOver } from "../../state/waiters/replies.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { notAnInteger } from "../shared/errors.ts";
 import { applyForLink } from "./link-sessions.ts";
@@ -105,13 +105,12 @@ function applyOrReplay(x: Execution, session: Session, sequence: number): void {
     );
     return;
   }
-  const { sessions, waiters } = x.state;
   // If this write is a blocking command that is still waiting, the client has lost its old connection and is
-  // retrying. The retry takes over the wait.
-  const waiter = waiters.findNumbered(session.id, sequence);
-  if (waiter !== undefined) takeOver(x.state, waiter);
-  const refusal = sessions.writeRefusal(session);
-  if (refusal === "") applyOnce(x, session, sequence);
+  // retrying. The retry takes over the wait, or gets its held reply.
+  takeOver(x, session.id, sequence);
+  const refusal = x.state.sessions.writeRefusal(session);
+  if (replies.has(sequence)) repeat(x, replies.get(sequence));
+  else if (refusal === "") applyOnce(x, session, sequence);
   else x.out.error(refusal);
 }
 

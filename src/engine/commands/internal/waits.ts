@@ -2,11 +2,14 @@ import { u48Max } from "../../../base/numbers.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
+import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { confirmHeld, undoHeld } from "../../executor/holding.ts";
 import { waitPrefixLength } from "../../executor/item-words.ts";
 import { crossSlot, slotRefusal, streamsMoving } from "../../executor/slot-check.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
-import { awaitedKey } from "../../state/waiters/waiter.ts";
+import type { ReplyCursor } from "../../state/waiters/reply-cursor.ts";
+import { awaitedKey, isHeld, type Waiter } from "../../state/waiters/waiter.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
 import { createdOf, modifiedOf } from "../../storage/memory/record.ts";
 import { countOf, kindOf } from "../../storage/trees/head.ts";
@@ -67,8 +70,14 @@ function withStreamIds(refusal: string, args: Arguments): string {
 /** The length of two 64-bit numbers and a hyphen. */
 const streamIdBytesMax = 41;
 
-function confirm({ state, args, out }: Execution): void {
-  for (let i = 2; i + 1 < args.count; i += 2) state.waiters.confirm(numberAt(args, i), numberAt(args, i + 1));
+function confirm(x: Execution): void {
+  const { state, args, out } = x;
+  for (let i = 2; i + 1 < args.count; i += 2) {
+    const waiter = state.waiters.find(numberAt(args, i));
+    if (waiter?.offer?.revision !== numberAt(args, i + 1)) continue;
+    if (isHeld(waiter)) confirmHeld(x, waiter);
+    else state.waiters.confirm(waiter);
+  }
   out.simple("OK");
 }
 
@@ -85,34 +94,39 @@ function numberAt(args: Arguments, index: number): number {
 
 function unblock(x: Execution): void {
   const { state, args, out } = x;
-  const { waiters } = state;
-  let ended = 0;
-  for (let i = 3; i < args.count; i++) {
-    const id = readCount(x, i, 1, syntaxError);
-    if (id === undefined) return;
-    const waiter = waiters.find(id);
-    if (waiter === undefined) continue;
-    ended++;
-    if (args.is(2, "gone")) {
-      waiters.remove(waiter);
-      waiters.callers.removed(waiter);
-    } else if (args.is(2, "error"))
-      endWaiter(state, waiter, (to) => to.error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
-    else endWaiter(state, waiter, (to) => to.nullArray());
+  const named = new Map<number, Waiter>();
+  let id: number | undefined = 0;
+  for (let i = 3; i < args.count && id !== undefined; i++) {
+    id = readCount(x, i, 1, syntaxError);
+    const waiter = state.waiters.find(id ?? 0);
+    // CLIENT UNBLOCK does not affect a client that was already served.
+    if (waiter !== undefined && (args.is(2, "gone") || !isHeld(waiter))) named.set(waiter.id, waiter);
   }
-  out.integer(ended);
+  if (args.is(2, "gone")) removeAll(x, [...named.values()]);
+  else
+    for (const waiter of named.values())
+      endWaiter(state, waiter, (to) =>
+        args.is(2, "error") ? to.error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : to.nullArray(),
+      );
+  if (id !== undefined) out.integer(named.size);
 }
 
-function present({ state, args, out }: Execution): void {
-  const { waiters } = state;
+function present(x: Execution): void {
+  const { state, args, out } = x;
   const members = new Set<string>();
   for (let i = 2; i < args.count; i++) members.add(args.text(i));
-  const lost = waiters.all().filter(({ member }) => !members.has(member));
-  for (const waiter of lost) {
+  const lost = state.waiters.all().filter(({ member }) => !members.has(member));
+  removeAll(x, lost);
+  out.integer(lost.length);
+}
+
+/** Removes waiters whose clients or members seem to be gone. */
+function removeAll(x: Execution, lost: readonly Waiter[]): void {
+  const { waiters } = x.state;
+  for (const waiter of undoHeld(x, lost)) {
     waiters.remove(waiter);
     waiters.callers.removed(waiter);
   }
-  out.integer(lost.length);
 }
 
 /**
@@ -126,7 +140,8 @@ export function waitFor(x: Execution, wanted: Wanted): void {
 /** Whether a blocking command takes any data immediately: it cannot block, or `needsOffer` is false for all keys. */
 export function takesAtOnce({ state: { waiters, limits }, args }: Execution): boolean {
   const { caller } = waiters;
-  if (caller === undefined || (waiters.presence.isInOrder(caller.term) && !waiters.hasOffers)) return true;
+  if (caller === undefined || (waiters.presence.isInOrder(caller.term) && !waiters.hasReservations))
+    return true;
   return args.to - args.from > limits.waiterBytesMax;
 }
 
@@ -137,7 +152,7 @@ export function takesAtOnce({ state: { waiters, limits }, args }: Execution): bo
 export function needsOffer(x: Execution, key: number, group: string): boolean {
   const { waiters } = x.state;
   const { term, seen } = waiters.caller!;
-  if (waiters.hasOffers && waiters.reserved(awaitedKey(x.db, x.args.text(key)), group) > 0) return true;
+  if (waiters.hasReservations && waiters.reserved(awaitedKey(x.db, x.args.text(key)), group) > 0) return true;
   if (waiters.presence.isInOrder(term)) return false;
   if (seen === undefined) return true;
   // The earlier commands of this entry were submitted before the client was last seen.
@@ -166,6 +181,26 @@ export function popShare(kind: number, most: (x: Execution) => number = () => 1)
     const { arena } = x.keyspace;
     if (handle === 0 || kindOf(arena, handle) !== kind) return 0;
     return Math.max(0, Math.min(most(x), countOf(arena, handle) - reserved));
+  };
+}
+
+/**
+ * Returns `Blocking.undo` for a pop. Unless the key was deleted or has expired meanwhile, it calls `restore` to add the
+ * elements of the reply, and gives a recreated key its TTL.
+ */
+export function popUndo(
+  restore: (x: Execution, key: number, reply: ReplyCursor) => boolean,
+): Blocking["undo"] {
+  return (x, { keys, revision, reply }) => {
+    const key = keys[0]!;
+    const deadline = x.state.waiters.sources?.deadlineOf(x, key, revision);
+    const exists = findKey(x, key) !== 0;
+    if (deadline === undefined || !restore(x, key, reply)) return false;
+    if (!exists && deadline !== 0) {
+      setEvent(x, "expire");
+      x.keyspace.expire(findKey(x, key), deadline);
+    }
+    return true;
   };
 }
 

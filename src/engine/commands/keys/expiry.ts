@@ -32,6 +32,9 @@ function expire(x: Execution, unitMs: number, isAbsolute: boolean): void {
   if (conditions < 0) return;
   const deadline = readExpiryTime(x, unitMs, isAbsolute);
   if (deadline === 0) return;
+  const { sources } = x.state.waiters;
+  if (sources !== undefined && isAllowed(x, conditions, sources.deadlineOf(x, 1) ?? 0, deadline))
+    sources.setDeadline(x, 1, deadline);
   const handle = findKey(x, 1);
   const allowed = handle !== 0 && isAllowed(x, conditions, deadlineOf(x.keyspace.arena, handle), deadline);
   if (allowed) setDeadline(x, handle, deadline);
@@ -114,6 +117,7 @@ function replyTime(x: Execution, sinceMs: number, unitMs: number): void {
 }
 
 function persist(x: Execution): void {
+  x.state.waiters.sources?.setDeadline(x, 1, 0);
   const handle = findKey(x, 1);
   x.out.integer(handle !== 0 && clearDeadline(x, handle) ? 1 : 0);
 }

@@ -31,8 +31,10 @@ function del(x: Execution): void {
   const { deadlines } = x.keyspace;
   const isBulk = count > bulkKeysMin;
   if (isBulk) deadlines.beginRemovals(count - 1);
+  const { sources } = x.state.waiters;
   let removed = 0;
   for (let i = 1; i < count; i++) {
+    sources?.deleted(x, i);
     const handle = findKey(x, i);
     if (handle === 0) continue;
     removeRecord(x, handle);

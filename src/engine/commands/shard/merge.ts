@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { undoHeld } from "../../executor/holding.ts";
 import { importBatch } from "../../snapshot/merge/import.ts";
 import { isChanging, joinEndedSessions } from "../../state/shard/ownership.ts";
 import type { State } from "../../state/state.ts";
@@ -51,11 +52,13 @@ function prepare({ state: { shard } }: Execution, ticket: number): boolean {
 }
 
 /** MERGE-FREEZE ticket: stops serving all slots. */
-function freeze({ state }: Execution, ticket: number): boolean {
+function freeze(x: Execution, ticket: number): boolean {
+  const { state } = x;
   const { exporting, split } = state.shard.ownership;
   if (exporting?.ticket !== ticket || split === undefined) return false;
+  const blocked = undoHeld(x, state.waiters.all());
   state.shard.update({ split: { ...split, founders: [] } });
-  for (const waiter of state.waiters.all()) dismiss(state, waiter);
+  for (const waiter of blocked) dismiss(state, waiter);
   return true;
 }
 

@@ -308,6 +308,23 @@ test("FREEZE ends only the commands that are blocked on moved keys", () => {
   assert.match(clients.replies.get("moves")!, /^-TRYAGAIN/);
 });
 
+test("FREEZE undoes the held commands that use moved keys", () => {
+  const parent = newestClient();
+  parent.engine.waiters.presence.begin(1);
+  const clients = new WaitingClients(parent.engine);
+  clients.call("stays", ["BLPOP", kept, 0]);
+  clients.call("moves", ["BLPOP", moved, 0]);
+  clients.call("spans", ["BRPOPLPUSH", kept, moved, 0]);
+  for (const key of [moved, kept]) parent.run("RPUSH", key, "x", "y");
+  const child = split(parent);
+  clients.confirm("stays");
+  assert.equal(clients.replies.get("stays"), '["b", "x"]');
+  for (const name of ["moves", "spans"]) assert.match(clients.replies.get(name)!, /^-TRYAGAIN/);
+  assert.equal(parent.run("LRANGE", kept, 0, -1), '["y"]');
+  assert.equal(child.run("LRANGE", moved, 0, -1), '["x", "y"]');
+  assert.equal(child.engine.waiters.held.bytes, 0);
+});
+
 test("databases 1 to 15 stay whole in the first shard, with their ranges and leases", () => {
   const parent = newestClient();
   parent.db = 1;

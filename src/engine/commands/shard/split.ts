@@ -1,6 +1,8 @@
 import { limits } from "../../../base/limits.ts";
 import { SlotSpan } from "../../../protocol/commands/slot-span.ts";
+import { commandOf } from "../../../protocol/commands/table.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { undoHeld } from "../../executor/holding.ts";
 import { slotsMoving, streamsMoving } from "../../executor/slot-check.ts";
 import { isChanging, isFreeze, parseJson, type Split } from "../../state/shard/ownership.ts";
 import { clusterClientPortsRecord } from "../../state/shard/shard-state.ts";
@@ -59,18 +61,23 @@ function prepare({ state, args }: Execution, ticket: number): boolean | string {
 }
 
 /** FREEZE ticket json: stops serving the split's slots. The named learners form the new shard from this entry. */
-function freeze({ state, args }: Execution, ticket: number): boolean | string {
+function freeze(x: Execution, ticket: number): boolean | string {
+  const { state, args } = x;
   const { shard } = state;
   const { split, sessionFloor = state.revision } = shard.ownership;
   const plan = args.count === 5 ? parseJson(args.copyOf(4).toString(), isFreeze) : undefined;
   if (plan === undefined) return syntaxError;
   if (split?.ticket !== ticket) return false;
   if (shard.phase === "frozen") return true;
+  const moved = undoHeld(
+    x,
+    state.waiters.all().filter((waiter) => usesMovedKey(state, waiter, split)),
+  );
   const frozen: Split = { ...split, founders: plan.founders, location: plan.child };
   shard.locate(plan.parent);
   shard.update({ split: frozen, sessionFloor });
   shard.justFrozen = frozen;
-  for (const waiter of state.waiters.all()) if (waitsForMovedKey(waiter, split)) dismiss(state, waiter);
+  for (const waiter of moved) dismiss(state, waiter);
   return true;
 }
 
@@ -145,9 +152,11 @@ function adopt({ state: { shard } }: Execution, ticket: number): boolean {
   return true;
 }
 
-function waitsForMovedKey({ db, args, firstKey, endKey }: Waiter, { first }: Split): boolean {
+function usesMovedKey({ rules }: State, { db, args, firstKey, endKey }: Waiter, { first }: Split): boolean {
   const span = new SlotSpan();
   for (let at = firstKey; db === 0 && at < endKey; at++) span.addKey(args, at);
+  // Serving or undoing BLMOVE also writes to its destination.
+  if (db === 0 && rules.heldReplies) span.addCommand(commandOf(args), args);
   return span.max >= first;
 }
 

@@ -1,11 +1,13 @@
 import { formatDouble } from "../../../base/math/double.ts";
 import { stepsPerHashedByte } from "../../costs.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
+import { setEvent } from "../../executor/events.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
+import type { ReplyCursor } from "../../state/waiters/reply-cursor.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { popShare, readTimeout, waitFor, waitsForOffer } from "../internal/waits.ts";
+import { popShare, popUndo, readTimeout, waitFor, waitsForOffer } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { forKey, readMultiPop } from "../shared/multi-pop.ts";
@@ -20,6 +22,7 @@ export const sortedSetWaitCommands: EngineCommands = {
     run: bzmpop,
     serve: (x, key, shares) => popMembers(x, forKey(readMultiPop(x, 2, scoreEnds)!, key, shares)),
     share: popShare(kinds.zset, (x) => readMultiPop(x, 2, scoreEnds)!.most),
+    undo: popUndo(addBack),
     giveBack: (key, [pairs]) => [
       "ZADD",
       key,
@@ -49,6 +52,7 @@ function popping(isMax: boolean): Blocking & { run: Handler } {
     },
     serve: (x, key) => popOne(x, key, isMax),
     share: popShare(kinds.zset),
+    undo: popUndo(addBack),
     giveBack: (key, [member, score]) => ["ZADD", key, "NX", score as Buffer, member as Buffer],
   };
 }
@@ -80,4 +84,17 @@ function bzmpop(x: Execution): void {
   if (pop === undefined || timeoutMs === undefined) return;
   const wanted = { kind: kinds.zset, firstKey: pop.firstKey, endKey: pop.endKey, timeoutMs };
   if (!waitsForOffer(x, wanted) && !popMembers(x, pop)) waitFor(x, wanted);
+}
+
+/** Adds the members that follow the key in a reply. One that was added again meanwhile keeps its newer score. */
+function addBack(x: Execution, key: number, reply: ReplyCursor): boolean {
+  if (!zset.open(x, key)) return false;
+  setEvent(x, "zadd");
+  reply.bulk();
+  while (!reply.isAtEnd) {
+    const popped = reply.bulk();
+    const score = reply.score();
+    if (!zset.find(popped)) zset.set(popped, score);
+  }
+  return true;
 }

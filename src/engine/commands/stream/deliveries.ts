@@ -35,6 +35,8 @@ import { visitConsumer } from "./group-lookup.ts";
 import { claimableAt, claimIdle } from "./idle-claims.ts";
 import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry, replyId } from "./reply.ts";
+import { countUndelivered, deliverUndelivered } from "./undelivered.ts";
+import { groupPositions, undoDelivery } from "./undo-delivery.ts";
 
 /** XREADGROUP and XACK. */
 export const streamDeliveryCommands: EngineCommands = {
@@ -42,6 +44,8 @@ export const streamDeliveryCommands: EngineCommands = {
     run: xreadgroup,
     serve,
     share,
+    checkpoint: groupPositions,
+    undo: undoDelivery,
     giveBack: "nothing",
     since: 7,
     newArguments: { since: 8, areIn: hasClaimOption },
@@ -86,7 +90,7 @@ function xreadgroup(x: Execution): void {
     openConsumer(x, options.firstKey + i);
     const claimTime = from === undefined ? nextClaim(x, options) : Number.POSITIVE_INFINITY;
     retryAt = Math.min(retryAt, claimTime);
-    if (!isDeferred && (from !== undefined || claimTime <= x.now || hasNew())) {
+    if (!isDeferred && (from !== undefined || claimTime <= x.now || hasDeliverable(x))) {
       served++;
       if (!isMap) out.array(2);
       replySpan(x, readArgument(x, options.firstKey + i, keyName));
@@ -183,12 +187,14 @@ const servedEntriesMin = 100;
 /** Counts the new entries of a stream, up to `most`. Returns at least 1 if CLAIM would find a pending entry. */
 function countDeliverable(x: Execution, key: number, options: Readonly<ReadOptions>, most: number): number {
   if (!stream.open(x, key) || !group.find(stream, readArgument(x, options.group, groupName))) return 0;
+  const undelivered = countUndelivered(x, stream, group, most);
   if (!hasNew()) {
+    if (undelivered > 0) return undelivered;
     // `nextClaim` would change a group whose delivery order is incomplete.
     const mayClaim = options.minIdle >= 0 && isBackfilled(stream, group.number);
     return mayClaim && nextClaim(x, options) <= x.now ? 1 : 0;
   }
-  let count = 1;
+  let count = Math.min(undelivered + 1, most);
   while (count < most && walk.next()) count++;
   return count;
 }
@@ -253,7 +259,7 @@ function serve(x: Execution, key: number, shares?: Shares): boolean {
     return true;
   }
   const claimTime = nextClaim(x, options);
-  if (claimTime > x.now && !hasNew()) {
+  if (claimTime > x.now && !hasDeliverable(x)) {
     x.state.waiters.servableAt = claimTime;
     return false;
   }
@@ -324,12 +330,19 @@ function hasNew(): boolean {
   return id.assign(group.lastId).forward() && walk.seek(stream, id);
 }
 
+/** Whether the ID `>` finds an entry: a new one, or one whose delivery was undone. */
+function hasDeliverable(x: Execution): boolean {
+  return hasNew() || countUndelivered(x, stream, group, 1) > 0;
+}
+
 /** Delivers up to `most` entries to the consumer: first those that CLAIM finds, then up to `newMax` new ones. */
 function deliver(x: Execution, most: number, options: Readonly<ReadOptions>, newMax: number = most): void {
   const { minIdle } = options;
   const start = x.out.length;
   let count = minIdle < 0 ? 0 : claimIdle(x, stream, group.number, consumer, minIdle, most);
-  if (count < most && seekNew()) count += deliverNew(x, Math.min(most - count, newMax), options);
+  const end = Math.min(most, count + newMax);
+  count += deliverUndelivered(x, stream, group, consumer, end - count, options);
+  if (count < end && seekNew()) count += deliverNew(x, end - count, options);
   x.out.enclose(start, count);
 }
 

@@ -11,6 +11,7 @@ import { Stream } from "../../structures/streams/stream.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { readEnd, readId } from "./arguments.ts";
+import { dropUndelivered } from "./undelivered.ts";
 
 /** XGROUP, which manages consumer groups and their consumers. */
 export const streamGroupCommands: EngineCommands = {
@@ -56,6 +57,7 @@ function create(x: Execution): void {
 function setId(x: Execution): void {
   if (!readOptions(x, false) || !openGroup(x) || !readStart(x, false)) return;
   stream.touch();
+  dropUndelivered(x, stream, group);
   group.lastId.assign(id);
   group.setEntriesRead(stream, options.entriesRead);
   group.write(stream, name);

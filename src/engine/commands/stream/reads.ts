@@ -23,6 +23,7 @@ export const streamReadCommands: EngineCommands = {
     run: xread,
     serve,
     share: () => 0,
+    undo: () => false,
     giveBack: "nothing",
     since: 7,
     allocates: "none",

@@ -65,6 +65,10 @@ export const tables = {
   libraryChanges: 28,
   /** The number of subscribers of each Pub/Sub topic: ../scripts/subscriber-counts.ts. */
   subscribers: 29,
+  /** The replies of blocked commands whose clients are not confirmed yet: ../waiters/held-replies.ts. */
+  heldReplies: 30,
+  /** The keys from which those commands have popped elements: ../waiters/source-keys.ts. */
+  sourceKeys: 31,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

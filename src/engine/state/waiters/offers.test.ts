@@ -4,13 +4,13 @@ import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import { engineVersionMax } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 
-/** An engine that applies entries of term 1, with clients a, b, c … that have sent these commands. */
+/** An engine that only reserves elements. It applies entries of term 1, with clients a, b, c … that have sent these commands. */
 function start(...lines: string[]) {
   const clients = new WaitingClients();
   const { engine } = clients.engine;
-  engine.raiseVersion(engineVersionMax);
+  engine.raiseVersion(introducedIn.confirmedDelivery);
   engine.waiters.presence.begin(1);
   const call = (name: string, line: string) => clients.call(name, line.split(" "));
   const run = (line: string) => clients.engine.run(...line.split(" "));
@@ -34,7 +34,7 @@ test("the offer of a waiter that is removed passes to the next one", () => {
   run(`KVORUM UNBLOCK GONE ${clients.idOf("a")}`);
   clients.confirm("b");
   assert.deepEqual(replies(), ["removed", '["z", "x", "1"]']);
-  assert.equal(engine.waiters.hasOffers, false);
+  assert.equal(engine.waiters.hasReservations, false);
 });
 
 test("a confirmation does not cover elements that were added after the offer", () => {
@@ -178,7 +178,7 @@ for (const prefix of ["", "SEEN 0 1 "])
         assert.notEqual(offers.length, 0, "the remaining waiters would never be served");
         run(`KVORUM CONFIRM ${offers.map(({ id, offer }) => `${id} ${offer!.revision}`).join(" ")}`);
       }
-      assert.equal(engine.waiters.hasOffers, false);
+      assert.equal(engine.waiters.hasReservations, false);
     });
 
 test("blocked consumers share a limit on the entries that they receive", () => {

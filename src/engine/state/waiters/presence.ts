@@ -11,7 +11,7 @@ export class Presence {
   term = 0;
   /** The session of the member that proposed the entry; 0 if it has none. */
   proposer = 0;
-  /** The revision before the entry's first command. */
+  /** The revision before the entry's first command, or that of its last undo. */
   revision: number = Number.POSITIVE_INFINITY;
   /** Whether the ready keys may hold elements that earlier entries have added. */
   hasOlderData = false;
@@ -36,6 +36,12 @@ export class Presence {
   /** Whether a command that the leader of `term` has accepted is applied where that leader first logged it. */
   isInOrder(term: number): boolean {
     return term === this.term && !this.isReordered;
+  }
+
+  /** Records that an undo has restored elements of an earlier entry. `isAwaited` means that their key is ready. */
+  restored(revision: number, isAwaited: boolean): void {
+    this.revision = Math.max(this.revision, revision);
+    this.hasOlderData ||= isAwaited;
   }
 
   /** Called when all ready keys have been served. */

@@ -27,14 +27,11 @@ export function endWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter
   });
 }
 
-/**
- * Unblocks a waiter with an error, because its client resent the command (same session and sequence number)
- * on another connection.
- */
-export function takeOver({ waiters }: State, waiter: Waiter): void {
-  waiters.remove(waiter);
-  waiters.callers.outOf(waiter).error("UNBLOCKED the same command was sent again on another connection");
-  waiters.callers.answered(waiter);
+/** Whether a waiter's session has expired or no longer expects the reply. `replyToWaiter` then replies with an error. */
+export function isAbandoned({ sessions }: State, { session: id, sequence }: Waiter): boolean {
+  if (id === 0) return false;
+  const session = sessions.find(id);
+  return session === undefined || sequence < session.low || session.replies.has(sequence);
 }
 
 /**
@@ -50,7 +47,7 @@ export function replyToWaiter(state: State, waiter: Waiter, write: (out: ReplyWr
     if (!write(out)) return false;
   } else {
     const session = sessions.find(waiter.session);
-    if (session === undefined || sequence < session.low || session.replies.has(sequence))
+    if (session === undefined || isAbandoned(state, waiter))
       out.error("NOSESSION the session has expired, or has done with this command: nothing was taken for it");
     else if (session.link !== undefined) {
       const reply = new LinkReply(session, sequence, out);

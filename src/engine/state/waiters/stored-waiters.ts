@@ -21,8 +21,8 @@ import {
  */
 export class StoredWaiters {
   count = 0;
-  /** Whether any waiter has an offer. */
-  hasOffers = false;
+  /** Whether any waiter has reserved elements. */
+  hasReservations = false;
   /** Cluster time at which the next waiter times out or is retried; Infinity if there is none. */
   earliest: number = Number.POSITIVE_INFINITY;
 
@@ -36,7 +36,7 @@ export class StoredWaiters {
     this.#rows = new Rows(store);
   }
 
-  /** Adds a waiter. With an offer, it is only in the queues of the offered keys, and cannot time out. */
+  /** Adds a waiter. With an offer, it is only in the queues of its reserved elements, and cannot time out. */
   add(waiter: Waiter): void {
     const { id, deadline, session, sequence, firstKey, endKey } = waiter;
     this.update(waiter);
@@ -48,7 +48,7 @@ export class StoredWaiters {
       );
     this.count++;
     if (waiter.offer !== undefined) {
-      this.#reserve(waiter, 1);
+      if (!waiter.offer.isHeld) this.#reserve(waiter, 1);
       return;
     }
     for (let key = firstKey; key < endKey; key++)
@@ -66,7 +66,7 @@ export class StoredWaiters {
     if (session > 0) this.#tables.delete(tables.numberedWaits, row.clear().number(session).number(sequence));
     this.count--;
     if (waiter.offer !== undefined) {
-      this.#reserve(waiter, -1);
+      if (!waiter.offer.isHeld) this.#reserve(waiter, -1);
       return;
     }
     for (let key = firstKey; key < endKey; key++)
@@ -94,7 +94,7 @@ export class StoredWaiters {
       if (sign < 0) this.#tables.delete(tables.awaited, queue.number(waiter.id));
       else this.#tables.add(tables.awaited, queue.number(waiter.id), value.clear().number(index));
     }
-    this.#readHasOffers();
+    this.#readHasReservations();
   }
 
   /** See `Waiters.reserved`. */
@@ -205,12 +205,12 @@ export class StoredWaiters {
     rows.seek(tables.awaited, row.clear());
     this.count = rows.rank - before;
     this.#readEarliest();
-    this.#readHasOffers();
+    this.#readHasReservations();
   }
 
-  #readHasOffers(): void {
+  #readHasReservations(): void {
     this.#rows.seek(tables.reserved, row.clear());
-    this.hasOffers = this.#rows.isAt(tables.reserved);
+    this.hasReservations = this.#rows.isAt(tables.reserved);
   }
 
   #readEarliest(): void {

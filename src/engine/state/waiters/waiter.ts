@@ -11,7 +11,7 @@ import { type RowKey, readNumber } from "../tables/row-key.ts";
 export const groupReaders = 254;
 /** Like `groupReaders`, for XREADGROUP CLAIM, which also waits for a pending entry to become idle. */
 export const groupClaimers = 253;
-/** Selects the queue of a key's waiters that have an `Offer`, in place of their kind. */
+/** Selects the queue of a key's waiters that have reserved elements, in place of their kind. */
 export const offered = 252;
 
 /** The index of the group name in the stored arguments of a blocked XREADGROUP. */
@@ -69,14 +69,21 @@ export interface Waiter {
 /** The number of elements for each key of a blocked command, by the key's argument index. */
 export type Shares = ReadonlyMap<number, number>;
 
-/** Elements that are reserved for a waiter, and stay in their keys until its member has confirmed the client. */
+/** What a waiter gets once its member has confirmed the client: a held reply, or elements that are reserved in their keys. */
 export interface Offer {
-  /** The revision at which the elements were reserved. */
+  /** The revision at which the command was executed, or the elements were reserved. */
   readonly revision: number;
+  /** Whether the command was executed, and its reply is in `HeldReplies`. Its shares are then 0. */
+  readonly isHeld?: boolean;
   readonly shares: Shares;
   readonly isConfirmed: boolean;
   /** Whether this offer replaces a confirmed one whose key was emptied and filled again. */
   readonly isRenewed: boolean;
+}
+
+/** Whether a waiter was served, and only its reply is outstanding. */
+export function isHeld({ offer }: Waiter): boolean {
+  return offer?.isHeld === true;
 }
 
 /** The consumer group of a blocked XREADGROUP as a latin1 string; "" for other commands. */
@@ -97,7 +104,7 @@ export function awaitedKey(db: number, name: string): AwaitedKey {
  *     minIdle, retryAt                                6-byte integers, only for `groupClaimers`
  *     command                                         RESP
  *     term, proposer                                  6-byte integers, omitted if both are 0 and nothing follows
- *     revision, flags, (key, count) …                 6-byte integers, only with an offer; 1 confirmed, 2 renewed
+ *     revision, flags, (key, count) …                 6-byte integers, only with an offer; 1 confirmed, 2 renewed, 4 held
  */
 export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
   const { deadline, session, sequence, firstKey, endKey, db, kind, args, member } = waiter;
@@ -110,7 +117,8 @@ export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
   const { term, proposer, offer } = waiter;
   if (term > 0 || proposer > 0 || offer !== undefined) into.number(term).number(proposer);
   if (offer === undefined) return into;
-  into.number(offer.revision).number(Number(offer.isConfirmed) + 2 * Number(offer.isRenewed));
+  const flags = Number(offer.isConfirmed) + 2 * Number(offer.isRenewed) + 4 * Number(isHeld(waiter));
+  into.number(offer.revision).number(flags);
   for (const [key, count] of offer.shares) into.number(key).number(count);
   return into;
 }
@@ -149,6 +157,7 @@ function readOffer(row: Span, from: number): Offer {
     revision: readNumber(row, from),
     isConfirmed: (flags & 1) > 0,
     isRenewed: (flags & 2) > 0,
+    isHeld: (flags & 4) > 0,
     shares,
   };
 }

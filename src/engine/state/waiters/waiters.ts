@@ -6,17 +6,21 @@ import type { ReplicatedLimits } from "../../replicated-limits.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import { pagesAmple } from "../../storage/memory/demand.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
+import { kinds } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import type { Tables } from "../tables/tables.ts";
 import { type Callers, noCallers } from "./callers.ts";
+import { HeldReplies } from "./held-replies.ts";
 import { Presence } from "./presence.ts";
 import { RecentWaiters } from "./recent-waiters.ts";
+import { SourceKeys } from "./source-keys.ts";
 import { StoredWaiters } from "./stored-waiters.ts";
 import {
   type AwaitedKey,
   awaitedKey,
   groupClaimers,
   groupOf,
+  isHeld,
   type Offer,
   type QueuedWaiter,
   type Waiter,
@@ -71,6 +75,18 @@ export interface Wanted {
   readonly needsOffer?: boolean;
 }
 
+/** The result of a blocked command that was executed before its client was confirmed. */
+interface HeldResult {
+  readonly revision: number;
+  /** The argument indexes of the keys that served it. */
+  readonly keys: readonly number[];
+  readonly reply: Buffer;
+  /** See `Blocking.checkpoint`. */
+  readonly checkpoint: Buffer | undefined;
+  /** The expiry time that the key of a pop had; 0 for none. */
+  readonly deadline: number;
+}
+
 /**
  * The blocked commands, such as BLPOP, in the order in which they blocked. They are replicated state, so
  * every member gives an element to the same client. The newest are objects, and the others are rows of the
@@ -98,7 +114,9 @@ export class Waiters {
   /** Delivers the replies of waiters to this member's clients. Not replicated. */
   callers: Callers = noCallers;
   readonly presence: Presence = new Presence();
+  readonly held: HeldReplies;
 
+  readonly #sources: SourceKeys;
   readonly #context: ApplyContext;
   readonly #pages: PagePool;
   readonly #stored: StoredWaiters;
@@ -115,6 +133,8 @@ export class Waiters {
     this.#pages = pages;
     this.#context = context;
     this.#stored = new StoredWaiters(store);
+    this.held = new HeldReplies(store);
+    this.#sources = new SourceKeys(store, context);
   }
 
   /** Cluster time at which the next waiter times out or is retried; Infinity if there is none. */
@@ -212,7 +232,8 @@ export class Waiters {
 
   #unlink(waiter: Waiter): void {
     if (!this.#recent.remove(waiter.id)) this.#stored.remove(waiter);
-    if (waiter.offer !== undefined) this.#markOffersReady(waiter);
+    if (isHeld(waiter)) this.#dropReply(waiter);
+    else if (waiter.offer !== undefined) this.#markOffersReady(waiter);
     // Only the first claimer (blocked XREADGROUP CLAIM) of a group is sure to have a retry time, so retry the
     // next one to give it its own.
     if (waiter.kind === groupClaimers) this.#markKeysReady(waiter);
@@ -236,18 +257,39 @@ export class Waiters {
     for (let key = firstKey; key < endKey; key++) this.#ready.push(awaitedKey(db, args.text(key)));
   }
 
+  // Held replies
+
+  /** The keys from which held replies have popped elements; undefined if no reply is held. */
+  get sources(): SourceKeys | undefined {
+    return this.held.bytes > 0 ? this.#sources : undefined;
+  }
+
+  /** Stores the reply of a waiter, and asks its member to confirm the client. */
+  hold(waiter: Waiter, { revision, keys, reply, checkpoint, deadline }: HeldResult): void {
+    this.held.add(waiter.id, reply, checkpoint);
+    if (isPop(waiter)) this.#sources.add(waiter, keys[0]!, revision, deadline);
+    const shares = new Map(keys.map((key) => [key, 0]));
+    this.offer(waiter, { revision, shares, isHeld: true, isConfirmed: false, isRenewed: false });
+  }
+
+  #dropReply(waiter: Waiter): void {
+    const { shares, revision } = waiter.offer!;
+    this.held.remove(waiter.id);
+    if (isPop(waiter)) for (const key of shares.keys()) this.#sources.remove(waiter, key, revision);
+  }
+
   // Offers
 
-  get hasOffers(): boolean {
-    return this.#stored.hasOffers;
+  get hasReservations(): boolean {
+    return this.#stored.hasReservations;
   }
 
   /** The number of a key's elements that are offered to the waiters of a consumer group ("" for none). */
   reserved(key: AwaitedKey, group: string): number {
-    return this.hasOffers ? this.#stored.reserved(key, group) : 0;
+    return this.hasReservations ? this.#stored.reserved(key, group) : 0;
   }
 
-  /** Reserves elements for a waiter, and asks its member to confirm the client. */
+  /** Gives a waiter an offer, and asks its member to confirm the client. */
   offer(waiter: Waiter, offer: Offer): void {
     this.callers.offered(this.#replace(waiter, offer));
   }
@@ -265,11 +307,9 @@ export class Waiters {
     return changed;
   }
 
-  /** Records that a waiter's client was connected after its offer of this revision. Ignores any other offer. */
-  confirm(id: number, revision: number): void {
-    const waiter = this.#stored.find(id);
-    if (waiter?.offer?.revision !== revision) return;
-    this.#stored.update({ ...waiter, offer: { ...waiter.offer, isConfirmed: true } });
+  /** Records that a waiter's client was connected after its elements were reserved. */
+  confirm(waiter: Waiter): void {
+    this.#stored.update({ ...waiter, offer: { ...waiter.offer!, isConfirmed: true } });
     this.#markOffersReady(waiter);
   }
 
@@ -315,7 +355,7 @@ export class Waiters {
   /** All waiters, or those with an ID above `after`, in the order in which they began. */
   all(after: number = 0): Waiter[] {
     const all = this.#stored.all(after).concat(this.#recent.all().filter(({ id }) => id > after));
-    return this.hasOffers ? all.sort((a, b) => a.id - b.id) : all;
+    return all.sort((a, b) => a.id - b.id);
   }
 
   /** The waiter whose timeout or retry time came first; undefined if none has come. */
@@ -365,6 +405,7 @@ export class Waiters {
     for (const waiter of this.#flushedInTransaction ?? []) this.#recent.add(waiter);
     this.#flushedInTransaction = undefined;
     this.#stored.reload();
+    this.held.reload();
     this.count = this.#stored.count + this.#recent.count;
   }
 
@@ -372,6 +413,10 @@ export class Waiters {
   clear(): void {
     this.#recent.clear();
   }
+}
+
+function isPop({ kind }: Waiter): boolean {
+  return kind === kinds.list || kind === kinds.zset;
 }
 
 /** Merges two lists of names, of which the first is sorted, into a sorted list without duplicates. */

@@ -4,7 +4,7 @@ import { StreamId } from "../../../base/stream-id.ts";
 /**
  * The metadata of a stream, stored in the value of its record (storage/trees/head.ts). Its layout:
  *
- *     0  f64  number of entries
+ *     0  f64  number of entries; the sign bit is `mayHaveUndelivered`
  *     8  …    last generated ID, 16 bytes
  *    24  …    greatest ID that XDEL has deleted, 16 bytes
  *    40  i64  number of entries ever added
@@ -18,6 +18,8 @@ export class StreamMetadata {
   lastNumber = 0;
   /** Whether pending entries are indexed by delivery time when they are written (delivery-order.ts). */
   hasDeliveryOrder = false;
+  /** Whether a group has ever had undelivered entries (commands/stream/undelivered.ts). It saves other streams a lookup. */
+  mayHaveUndelivered = false;
 
   clear(): void {
     this.length = 0;
@@ -26,6 +28,7 @@ export class StreamMetadata {
     this.added = 0;
     this.lastNumber = 0;
     this.hasDeliveryOrder = false;
+    this.mayHaveUndelivered = false;
   }
 
   /** Counts an added entry. As in Redis, the count wraps around after 2^63 − 1. */
@@ -34,7 +37,8 @@ export class StreamMetadata {
   }
 
   read(view: DataView, at: number): void {
-    this.length = view.getFloat64(at, true);
+    this.length = Math.abs(view.getFloat64(at, true));
+    this.mayHaveUndelivered = view.getInt8(at + 7) < 0;
     this.lastId.read(view, at + 8);
     this.deletedId.read(view, at + 24);
     this.added = joinInt64(view.getInt32(at + 44, true), view.getUint32(at + 40, true));
@@ -45,7 +49,7 @@ export class StreamMetadata {
 
   write(view: DataView, at: number): void {
     const { added } = this;
-    view.setFloat64(at, this.length, true);
+    view.setFloat64(at, this.mayHaveUndelivered ? -this.length : this.length, true);
     this.lastId.write(view, at + 8);
     this.deletedId.write(view, at + 24);
     if (typeof added === "number") {
