@@ -44,6 +44,7 @@ const oneSplit = { shards: 2, voters: 1, faults: [] };
 const smallRuns: Readonly<Record<string, RunOptions>> = {
   "vote-forgotten-by-loser": { seconds: 10, clients: 1, ...noPrograms },
   "linearizable-reads-stale": { seconds: 4 },
+  "long-read-answered-twice": { voters: 3 },
   "log-not-synced": { seconds: 6, clients: 2, ...noPrograms },
   "recovery-includes-the-mistake": { seconds: 3, ...noPrograms },
   "keys-survive-lease": { seconds: 5 },

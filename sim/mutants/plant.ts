@@ -13,6 +13,8 @@ import { join } from "node:path";
 import type { Patch } from "./mutant.ts";
 
 const built = join(import.meta.dirname, "../..");
+/** The simulator, and the generators of commands that it shares with tests. */
+const simulatorFolders = ["src", "sim", "test/differential", "test/json", "test/support"];
 
 /**
  * A temporary copy of the build with one bug planted, so that production code needs no switch for it. Without
@@ -22,7 +24,7 @@ export class Planted {
   readonly folder: string;
 
   /** `rooms` lists the folders of the build to copy, such as "src/raft" or "sim". */
-  constructor(patch: Patch | undefined, rooms: readonly string[] = ["src", "sim"]) {
+  constructor(patch: Patch | undefined, rooms: readonly string[] = simulatorFolders) {
     this.folder = mkdtempSync(join(tmpdir(), "kvorum-mutant-"));
     try {
       for (const room of rooms) copyCode(join(built, room), join(this.folder, room));
