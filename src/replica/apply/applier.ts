@@ -207,6 +207,15 @@ export class Applier {
     return true;
   }
 
+  /** Completes the time-sliced read of `batch` without yielding, if one is running. */
+  completeRead(batch: Batch): void {
+    if (this.#continuation === undefined || !this.#isContinuationRead) return;
+    this.#untilMs = Number.POSITIVE_INFINITY;
+    this.#finishItem(batch);
+    const origin = batch.origins[batch.next++]!;
+    if (!origin.isGone && batch.replies === undefined) origin.answered();
+  }
+
   /** Called before a write. Ends the entry, and returns true, if it has used up its steps. */
   #interruptIfDue(): boolean {
     if (this.#stepsLeft >= 0 || this.#continuation !== undefined) return false;
