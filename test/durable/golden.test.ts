@@ -159,7 +159,7 @@ const bitmapReads: readonly (readonly string[])[] = [
 const hasOwnOrder: ReadonlySet<string> = new Set(["LRANGE", "ZRANGE"]);
 
 async function stateOf(run: DurableRun): Promise<string[]> {
-  const state = dump(run.engine).filter((line) => !line.startsWith("1 large "));
+  const state = dump(run.engine).filter((line) => !/^(?:1 large|0 offered \w+ stream) /.test(line));
   const client = run.client();
   client.db = 1;
   for (const words of large) {
@@ -174,6 +174,9 @@ async function stateOf(run: DurableRun): Promise<string[]> {
   client.db = 0;
   if ((await client.call("EXISTS", "document")) === ":1\r\n")
     state.push(await client.call("JSON.GET", "document"));
+  for (const key of ["offered true stream", "offered false stream"])
+    if ((await client.call("EXISTS", key)) === ":1\r\n")
+      state.push(await client.call("XLEN", key), await client.call("XPENDING", key, "g"));
   return [...state, ...rowsOf(run.engine)];
 }
 

@@ -158,13 +158,15 @@ test("an element that an entry restores needs a confirmation for the entry's lat
 for (const option of ["", "NOACK "])
   test(`a stream entry is new again after a later one was delivered ${option}`, () => {
     const wait = readGroup.replace("BLOCK", `${option}BLOCK`);
-    const { run, leave, replies } = start([wait, wait, atLeader + wait, wait]);
+    const { engine, run, leave, replies } = start([wait, wait, atLeader + wait, wait]);
     for (const id of "123") run(`XADD s ${id} f v`);
     for (const names of ["ab", "d"]) leave(names);
     assert.deepEqual(replies(), ["removed", "removed", '[["s", [["3-0", ["f", "v"]]]]]', "removed"]);
     for (const line of ["XDEL s 1", "XADD s 4 f v", "COPY s copy", "COPY s reset", "XGROUP SETID reset g $"])
       run(line);
     run("EVAL redis.call('restore','restored',0,redis.call('dump','s')) 0");
+    const loaded = new WaitingClients(loadedCopy(engine));
+    assert.match(loaded.call("e", readGroup.split(" ")), /"2-0"/);
     for (const key of ["s", "copy", "restored"]) {
       const read = `XREADGROUP GROUP g d ${option}STREAMS ${key} >`;
       assert.equal(run(read), `[["${key}", [["2-0", ["f", "v"]], ["4-0", ["f", "v"]]]]]`);
