@@ -174,6 +174,8 @@ export const introducedIn = {
   countedDecoding: 9,
 
   // Release 0.4.0
+  /** Values that are too large for the history do not count toward the size at which FLUSHDB discards it. */
+  flushIgnoresOmittedValues: 10,
   /** A write serves blocked commands immediately, and their replies are held until their clients are confirmed. */
   heldReplies: 10,
   /** KVORUM USER can require that the user exists, or that it does not. */

@@ -6,9 +6,8 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { isCollection, isEtcdKey, keyLength, modifiedOf, valueLength } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
-import { kindOf, stringLength } from "../../storage/trees/head.ts";
+import { stringLength } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { textFormatOf } from "../../types/index.ts";
 import type { EngineRules } from "../../version.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -349,8 +348,12 @@ function clearedBytes(keyspace: Keyspace, rules: EngineRules): number {
   if (!rules.exactFlushedBytes) return arena.usedBytes;
   let bytes = 0;
   keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
-    const isFormatted = textFormatOf(kindOf(arena, handle)) !== undefined;
-    bytes += keyLength(arena, handle) + (isFormatted ? valueLength : stringLength)(arena, handle);
+    before.readRecord(keyspace, handle);
+    const { storedLength } = before.value;
+    const isOmitted = storedLength > limits.historyValueBytesMax && !isEtcdKey(arena, handle);
+    bytes += keyLength(arena, handle);
+    if (!rules.flushIgnoresOmittedValues) bytes += Math.max(storedLength, stringLength(arena, handle));
+    else if (!isOmitted) bytes += storedLength;
   });
   return bytes;
 }

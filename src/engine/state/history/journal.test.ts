@@ -156,3 +156,17 @@ test("ETCD STOPHISTORY frees the history until it is started again", () => {
   client.run("SET", "a", "4");
   assert.deepEqual(changesOf(engine), [`${engine.revision} a 3>4`]);
 });
+
+test("FLUSHDB discards the history only if it would have to copy too much", () => {
+  const keepsHistory = (count: number, bytes: number, version?: number): boolean => {
+    const client = clientWithHistory(version);
+    for (let i = 0; i < count; i++) client.run("SETBIT", `bitmap${i}`, `${8 * bytes - 1}`, "1");
+    client.run("FLUSHDB");
+    return changesOf(client.engine).length === 2 * count;
+  };
+  for (const bytes of [limits.historyValueBytesMax + 1, limits.valueBytesMax + 1]) {
+    assert.equal(keepsHistory(9, bytes), true);
+    assert.equal(keepsHistory(9, bytes, introducedIn.flushIgnoresOmittedValues - 1), false);
+  }
+  assert.equal(keepsHistory(9, limits.historyValueBytesMax), false);
+});
