@@ -2,10 +2,13 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { describe, test } from "node:test";
+import { requireProgram } from "../../test/support/programs.ts";
 import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { limits } from "../base/limits.ts";
 import { LossyOutput } from "./lossy-output.ts";
+
+const mkfifo = requireProgram("mkfifo");
 
 /** A named pipe with both ends held by the test. */
 class Pipe {
@@ -15,7 +18,7 @@ class Pipe {
   readonly writer: { readonly fd: number };
 
   constructor() {
-    assert.equal(spawnSync("mkfifo", [this.#path]).status, 0);
+    assert.equal(spawnSync(mkfifo.path, [this.#path]).status, 0);
     this.#reader = this.#open(constants.O_RDONLY | constants.O_NONBLOCK);
     // Open it in blocking mode, as a shell does.
     this.writer = { fd: this.#open(constants.O_WRONLY) };
@@ -64,7 +67,7 @@ function lineOf(number: number): string {
   return `${String(number).padStart(99, "0")}\n`;
 }
 
-if (process.platform !== "win32") {
+describe("output to a pipe", mkfifo, () => {
   test("a line is available to the reader when write returns", () => {
     using pipe = new Pipe();
     const output = new LossyOutput(pipe.writer);
@@ -100,4 +103,4 @@ if (process.platform !== "win32") {
     pipe.comeBack();
     assert.equal(await pipe.readUntil(/\n$/), "nobody reads this yet\n");
   });
-}
+});

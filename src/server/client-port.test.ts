@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { LiveServer } from "../../test/support/server/live-server.ts";
 import { makeServer } from "../../test/support/server/make-server.ts";
 import { RawClient } from "../../test/support/server/raw-client.ts";
-import { reserveSubnet } from "../../test/support/subnet.ts";
+import { reserveSubnet, subnets } from "../../test/support/subnet.ts";
 import { KvorumError } from "../base/errors.ts";
 import { Engine } from "../engine/engine.ts";
 import { systemClock } from "../platform/clock.ts";
@@ -22,41 +22,45 @@ async function ping(port: number, host: string): Promise<unknown> {
   return await client.call("PING");
 }
 
-test("CONFIG SET moves the port, keeps connections, and keeps the old port on failure", async (t) => {
-  await using node = await LiveServer.start();
-  using client = await RawClient.connect(node.port);
-  // Other tests do not use these addresses, so nobody takes a port between its release and its next use.
-  const [first, second] = [`${subnet}.1`, `${subnet}.2`];
-  const { port } = node;
-  assert.equal(await client.call("CONFIG", "SET", "bind", `${first} ${second}`), "OK");
-  assert.deepEqual([await ping(port, first), await ping(port, second)], ["PONG", "PONG"]);
+test(
+  "CONFIG SET moves the port, keeps connections, and keeps the old port on failure",
+  subnets,
+  async (t) => {
+    await using node = await LiveServer.start();
+    using client = await RawClient.connect(node.port);
+    // Other tests do not use these addresses, so nobody takes a port between its release and its next use.
+    const [first, second] = [`${subnet}.1`, `${subnet}.2`];
+    const { port } = node;
+    assert.equal(await client.call("CONFIG", "SET", "bind", `${first} ${second}`), "OK");
+    assert.deepEqual([await ping(port, first), await ping(port, second)], ["PONG", "PONG"]);
 
-  const other = await systemNet.listen({
-    host: second,
-    port: 0,
-    keepAliveMs: 0,
-    accept: () => assert.fail(),
-  });
-  t.after(() => other.close());
-  assert.equal(
-    await client.call("CONFIG", "SET", "timeout", "700", "port", other.port),
-    failure("port", "Unable to listen on this port. Check server logs."),
-  );
-  assert.deepEqual(await client.call("CONFIG", "GET", "port", "timeout"), [
-    "port",
-    `${port}`,
-    "timeout",
-    "0",
-  ]);
-  assert.equal(await ping(port, second), "PONG");
-  await assert.rejects(ping(other.port, first), /ECONNREFUSED/);
+    const other = await systemNet.listen({
+      host: second,
+      port: 0,
+      keepAliveMs: 0,
+      accept: () => assert.fail(),
+    });
+    t.after(() => other.close());
+    assert.equal(
+      await client.call("CONFIG", "SET", "timeout", "700", "port", other.port),
+      failure("port", "Unable to listen on this port. Check server logs."),
+    );
+    assert.deepEqual(await client.call("CONFIG", "GET", "port", "timeout"), [
+      "port",
+      `${port}`,
+      "timeout",
+      "0",
+    ]);
+    assert.equal(await ping(port, second), "PONG");
+    await assert.rejects(ping(other.port, first), /ECONNREFUSED/);
 
-  assert.equal(await client.call("CONFIG", "SET", "port", other.port, "bind", first), "OK");
-  assert.equal(await ping(other.port, first), "PONG");
-  await assert.rejects(ping(port, first), /ECONNREFUSED/);
-  assert.match(String(await client.call("INFO", "server")), new RegExp(`^tcp_port:${other.port}\r$`, "m"));
-  assert.deepEqual(await client.call("CONFIG", "GET", "bind"), ["bind", first]);
-});
+    assert.equal(await client.call("CONFIG", "SET", "port", other.port, "bind", first), "OK");
+    assert.equal(await ping(other.port, first), "PONG");
+    await assert.rejects(ping(port, first), /ECONNREFUSED/);
+    assert.match(String(await client.call("INFO", "server")), new RegExp(`^tcp_port:${other.port}\r$`, "m"));
+    assert.deepEqual(await client.call("CONFIG", "GET", "bind"), ["bind", first]);
+  },
+);
 
 /**
  * Starts a server whose `bind` addresses are simulated, so that it never opens one that other machines can reach.
@@ -121,7 +125,7 @@ test("bind moves between overlapping addresses, and skips only optional ones", a
   assert.deepEqual([...node.hosts], ["127.0.0.1"]);
 });
 
-test("two clients that change bind and port at the same time both succeed", async () => {
+test("two clients that change bind and port at the same time both succeed", subnets, async () => {
   await using node = await LiveServer.start();
   using one = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { reserveSubnet } from "../../test/support/subnet.ts";
+import { reserveSubnet, subnets } from "../../test/support/subnet.ts";
 import type { Net } from "../platform/net/net.ts";
 import { systemPlatform } from "../platform/platform.ts";
 import { ClientRelay } from "./client-relay.ts";
@@ -31,11 +31,15 @@ async function replyFor(remoteAddress: string): Promise<string> {
   }
 }
 
-test("a client reaches the first member that is up, and gets its reply after a half-close", async () => {
-  assert.equal(await replyFor("127.0.0.1:5000"), "PING");
-});
+test(
+  "a client reaches the first member that is up, and gets its reply after a half-close",
+  subnets,
+  async () => {
+    assert.equal(await replyFor("127.0.0.1:5000"), "PING");
+  },
+);
 
-test("a remote client is not passed to a member that would consider it local", async () => {
+test("a remote client is not passed to a member that would consider it local", subnets, async () => {
   assert.equal(await replyFor("192.0.2.1:5000"), "");
 });
 

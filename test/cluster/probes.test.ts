@@ -3,8 +3,9 @@ import { once } from "node:events";
 import net from "node:net";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
+import { subnets } from "../support/subnet.ts";
 
-test("probes of the peer port are logged twice, and then only counted", async () => {
+test("probes of the peer port are logged twice, and then only counted", subnets, async () => {
   await using cluster = await Cluster.start("n1");
   const [host, port] = cluster.peersOf("n1").split(":") as [string, string];
   for (let i = 0; i < 10; i++) {

@@ -135,7 +135,9 @@ describe("the trash", onExt4, () => {
   test("leaves a file intact that another process has opened but not read yet", async (t) => {
     const fixture = await Fixture.create();
     const descriptor = fs.openSync(fixture.path, "r");
-    const reader = spawn("sh", ["-c", "read line; cat <&3"], {
+    const copyOnInput =
+      "process.stdin.once('data', () => fs.createReadStream('', { fd: 3 }).pipe(process.stdout))";
+    const reader = spawn(process.execPath, ["--eval", copyOnInput], {
       stdio: ["pipe", "pipe", "ignore", descriptor],
     });
     t.after(() => reader.kill());

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { procfs } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
@@ -23,7 +24,7 @@ const keepAlive = "02";
 /** The tick rate that Linux exposes to programs. */
 const ticksPerSecond = 100;
 
-test("silent connections are probed after --tcp-keepalive seconds", async () => {
+test("silent connections are probed after --tcp-keepalive seconds", procfs, async () => {
   await using node = await SpawnedNode.start("--tcp-keepalive", "100");
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
@@ -32,7 +33,7 @@ test("silent connections are probed after --tcp-keepalive seconds", async () => 
   assert.ok(seconds > 50 && seconds <= 100, `${seconds} s`);
 });
 
-test("a value above the Linux maximum is clamped", async () => {
+test("a value above the Linux maximum is clamped", procfs, async () => {
   await using node = await SpawnedNode.start("--tcp-keepalive", "86400");
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
@@ -41,7 +42,7 @@ test("a value above the Linux maximum is clamped", async () => {
   assert.ok(seconds > 32_000 && seconds <= 32_767, `${seconds} s`);
 });
 
-test("connections are never probed with --tcp-keepalive 0", async () => {
+test("connections are never probed with --tcp-keepalive 0", procfs, async () => {
   await using node = await SpawnedNode.start("--tcp-keepalive", "0");
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
@@ -49,7 +50,7 @@ test("connections are never probed with --tcp-keepalive 0", async () => {
   while (timerOf(node.port).kind !== "00") assert.notEqual(timerOf(node.port).kind, keepAlive);
 });
 
-test("CONFIG SET tcp-keepalive applies to new connections", async () => {
+test("CONFIG SET tcp-keepalive applies to new connections", procfs, async () => {
   await using node = await SpawnedNode.start("--tcp-keepalive", "0");
   using admin = await RawClient.connect(node.port);
   assert.equal(await admin.call("CONFIG", "SET", "tcp-keepalive", "100"), "OK");

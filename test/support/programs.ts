@@ -5,6 +5,7 @@ import { missingPrivilegePrefix } from "../../scripts/test-report.ts";
 
 /** The external programs that tests use, each with the Debian package that provides it. */
 const debianPackages = {
+  mkfifo: "coreutils",
   taskset: "util-linux",
   "redis-server": "redis-server",
   "redis-cli": "redis-tools",
@@ -71,6 +72,13 @@ export function requireProgram(name: ProgramName): Program {
 export function requireRight(isThere: boolean, what: string, instead: string): { skip: string | false } {
   return { skip: isThere ? false : `${missingPrivilegePrefix} ${what}; ${instead}` };
 }
+
+/** Options for the tests that read /proc. */
+export const procfs: { skip: string | false } = requireRight(
+  process.platform === "linux",
+  "read /proc here",
+  "run this test on Linux",
+);
 
 /** Like `requireProgram`, for a module of Debian's Python. The result's `path` is the Python interpreter. */
 export function requirePythonModule(module: "redis" | "etcd3" | "celery" | "rq" | "django_redis"): Program {

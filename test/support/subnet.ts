@@ -2,6 +2,14 @@ import { randomInt } from "node:crypto";
 import { mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { requireRight } from "./programs.ts";
+
+/** Options for the tests that listen on a subnet. On macOS and BSD, 127.0.0.1 is the only IPv4 loopback address. */
+export const subnets: { skip: string | false } = requireRight(
+  process.platform === "linux" || process.platform === "win32",
+  "listen on loopback addresses other than 127.0.0.1",
+  "run this test on Linux",
+);
 
 const locks: string[] = [];
 
