@@ -10,7 +10,7 @@ if (process.platform !== "win32") {
     using folder = new TemporaryFolder();
     const command = 'ulimit -n 200 && exec "$0" "$@"';
     const args = ["start", "--listen", "127.0.0.1:0", "--data", join(folder.path, "data")];
-    const node = new Running("bash", ["-c", command, process.execPath, program, ...args], {});
+    const node = new Running("sh", ["-c", command, process.execPath, program, ...args], {});
     const message = /maxclients has been reduced from 10000 to (\d+)/;
     const reduced = message.exec(await node.sees(message, "stderr"))![1]!;
     const address = /127\.0\.0\.1:(\d+)/;

@@ -31,7 +31,7 @@ test("commands that wait for a hung disk fail, and work again when it recovers",
   hung = [];
   void run.client().call("SET", "key", "pending");
   for (const line of ["SAVE", "BACKUP READ 1 0 100", "BACKUP BEGIN STALE"])
-    assert.match(String(await client.call(...line.split(" "))), /^-ERR the disk does not complete/, line);
+    assert.match(String(await client.call(...line.split(" "))), /^-ERR the disk does not complete/);
   recover();
   await until(async () => (await client.call("SAVE")) === "OK");
 });

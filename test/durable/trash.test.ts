@@ -18,7 +18,7 @@ import { lowerLimits } from "../support/with-limits.ts";
 const root = new TemporaryFolder();
 after(() => root[Symbol.dispose]());
 const hasTrash = (await openTrash(root.path, systemClock)) !== noTrash;
-const onExt4 = requireRight(hasTrash, "a temporary folder on ext4", "other volumes have no trash");
+const onExt4 = requireRight(hasTrash, "create a temporary folder on ext4", "other volumes have no trash");
 const content = Buffer.alloc(limits.trashFileBytesMin, "data");
 
 /** A trash and one large file. Its clock stands still. */
