@@ -6,7 +6,13 @@ import { engineVersionMax } from "../../src/engine/version.ts";
 import { whileBlocked } from "../support/blocked-workers.ts";
 import { Cluster } from "../support/cluster.ts";
 import { endpoint, endpoints, ids } from "../support/etcd/members.ts";
-import { oldRelease, requireRelease, secondRelease, thirdRelease } from "../support/old-release.ts";
+import {
+  fourthRelease,
+  oldRelease,
+  requireRelease,
+  secondRelease,
+  thirdRelease,
+} from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { until } from "../support/until.ts";
@@ -59,7 +65,7 @@ async function prepare(client: KvClient): Promise<string> {
   return String(await client.call("SCRIPT", "LOAD", script));
 }
 
-for (const release of [secondRelease, thirdRelease])
+for (const release of [secondRelease, thirdRelease, fourthRelease])
   test(
     `a rolling upgrade from ${release} keeps every data type, scripts, blocked clients, watches and leases in use`,
     requireRelease(release, "test/golden.test.ts opens its data"),

@@ -6,7 +6,7 @@ import { Subscribers } from "./subscribers.ts";
 import { clients, generate, groups, lists, type Step, sets, streams } from "./waiting-steps.ts";
 
 /** One server, or several that act as one, with the clients of a conversation. */
-class Side {
+export class Side {
   readonly #clients: readonly RawClient[];
   /** Connections that ask each server how many clients are blocked. */
   readonly #observers: readonly RawClient[];

@@ -5,7 +5,13 @@ import { pathToFileURL } from "node:url";
 import { Engine } from "../../src/engine/engine.ts";
 import { introducedIn } from "../../src/engine/version.ts";
 import { EngineClient, show } from "../support/engine/harness.ts";
-import { oldRelease, secondRelease as release, requireRelease } from "../support/old-release.ts";
+import {
+  fourthRelease,
+  oldRelease,
+  requireRelease,
+  secondRelease,
+  thirdRelease,
+} from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -13,7 +19,7 @@ import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
 import { extremes, list } from "./extremes.ts";
 
 const needsRelease = requireRelease(
-  release,
+  secondRelease,
   "test/scripts/determinism.slow.test.ts checks some of its results",
 );
 
@@ -24,40 +30,49 @@ function measured({ script, ...rest }: ScriptCase, calls: number, comment = ""):
   return { ...rest, script: `local function body(...) ${script}\nend ${descend} ${result} -- ${comment}` };
 }
 
-test(
-  "scripts of old log entries give the replies and take the steps that they did",
-  needsRelease,
-  async () => {
-    const harness = join(oldRelease(release), "../../dist/test/engine-harness.js");
-    const old = (await import(pathToFileURL(harness).href)) as typeof import("../support/engine/harness.ts");
-    const cases = caseFiles
-      .flatMap((file) => readCases<ScriptCase>(file))
-      .filter(({ script }) => !script.startsWith("#!"));
-    const limitsOfOld = [
-      "local most local function f(n) most = n f(n + 1) end pcall(f, 1) return most",
-      "local most local function f(n) most = n pcall(f, n + 1) end f(1) return most",
-      "local most local function f(n, ...) most = n f(n + 1, n, ...) end pcall(f, 1) return most",
-      "local most local function f(n) most = n coroutine.wrap(f)(n + 1) end pcall(f, 1) return most",
-      "local function f(n) if n == 0 then error('end', 2) end return f(n - 1) end return f(5000)",
-      `local a return ${list(250, () => "a", " or ")}`,
-    ].map((script) => ({ script, reply: "" }));
-    const variants = [
-      ...cases.map(
-        (each, i) => [measured(each, 0), measured(each, 600), measured(each, 3, "coroutine")][i % 3]!,
-      ),
-      ...limitsOfOld.flatMap((each) => [each, measured(each, 600), measured(each, 3, "coroutine")]),
-    ];
-    const different = variants.flatMap((each) => {
-      const engine = new Engine([1, 2]);
-      engine.raiseVersion(introducedIn.applications);
-      const [now, then] = [new EngineClient(engine), old.newestClient()].map((client) =>
-        client.run(...wordsOf(each)),
-      );
-      return now === then ? [] : [`${each.script}\n    was ${then}\n    is  ${now}`];
-    });
-    assert.deepEqual(different, []);
-  },
-);
+const releases = [
+  { release: secondRelease, version: introducedIn.applications, path: "engine-harness.js" },
+  { release: thirdRelease, version: introducedIn.historyJournal, path: "support/engine/harness.js" },
+  { release: fourthRelease, version: introducedIn.memoryBudgets, path: "support/engine/harness.js" },
+];
+
+for (const { release, version, path } of releases)
+  test(
+    `scripts of log entries from ${release} give the replies and take the steps that they did`,
+    needsRelease,
+    async () => {
+      const harness = join(oldRelease(release), "../../dist/test", path);
+      const old = (await import(
+        pathToFileURL(harness).href
+      )) as typeof import("../support/engine/harness.ts");
+      const cases = caseFiles
+        .flatMap((file) => readCases<ScriptCase>(file))
+        .filter(({ script }) => !script.startsWith("#!"));
+      const limitsOfOld = [
+        "local most local function f(n) most = n f(n + 1) end pcall(f, 1) return most",
+        "local most local function f(n) most = n pcall(f, n + 1) end f(1) return most",
+        "local most local function f(n, ...) most = n f(n + 1, n, ...) end pcall(f, 1) return most",
+        "local most local function f(n) most = n coroutine.wrap(f)(n + 1) end pcall(f, 1) return most",
+        "local function f(n) if n == 0 then error('end', 2) end return f(n - 1) end return f(5000)",
+        `local a return ${list(250, () => "a", " or ")}`,
+      ].map((script) => ({ script, reply: "" }));
+      const variants = [
+        ...cases.map(
+          (each, i) => [measured(each, 0), measured(each, 600), measured(each, 3, "coroutine")][i % 3]!,
+        ),
+        ...limitsOfOld.flatMap((each) => [each, measured(each, 600), measured(each, 3, "coroutine")]),
+      ];
+      const different = variants.flatMap((each) => {
+        const engine = new Engine([1, 2]);
+        engine.raiseVersion(version);
+        const [now, then] = [new EngineClient(engine), old.newestClient()].map((client) =>
+          client.run(...wordsOf(each)),
+        );
+        return now === then ? [] : [`${each.script}\n    was ${then}\n    is  ${now}`];
+      });
+      assert.deepEqual(different, []);
+    },
+  );
 
 const crashes = [
   "endless recursion in a constructor",
@@ -72,7 +87,11 @@ for (const name of crashes) {
   test(`a data directory that crashed the old release starts: ${name}`, needsRelease, async () => {
     using folder = new TemporaryFolder();
     const { script } = extremes.find((each) => each.name === name)!;
-    await using old = await SpawnedNode.startWith({ program: oldRelease(release) }, "--data", folder.path);
+    await using old = await SpawnedNode.startWith(
+      { program: oldRelease(secondRelease) },
+      "--data",
+      folder.path,
+    );
     using writer = await RawClient.connectForBytes(old.port);
     assert.equal(show(await writer.call("SET", "before", "kept")), "OK");
     writer.call("EVAL", script, "0").catch(() => {});

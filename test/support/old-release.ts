@@ -15,6 +15,9 @@ export const secondRelease = "91e22e8";
 /** Release 0.2.0, the first with shards. */
 export const thirdRelease = "d561d4f3";
 
+/** Release 0.3.0, the first with JSON and memory budgets. */
+export const fourthRelease = "25e85215";
+
 /**
  * Returns test options that skip a test if the old release `commit` is not in this checkout's Git history.
  */

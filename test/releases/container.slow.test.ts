@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { test } from "node:test";
+import { memoryOf } from "../../bench/measure/memory.ts";
+import type { Address } from "../../src/base/address.ts";
+import type { Reply } from "../../src/protocol/reply.ts";
+import { generate } from "../differential/generator.ts";
+import { procfs } from "../support/programs.ts";
+import { redis8, startRedis8 } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { Comparison, type Program } from "./comparison.ts";
+import { conversationProgram, modes } from "./conversations.ts";
+import { commandCorrections, containerCorrections } from "./corrections.ts";
+import { type LargeProgram, largePrograms } from "./large-programs.ts";
+import { requireServers, startServers } from "./servers.ts";
+
+const containerMiB = 512;
+const needsServers = { skip: procfs.skip || requireServers(redis8).skip };
+
+function startInContainers(): ReturnType<typeof startServers> {
+  return startServers(() => startRedis8("--enable-debug-command", "yes"), {
+    ids: ["n1"],
+    flags: ["--container-memory", `${containerMiB}mb`],
+    // The heap that Node.js chooses in such a container.
+    nodeOptions: [`--max-old-space-size=${containerMiB / 2}`],
+  });
+}
+
+/** Returns the first error, or else a digest of all replies. */
+function summarize(replies: readonly Reply[]): string {
+  const error = replies.flat().find((reply) => typeof reply === "string" && reply.startsWith("-"));
+  return String(error ?? createHash("sha1").update(JSON.stringify(replies)).digest("hex"));
+}
+
+function containerProgram(action: string, program: LargeProgram): Program {
+  const pipelines = [...program()];
+  return async function* ([address]) {
+    using client = await RawClient.connect(address!.port, address!.host);
+    for (const commands of pipelines) yield { action, result: summarize(await client.pipeline(commands)) };
+  };
+}
+
+async function peakMiB({ host, port }: Address): Promise<number> {
+  using client = await RawClient.connect(port, host);
+  const [, pid] = /process_id:(\d+)/.exec(String(await client.call("INFO", "server")))!;
+  return Math.ceil(memoryOf(Number(pid)).peakBytes / 1_048_576);
+}
+
+test("large programs keep the results of each release in 512 MiB", needsServers, async (t) => {
+  const comparison = new Comparison(containerCorrections);
+  for (const [name, program] of Object.entries(largePrograms))
+    await t.test(name, async () => {
+      await using servers = await startInContainers();
+      await comparison.run(servers, containerProgram(name, program));
+      assert.deepEqual(comparison.uncorrected.splice(0), []);
+      // Nothing enforces the limit here. A program in which a release exceeds it never worked, and must be made smaller.
+      for (const [version, [address]] of [
+        ...servers.releases,
+        ["the working tree", servers.current] as const,
+      ]) {
+        const peak = await peakMiB(address!);
+        assert.ok(peak <= containerMiB, `${version} used ${peak} MiB`);
+      }
+    });
+  await t.test("each correction is needed", () => comparison.assertAllCorrectionsUsed());
+});
+
+test("generated commands keep the results of each release in 512 MiB", needsServers, async (t) => {
+  await using servers = await startInContainers();
+  const comparison = new Comparison(commandCorrections);
+  for (const [name, mode] of Object.entries(modes))
+    for (let seed = 101; seed <= 105; seed++)
+      await t.test(`seed ${seed}, ${name}`, () =>
+        comparison.run(servers, conversationProgram(generate(seed), mode)),
+      );
+});
