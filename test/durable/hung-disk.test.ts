@@ -11,7 +11,7 @@ import { lowerLimits } from "../support/with-limits.ts";
 test("commands that wait for a hung disk fail, and work again when it recovers", {
   timeout: 20_000,
 }, async (t) => {
-  using _ = lowerLimits({ progressCheckMs: 100, stallMs: 400 });
+  using _ = lowerLimits({ progressCheckMs: 100 });
   let hung: (() => void)[] | undefined;
   const nextTurn = (task: () => void): void => void (hung?.push(task) ?? setImmediate(task));
   const recover = (): void => {
@@ -27,7 +27,9 @@ test("commands that wait for a hung disk fail, and work again when it recovers",
   await server.listen("127.0.0.1", 0);
   using client = await RawClient.connect(server.port);
   await client.call("BACKUP", "BEGIN");
-  await client.call("SET", "key", "value");
+  assert.equal(await client.call("SET", "key", "value"), "OK");
+  // On a busy machine, the commands above could exceed this limit with a healthy disk.
+  using _stall = lowerLimits({ stallMs: 400 });
   hung = [];
   void run.client().call("SET", "key", "pending");
   for (const line of ["SAVE", "BACKUP READ 1 0 100", "BACKUP BEGIN STALE"])
