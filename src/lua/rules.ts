@@ -29,6 +29,8 @@ export interface Rules {
   readonly hasExtendedApi: boolean;
   /** Whether numbers in command arguments, and the errors of the `redis` table, have the text of Redis 8. */
   readonly hasRedis8Texts: boolean;
+  /** Whether `s = s .. x` is charged for the appended bytes, instead of for the whole result. */
+  readonly hasLinearAppends: boolean;
   /** Maximum total size of the active call frames, in machine words. */
   readonly depthWords: number;
   /**
@@ -60,6 +62,7 @@ export const currentRules: Rules = {
   chargesBytesRead: true,
   hasExtendedApi: true,
   hasRedis8Texts: true,
+  hasLinearAppends: true,
   depthWords: limits.scriptFrameWordsMax,
   tailDepth: limits.scriptFrameWordsMax - 100_000,
   stackWords: limits.scriptStackWordsMax,
@@ -68,9 +71,12 @@ export const currentRules: Rules = {
   overdraft: 0,
 };
 
+/** The rules for replaying log entries of release 0.3.0. */
+export const quadraticAppendRules: Rules = { ...currentRules, hasLinearAppends: false };
+
 /** The rules for replaying log entries of release 0.2.0. */
 export const sampledHashRules: Rules = {
-  ...currentRules,
+  ...quadraticAppendRules,
   hashesAllBytes: false,
   chargesBytesRead: false,
   hasExtendedApi: false,
@@ -94,6 +100,7 @@ export const legacyRules: Rules = {
   chargesBytesRead: false,
   hasExtendedApi: false,
   hasRedis8Texts: false,
+  hasLinearAppends: false,
   depthWords: 60_000,
   tailDepth: 20_000,
   stackWords: 100_000,

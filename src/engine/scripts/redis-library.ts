@@ -4,7 +4,13 @@ import { allocateString, budget, spend } from "../../lua/budget.ts";
 import { fail, LuaError } from "../../lua/error.ts";
 import { none } from "../../lua/kinds.ts";
 import { textAt } from "../../lua/library/arguments.ts";
-import { currentRules, legacyRules, type Rules, sampledHashRules } from "../../lua/rules.ts";
+import {
+  currentRules,
+  legacyRules,
+  quadraticAppendRules,
+  type Rules,
+  sampledHashRules,
+} from "../../lua/rules.ts";
 import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
@@ -119,7 +125,9 @@ type Api = Readonly<Record<string, Value>>;
 
 /** Calls `make` with the Lua rules of each release. Returns a function that selects the result for given rules. */
 export function byRules<T>(make: (rules: Rules) => T): (rules: Rules) => T {
-  const results = new Map([legacyRules, sampledHashRules, currentRules].map((rules) => [rules, make(rules)]));
+  const results = new Map(
+    [legacyRules, sampledHashRules, quadraticAppendRules, currentRules].map((rules) => [rules, make(rules)]),
+  );
   return (rules) => results.get(rules)!;
 }
 

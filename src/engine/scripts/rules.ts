@@ -1,4 +1,10 @@
-import { currentRules, legacyRules, type Rules, sampledHashRules } from "../../lua/rules.ts";
+import {
+  currentRules,
+  legacyRules,
+  quadraticAppendRules,
+  type Rules,
+  sampledHashRules,
+} from "../../lua/rules.ts";
 import type { State } from "../state/state.ts";
 
 /**
@@ -6,7 +12,8 @@ import type { State } from "../state/state.ts";
  * version, the cluster-wide number that selects the state machine's behaviour.
  */
 export function rulesOf({ rules }: Pick<State, "rules">): Rules {
-  if (rules.accurateScriptCosts) return currentRules;
+  if (rules.linearAppends) return currentRules;
+  if (rules.accurateScriptCosts) return quadraticAppendRules;
   return rules.boundedScripts ? sampledHashRules : legacyRules;
 }
 

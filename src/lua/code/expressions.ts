@@ -138,6 +138,8 @@ function writeVariable(writer: FunctionWriter, variable: Variable, isUpvalue: bo
     // Lua reads an upvalue before it evaluates the right operand, which may change it, so it must be copied.
     isPlain: !(isUpvalue && variable.isReassigned),
   };
+  if (variable.isAppendedTo && writer.script.rules.hasLinearAppends)
+    return { ...code, text: `read(${code.text})`, content: code.text };
   if (!variable.isNumber || variable.isReassigned) return code;
   return { ...code, kind: "number", test: "true" };
 }

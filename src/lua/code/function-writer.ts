@@ -23,6 +23,8 @@ export interface Code {
   readonly kind?: "number" | "string" | "boolean";
   /** Whether `text` is a name or constant, and so may be emitted more than once. */
   readonly isPlain?: boolean;
+  /** For a variable that is appended to, code for its content (../run/append.ts). */
+  readonly content?: string;
   /** How error messages refer to the expression, such as "local 'x'". */
   readonly name?: string;
   /** The value, if it is known at compile time: a library or one of its members. */

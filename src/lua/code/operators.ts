@@ -14,7 +14,7 @@ const compactFrom = 2_000;
  */
 export function writeBinary(
   writer: FunctionWriter,
-  { operator, right, line }: Binary,
+  { operator, right, line, isAppend }: Binary,
   first: Code,
   write: (expression: Expression) => Code,
 ): Code {
@@ -28,7 +28,8 @@ export function writeBinary(
   if (operator === "..") {
     const second = write(right);
     writer.cost.steps += costs.index;
-    const text = `concat(${first.text},${second.text}${names(first, second)})`;
+    const head = isAppend && first.content ? `append(${first.content}` : `concat(${first.text}`;
+    const text = `${head},${second.text}${names(first, second)})`;
     return { text: writer.slowPath(text, line), kind: "string" };
   }
   if (operator === "==" || operator === "~=")
@@ -94,8 +95,14 @@ function writeEqual(writer: FunctionWriter, isNot: boolean, left: Code, right: C
     if (kind === "string" && isPlain) writer.cost.items += text.length >>> 3;
   // Only tables can have an `__eq` metamethod.
   const isSimple = [left, right].some(({ kind, text }) => kind !== undefined || text === "undefined");
-  if (isSimple) return boolean(`(${left.text}${isNot ? "!==" : "==="}${right.text})`);
+  const first = right.text === '""' ? peeked(left) : left.text;
+  if (isSimple) return boolean(`(${first}${isNot ? "!==" : "==="}${right.text})`);
   return boolean(`${isNot ? "!" : ""}equal(${left.text},${right.text})`);
+}
+
+/** Generates an operand of which at most the length is used. */
+function peeked({ text, content }: Code): string {
+  return content === undefined ? text : `peek(${content})`;
 }
 
 export function writeUnary(writer: FunctionWriter, operator: string, operand: Code, line: number): Code {
@@ -103,7 +110,10 @@ export function writeUnary(writer: FunctionWriter, operator: string, operand: Co
   if (operator === "not") return boolean(`!${writer.test(operand)}`);
   if (operator === "#") {
     writer.cost.steps += costs.index;
-    return { text: writer.slowPath(`length(${operand.text}${nameArgument(operand)})`, line), kind: "number" };
+    return {
+      text: writer.slowPath(`length(${peeked(operand)}${nameArgument(operand)})`, line),
+      kind: "number",
+    };
   }
   if (operand.kind === "number") return { text: `(-${operand.text})`, kind: "number" };
   const [name, before] = writer.hold(operand);

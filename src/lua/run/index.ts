@@ -15,6 +15,7 @@ export {
   setIndex,
   unknownGlobal,
 } from "./access.ts";
+export { append, peek, read } from "./append.ts";
 export { callable, copied, pushed, spread } from "./calls.ts";
 export { run } from "./current.ts";
 export { enter, invoke, onHeap, pending } from "./heap-frames.ts";

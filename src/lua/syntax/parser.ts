@@ -223,10 +223,19 @@ class Parser extends ExpressionParser {
     if (targets.some(({ kind }) => kind === "call" || kind === "single")) lexer.fail("syntax error");
     lexer.expect("=");
     for (const target of targets) noteAssigned(target);
-    return { kind: "assignment", targets, values: this.expressions(), line };
+    const values = this.expressions();
+    noteAppend(first, values[0]!);
+    return { kind: "assignment", targets, values, line };
   }
 }
 
 function noteAssigned(target: Expression): void {
   if (target.kind === "local") target.variable.isReassigned = true;
+}
+
+function noteAppend(target: Expression, value: Expression): void {
+  if (target.kind !== "local" || value.kind !== "binary" || value.operator !== "..") return;
+  if (value.left.kind !== "local" || value.left.variable !== target.variable) return;
+  target.variable.isAppendedTo = true;
+  value.isAppend = true;
 }

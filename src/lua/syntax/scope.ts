@@ -58,7 +58,15 @@ export class LexicalScope {
     const { tree, locals } = this.#functions.at(-1)!;
     if (locals.length === localsMax) this.#tooMany(tree, `${localsMax} local variables`);
     const id = ++this.#variableCount;
-    const variable = { name, id, owner: tree, isReassigned: false, isCaptured: false, isNumber: false };
+    const variable = {
+      name,
+      id,
+      owner: tree,
+      isReassigned: false,
+      isAppendedTo: false,
+      isCaptured: false,
+      isNumber: false,
+    };
     locals.push(variable);
     const sameName = this.#byName.get(name);
     if (sameName === undefined) this.#byName.set(name, [variable]);

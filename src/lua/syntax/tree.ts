@@ -6,6 +6,8 @@ export interface Variable {
   readonly owner: FunctionTree;
   /** Whether the variable is assigned again after its declaration. */
   isReassigned: boolean;
+  /** Whether the variable is the target of a statement such as `s = s .. x`. */
+  isAppendedTo: boolean;
   /** Whether a nested function uses the variable as an upvalue. */
   isCaptured: boolean;
   /** Whether the initial value is known to be a number. Only usable if the variable is never reassigned. */
@@ -59,6 +61,8 @@ export interface Binary {
   readonly operator: string;
   readonly left: Expression;
   readonly right: Expression;
+  /** Whether this is the right side of a statement such as `s = s .. x`. */
+  isAppend?: boolean;
   readonly line: number;
 }
 
