@@ -110,7 +110,8 @@ export class KeyspaceNotifications {
     const { events } = this.#parts;
     const hasChannel = this.#classes.has("K") || this.#classes.has("E");
     const isWanted = hasChannel && (this.#subscriptions > 0 || this.#recorder !== undefined);
-    if (isWanted && this.#stop === undefined) this.#stop = events.listen((changes) => this.#changed(changes));
+    if (isWanted && this.#stop === undefined)
+      this.#stop = events.listen((changes, _by, first) => this.#changed(changes, first));
     if (!isWanted) {
       this.#stop?.();
       this.#stop = undefined;
@@ -119,10 +120,10 @@ export class KeyspaceNotifications {
     events.onMiss = hasChannel && this.#classes.has("m") ? (miss) => this.#missed(miss) : undefined;
   }
 
-  #changed(changes: readonly Change[]): void {
+  #changed(changes: readonly Change[], first: number): void {
     if (this.#parts.isOld() && this.#recorder === undefined) return;
     for (const [i, change] of changes.entries()) {
-      this.#parts.events.messages.sendBefore(i);
+      this.#parts.events.messages.sendBefore(first + i);
       const { revision, db, key, event } = change;
       if (key === undefined) continue;
       // For RENAME and MOVE, Redis emits "new" for the destination key before the event for the source key.

@@ -96,7 +96,7 @@ export class Tracking {
     this.trackers.add(tracker);
     if (this.#stop !== undefined) return;
     this.#hadLeader = this.#parts.hasLeader();
-    this.#stop = this.#parts.events.listen((changes, by) => this.#committed(changes, by));
+    this.#stop = this.#parts.events.listen(this.#committed.bind(this));
   }
 
   /** Unregisters a client that has turned tracking off or disconnected. */
@@ -230,16 +230,22 @@ export class Tracking {
   }
 
   /** Processes the changes of a write or transaction, and its deferred reads, in the order of execution. */
-  #committed(changes: readonly Change[], by: ReplyWriter | undefined): void {
+  #committed(changes: readonly Change[], by: ReplyWriter | undefined, first: number, total: number): void {
     if (by !== undefined && changes.some(({ event }) => event !== expiry && event !== "evicted"))
       this.writes++;
-    const reads = this.#takeDeferred();
-    let next = 0;
+    const isLast = first + changes.length === total;
+    const reads = isLast ? this.#takeDeferred() : this.#deferred;
+    // Broadcasting so many keys would take too much memory.
+    if (total > this.#parts.limits.trackedBytesMax / broadcastKeyBytes) {
+      if (isLast) this.#invalidateAll(false, by);
+      return;
+    }
+    let next = first === 0 ? 0 : reads.findLastIndex(({ changesBefore }) => changesBefore <= first) + 1;
     const lastFlush = changes.findLastIndex(({ key }) => key === undefined);
     for (const [i, { key, event }] of changes.entries()) {
       if (key !== undefined) this.#changed(key.toString("latin1"), by);
       else if (i === lastFlush) this.#invalidateAll(event === "flushdb", by);
-      for (; next < reads.length && reads[next]!.changesBefore <= i + 1; next++)
+      for (; next < reads.length && reads[next]!.changesBefore <= first + i + 1; next++)
         this.#track(reads[next]!.key, reads[next]!.tracker);
     }
     if (next > 0) this.#evictExcess();
@@ -344,3 +350,6 @@ const ownShard = -1;
 const evictionBatchSize = 1_000;
 /** Estimated memory per tracked (key, client) pair in bytes, excluding the key itself. */
 const readerBytes = 100;
+
+/** What a key that waits to be broadcast counts toward `trackedBytesMax`. */
+const broadcastKeyBytes = 32;

@@ -89,3 +89,21 @@ test("keys deleted with their lease are reported as expired, whatever command ca
     ["expired a", "expired b"],
   );
 });
+
+test("a large transaction reports the same changes as small ones, in batches", () => {
+  const body = "redis.call('SET', i, 1, 'EX', 99) redis.call('RENAME', i, '') redis.call('DEL', '')";
+  const [large, small] = [6_000, 500].map((count) => {
+    const { client, received } = member();
+    let calls = 0;
+    client.engine.changes.listen((changes, _by, first, total) => {
+      assert.equal(first, (received.length - changes.length) % total);
+      assert.notEqual(changes.at(-1)!.event, "rename_from");
+      calls++;
+    });
+    for (let i = 0; i < 6_000; i += count)
+      client.run("EVAL", `for i = ${i + 1}, ${i + count} do ${body} end`, 0);
+    assert.ok(calls > 1);
+    return received.map((change) => Object.values({ ...change, revision: 0 }).join());
+  });
+  assert.deepEqual(large, small);
+});

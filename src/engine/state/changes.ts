@@ -1,8 +1,10 @@
 import { limits } from "../../base/limits.ts";
+import { noteAllocation } from "../../base/memory/allocations.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart } from "../storage/memory/record.ts";
 import { valueTypeOf } from "../types/index.ts";
+import { PackedChanges } from "./packed-changes.ts";
 import { ScriptMessages } from "./scripts/script-messages.ts";
 
 /** A change of a key or of a whole database, as a listener receives it. */
@@ -30,9 +32,15 @@ export interface Change {
 
 /**
  * Called once per revision with all its changes in order, after they are applied. `by` is the reply writer of
- * the command that made them, or undefined if no command did, as when keys expire.
+ * the command that made them, or undefined if no command did, as when keys expire. A revision with megabytes of changes
+ * is delivered in consecutive calls: `first` is the index of `changes[0]` among its `total` changes.
  */
-export type ChangeListener = (changes: readonly Change[], by: ReplyWriter | undefined) => void;
+export type ChangeListener = (
+  changes: readonly Change[],
+  by: ReplyWriter | undefined,
+  first: number,
+  total: number,
+) => void;
 
 /** A change whose revision is assigned when it is delivered. A transaction may have millions, so they are not copied. */
 type PendingChange = { -readonly [Field in keyof Change]: Change[Field] };
@@ -75,14 +83,19 @@ export class Changes {
   /** Whether this member has submitted the write that is being applied. Always true for a node with --memory. */
   isOwn = true;
   /** Pub/Sub messages from scripts and transactions, held until the commit. */
-  readonly messages: ScriptMessages = new ScriptMessages(() => this.#pending.length);
+  readonly messages: ScriptMessages = new ScriptMessages(() => this.pendingCount);
   readonly #listeners: Set<ChangeListener> = new Set();
   #pending: PendingChange[] = [];
+  /** The estimated memory of `#pending`. */
+  #pendingBytes = 0;
+  /** The changes before those in `#pending`, and their number. */
+  readonly #packed: PackedChanges<PendingChange>[] = [];
+  #packedCount = 0;
   #names: ChangeNames = { set: "set", removed: defaultRemovalEvent };
 
   /** Number of changes that the running write has made so far. */
   get pendingCount(): number {
-    return this.#pending.length;
+    return this.#packedCount + this.#pending.length;
   }
 
   /** Calls `listener` with all changes from now on. Returns a function that removes it. */
@@ -103,7 +116,7 @@ export class Changes {
   /** Reports that a key was created, or that its value or deadline changes. */
   set(keyspace: Keyspace, handle: number, isNew: boolean): void {
     const oldType = isNew ? undefined : typeName(keyspace, handle);
-    this.#pending.push(changeOf(keyspace, handle, this.#names.set, isNew, oldType));
+    this.#add(changeOf(keyspace, handle, this.#names.set, isNew, oldType));
   }
 
   /** Reports that the key that was set last now holds a copied value, which may have any type. */
@@ -118,7 +131,7 @@ export class Changes {
    */
   also(event: string): void {
     const last = this.#pending.at(-1);
-    if (last !== undefined) this.#pending.push({ ...last, event, isNew: false });
+    if (last !== undefined) this.#add({ ...last, event, isNew: false });
   }
 
   /** Reports a removal. Must be called before the record is freed, since it reads the key. */
@@ -127,12 +140,13 @@ export class Changes {
     const change = changeOf(keyspace, handle, event, false);
     // RENAME and MOVE write the new key first, but Redis reports the old key first.
     const isMove = event === "rename_from" || event === "move_from";
-    this.#pending.splice(isMove ? -1 : this.#pending.length, 0, change);
+    if (isMove) this.#pending.splice(-1, 0, change);
+    else this.#add(change);
   }
 
   /** Reports a change of all keys of a database. */
   database(db: number, event: string): void {
-    this.#pending.push({ db, key: undefined, event, isNew: false, revision: 0 });
+    this.#add({ db, key: undefined, event, isNew: false, revision: 0 });
   }
 
   /**
@@ -149,17 +163,48 @@ export class Changes {
   flush(revision: number, by?: ReplyWriter): void {
     if (this.#pending.length === 0) return;
     const changes = this.#pending;
-    for (const change of changes) change.revision = revision;
-    this.#pending = [];
-    for (const listener of this.#listeners) listener(changes, by);
+    const total = this.pendingCount;
+    const packed = this.#packedCount > 0 ? this.#packed.splice(0) : undefined;
+    this.#clear();
+    for (let first = 0; first < total; ) {
+      const batch = packed?.shift()?.unpack() ?? changes;
+      if (batch !== changes) noteAllocation(batchBytes);
+      for (const change of batch) change.revision = revision;
+      for (const listener of this.#listeners) listener(batch, by, first, total);
+      first += batch.length;
+    }
   }
 
   /** Discards the pending changes of a transaction that was undone. */
   drop(): void {
     this.onDrop?.();
+    this.#packed.length = 0;
+    this.#clear();
+  }
+
+  #add(change: PendingChange): void {
+    if (this.#pendingBytes >= batchBytes) {
+      noteAllocation(batchBytes);
+      this.#packed.push(new PackedChanges(this.#pending));
+      this.#packedCount += this.#pending.length;
+      this.#pending = [];
+      this.#pendingBytes = 0;
+    }
+    this.#pending.push(change);
+    this.#pendingBytes += bytesPerChange + (change.key?.length ?? 0);
+  }
+
+  #clear(): void {
     this.#pending = [];
+    this.#pendingBytes = 0;
+    this.#packedCount = 0;
   }
 }
+
+/** The memory of a change as an object, excluding the bytes of its key. */
+const bytesPerChange = 200;
+/** The memory above which pending changes are packed. */
+const batchBytes = 2 * 2 ** 20;
 
 /** The event for a key whose TTL or lease has expired. */
 export const expiry = "expired";
