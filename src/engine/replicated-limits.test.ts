@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../test/support/engine/harness.ts";
 import { limits } from "../base/limits.ts";
-import { memoryRowPrefix } from "./state/stored-settings.ts";
+import { fixedLimitsWithin, limitsWithin, type ReplicatedLimits } from "./replicated-limits.ts";
+import { memoryRowPrefix, usageRow } from "./state/stored-settings.ts";
 import { introducedIn } from "./version.ts";
 
 const MiB = 2 ** 20;
@@ -131,4 +132,66 @@ test("an error recommends more memory if a member has lowered the limit", () => 
     assert.match(client.run(...words), /TOO_LARGE .*, or give the members more memory$/, words[0]);
   report(client, "n1", "");
   assert.match(client.run("MGET", ...Array(16).fill("a")), /it may answer \d+$/);
+});
+
+test("no limit is lower than in release 0.3.0, however much memory is in use", () => {
+  const sizes = [64, 256, 512, 1400, 8192, Number.POSITIVE_INFINITY].map((size) => size * MiB);
+  for (const memory of sizes.flatMap((processBytes) =>
+    sizes.map((heapBytes) => ({ processBytes, heapBytes })),
+  ))
+    for (const usedBytes of sizes) {
+      const [before, now] = [fixedLimitsWithin(memory), limitsWithin(memory, usedBytes)];
+      for (const name of Object.keys(before) as (keyof ReplicatedLimits)[])
+        assert.ok(now[name] >= before[name], name);
+    }
+});
+
+test("budgets follow the reported usage and later growth, but not in old log entries", () => {
+  const client = smallClient();
+  const read = (): number => client.engine.limits.listingBytesMax / MiB;
+  client.run("KVORUM", "SETTINGS", "ALWAYS", 0, usageRow, `${80 * MiB} 0`);
+  assert.equal(read(), 32);
+  client.engine.raiseVersion(introducedIn.freeMemoryBudgets);
+  assert.equal(read(), 48);
+  client.engine.growthLimit.add(24 * MiB);
+  client.engine.growthLimit.commit();
+  assert.equal(read(), 40);
+  client.engine.reloadTables();
+  assert.equal(read(), 40);
+});
+
+for (const [count, setup, words] of [
+  [20_000, "'SET', i, 1", `'DEL', i, unpack({${"'absent',".repeat(30)}})`],
+  [12_000, "'RPUSH', 'list', s", "'LPOP', 'list'"],
+  [12_000, "'SET', i, 1", "'MOVE', i, 1"],
+] as const)
+  test(`a script in a full store is charged only for what it holds: ${words.split(",")[0]}`, () => {
+    const client = smallClient();
+    const run = (from: number, to: number, call: string): string =>
+      client.run(
+        "EVAL",
+        `local s = ('x'):rep(1e4) for i = ${from}, ${to} do redis.call(${call}) end return 1`,
+        0,
+      );
+    for (let i = 0; i < count; i += 1_000) assert.equal(run(i + 1, i + 1_000, setup), "1");
+    assert.match(run(1, count, words), /can hold for a rollback/);
+    client.engine.raiseVersion(introducedIn.freeMemoryBudgets);
+    assert.equal(run(1, count, words), "1");
+  });
+
+test("the values and the writes of a script share one budget", () => {
+  const values = "local kept = ('x'):rep(4e7) ";
+  const writes = "for i = 1, 55 do redis.call('SETRANGE', i, 1e6, 'x') end ";
+  const run = (body: string): string =>
+    smallClient(introducedIn.freeMemoryBudgets).run("EVAL", `${body} return 1`, 0);
+  assert.deepEqual([values, writes].map(run), ["1", "1"]);
+  assert.match(run(values + writes), /TOO_LARGE/);
+  assert.match(run(writes + values), /TOO_LARGE/);
+});
+
+test("copies count toward the budget", () => {
+  for (const create of ["'SET', 'a', ('x'):rep(1e5)", "'HSET', 'a', 'f', ('x'):rep(1e5)"]) {
+    const script = `redis.call(${create}) for i = 1, 1200 do redis.call('COPY', 'a', i) end`;
+    assert.match(smallClient(introducedIn.freeMemoryBudgets).run("EVAL", script, 0), /TOO_LARGE/);
+  }
 });

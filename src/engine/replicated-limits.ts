@@ -1,4 +1,14 @@
-import { budgetedBytesMin, heapDivisors, memoryDivisors } from "../base/limits/budgets.ts";
+import {
+  budgetedBytesMin,
+  commandHeapShare,
+  growingHeapLimits,
+  heapDivisors,
+  idleHeapBytes,
+  luaShare,
+  memoryDivisors,
+  unusedDivisors,
+  youngHeapBytes,
+} from "../base/limits/budgets.ts";
 import { limits } from "../base/limits.ts";
 import { rulesAt } from "./version.ts";
 
@@ -63,13 +73,15 @@ const removedLimits = {
 
 /** Limits that apply only if a member has a memory limit. Otherwise the limits on work bound this memory. */
 const budgetOnlyLimits = {
-  /** Estimated memory for the result of one command, or for the writes of one script or transaction. */
+  /** Estimated memory for the result of one command. */
   workingBytesMax: Number.POSITIVE_INFINITY,
-  /** Changed keys and published messages of one script or transaction. */
+  /** The same for the writes of one script or transaction and, with `introducedIn.freeMemoryBudgets`, its Lua values. */
+  heldBytesMax: Number.POSITIVE_INFINITY,
+  /** Published messages of one script or transaction and, before `introducedIn.freeMemoryBudgets`, its changed keys. */
   transactionChangesMax: Number.POSITIVE_INFINITY,
 };
 
-type BudgetName = keyof typeof memoryDivisors | keyof typeof heapDivisors;
+type BudgetName = keyof typeof memoryDivisors | keyof typeof heapDivisors | "heldBytesMax";
 
 /**
  * The limits that depend on the engine version (the version of the rules for applying log entries), or on the
@@ -112,8 +124,26 @@ export function orMoreMemory(current: ReplicatedLimits, name: BudgetName): strin
     : "";
 }
 
-/** Returns the limits of `introducedIn.memoryBudgets` for a cluster whose smallest member has this memory. */
-export function limitsWithin({ processBytes, heapBytes }: MemberMemory): ReplicatedLimits {
+/** Returns the limits of `introducedIn.freeMemoryBudgets` for a cluster whose smallest member has this memory, and uses `usedBytes`. */
+export function limitsWithin(memory: MemberMemory, usedBytes: number): ReplicatedLimits {
+  const raised: Record<keyof ReplicatedLimits, number> = fixedLimitsWithin(memory);
+  if (raised === currentLimits) return raised;
+  const { processBytes, heapBytes } = memory;
+  const raise = (name: BudgetName, value: number): void => {
+    raised[name] = Math.max(raised[name], Math.min(currentLimits[name], Math.floor(value)));
+  };
+  const unusedBytes = usedBytes < processBytes / 2 ? processBytes / 2 - usedBytes : 0;
+  for (const [name, divisor] of Object.entries(unusedDivisors) as [BudgetName, number][])
+    raise(name, raised[name] + unusedBytes / divisor);
+  raise("heldBytesMax", raised.workingBytesMax + Math.max(processBytes, budgetedBytesMin) * luaShare);
+  const freeHeapBytes = Math.min(heapBytes - youngHeapBytes, processBytes / 2) - idleHeapBytes;
+  const objectBytes = Math.min(freeHeapBytes * commandHeapShare, raised.heldBytesMax / 2);
+  for (const name of growingHeapLimits) raise(name, (4 * objectBytes) / heapDivisors[name]);
+  return raised;
+}
+
+/** Returns the limits of `introducedIn.memoryBudgets`, which assume a full store. */
+export function fixedLimitsWithin({ processBytes, heapBytes }: MemberMemory): ReplicatedLimits {
   const bytes = Math.max(processBytes, budgetedBytesMin);
   const heap = Math.max(Math.min(heapBytes, bytes / 2), budgetedBytesMin / 2);
   if (heap === Number.POSITIVE_INFINITY) return currentLimits;
@@ -124,5 +154,6 @@ export function limitsWithin({ processBytes, heapBytes }: MemberMemory): Replica
   ] as const)
     for (const [name, divisor] of Object.entries(divisors))
       lowered[name] = Math.min(lowered[name], Math.floor(total / divisor));
+  lowered.heldBytesMax = lowered.workingBytesMax;
   return lowered;
 }

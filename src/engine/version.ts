@@ -180,6 +180,8 @@ export const introducedIn = {
   heldReplies: 10,
   /** KVORUM USER can require that the user exists, or that it does not. */
   conditionalUserChanges: 10,
+  /** Budgets grow with the free memory, and transactions are charged only for the memory that they hold. */
+  freeMemoryBudgets: 10,
   /** Lua's `s = s .. x` is charged for the appended bytes. */
   linearAppends: 10,
 } as const;

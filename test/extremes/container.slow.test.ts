@@ -26,13 +26,34 @@ const names = new Set([
   "gateway-watches",
   "bitmaps",
   "watched-bitmaps",
+  "deleted-fields",
   ...Object.keys(memoryLoads),
 ]);
 
-for (const name of [...names].slice(0, testSize(9, names.size)))
+for (const name of [...names].slice(0, testSize(10, names.size)))
   test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
     assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
   });
+
+for (const name of [...new Set(["growing-scripts", ...names])].slice(0, testSize(2, names.size)))
+  test(`a member that is not full stays within 512 MiB: ${name}`, linux, async () => {
+    assert.equal(
+      await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512], skipsFill: true }),
+      undefined,
+    );
+  });
+
+test("budgets follow the free memory at a follower, even if a member fails while the store is full", async () => {
+  await using cluster = await Cluster.startWith(["--container-memory", "512mb"], "n1", "n2", "n3");
+  const hold = async (): Promise<string> =>
+    String(await cluster.call("n2", "EVAL", "return #{('x'):rep(6e7), ('y'):rep(6e7)}", "0"));
+  assert.equal(await hold(), "2");
+  for (let i = 0; typeof (await cluster.call("n1", "SETRANGE", `${i}`, "4000000", "x")) === "number"; i++);
+  assert.match(await hold(), /TOO_LARGE/);
+  await cluster.kill("n3");
+  await until(async () => (await cluster.call("n1", "FLUSHALL")) === "OK");
+  await until(async () => (await hold()) === "2", 200);
+});
 
 test("three members stay within 512 MiB while one does not read its messages", linux, async () => {
   const steps = [...memoryLoads["relayed-messages"]!(1).steps].slice(1, testSize(2, 4));
@@ -44,22 +65,20 @@ const probe = ["EVAL", `local s = 'x' return #{${"s:rep(6e7),".repeat(14)}}`, "0
 
 test("budgets follow members that join, restart with another size and leave", async () => {
   await using cluster = await Cluster.startWith(["--container-memory", "2gb"], "n1");
-  assert.match(String(await cluster.call("n1", ...probe)), /more than 256 MiB/);
-  const reaches = (limitMiB: number): Promise<void> =>
+  assert.match(String(await cluster.call("n1", ...probe)), /more than 595 MiB/);
+  const reaches = (tokens: number): Promise<void> =>
     until(
       async () =>
-        String(await cluster.call("n1", "SCRIPT", "LOAD", ";".repeat(2e6))).includes(
-          ` ${limitMiB * 512} tokens`,
-        ),
+        String(await cluster.call("n1", "SCRIPT", "LOAD", ";".repeat(3e6))).includes(` ${tokens} tokens`),
       500,
     );
   cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "512mb");
-  await reaches(512);
+  await reaches(550_502);
   await cluster.kill("n2");
   cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "1gb");
-  await reaches(1024);
+  await reaches(1_179_648);
   await until(async () => (await cluster.call("n1", "KVORUM", "REMOVE", "n2")) === "OK", 100);
-  await reaches(2048);
+  await reaches(2_437_939);
 });
 
 test("a node with --memory and 512 MiB runs large scripts, and stops endless ones", async (t) => {
@@ -69,7 +88,7 @@ test("a node with --memory and 512 MiB runs large scripts, and stops endless one
   using client = await RawClient.connect(Number(address.exec(await node.sees(address))![1]));
   for (const [count, words] of [
     [400_000, "'HINCRBY', 'totals', i, 1"],
-    [200_000, "'SET', 'key:' .. i, i"],
+    [1_000_000, "'SET', 'key:' .. i, i"],
   ])
     assert.equal(await client.call("EVAL", `for i = 1, ${count} do redis.call(${words}) end`, 0), null);
   const endless = "while true do redis.call('RPUSH', 'list', ARGV[1]) end";
@@ -87,7 +106,7 @@ test("a smaller member that joins replays no entry of a larger budget", async ()
   cluster.nodeOptions = ["--max-old-space-size=256"];
   cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "512mb");
   await cluster.logs("n2", /loaded the leader's snapshot/);
-  assert.match(String(await cluster.call("n1", "EVAL", script, "0")), /more than 64 MiB/);
+  assert.match(String(await cluster.call("n1", "EVAL", script, "0")), /more than 134 MiB/);
   assert.equal(await cluster.call("n2", "INCR", "n"), 2);
 });
 
@@ -98,5 +117,5 @@ test("after a split, the running member has its new share of the container", asy
   assert.equal(await info(client, "maxmemory"), 2 ** 29);
   await cluster.split("0");
   await cluster.until(async () => (await info(client, "maxmemory")) === 2 ** 28);
-  assert.match(String(await client.call(...probe)), /more than 64 MiB/);
+  assert.match(String(await client.call(...probe)), /more than 134 MiB/);
 });

@@ -10,12 +10,16 @@ import { describe, type Step } from "./step.ts";
 export interface ContainerOptions {
   /** The memory limit of each member. The clients connect to the first. */
   readonly limitsMiB: readonly number[];
+  /** Whether the store is left as the setup leaves it, so that the budgets are at their highest. */
+  readonly skipsFill?: boolean;
   readonly trace?: ((line: string) => void) | undefined;
 }
 
 /** A step that may be sent by several connections at once. */
 export interface LoadStep extends Step {
   readonly clients?: number;
+  /** Whether an error reply is a finding. */
+  readonly mustSucceed?: boolean;
   /** Whether the connections stay open afterwards, and read no replies. */
   readonly staysOpen?: boolean;
   /** Whether the last of three or more members is frozen meanwhile, so that the others queue their messages. */
@@ -50,7 +54,7 @@ export async function runInContainers(load: Load, options: ContainerOptions): Pr
   try {
     await members.start();
     for (const step of load.setup ?? []) await members.execute(step);
-    await members.fill();
+    if (!options.skipsFill) await members.fill();
     for (const step of load.steps) {
       if ("createRequest" in step) await members.watch(step);
       else await ("run" in step ? members.call(step) : members.execute(step));
@@ -122,7 +126,9 @@ class LimitedMembers {
     const sending = Array.from({ length: step.clients ?? 1 }, () => this.#send(request, step.staysOpen));
     const [reply] = await Promise.all(sending);
     if (frozen) this.#cluster.resume(frozen);
-    await this.#check(`${describe(step).slice(0, 700)} => ${JSON.stringify(reply)}`);
+    const input = `${describe(step).slice(0, 700)} => ${JSON.stringify(reply)}`;
+    await this.#check(input);
+    if (step.mustSucceed && !/^[:+$].*\r\n\+OK\r\n$/m.test(reply!)) throw new Error(`rejected: ${input}`);
   }
 
   async call({ name, clients, run }: GrpcStep): Promise<void> {

@@ -35,11 +35,12 @@ const program = new Command("npm run extremes --")
       Object.keys(memoryLoads),
     ),
   )
+  .option("--empty", "with --container, do not fill the store, so that the budgets are at their highest")
   .option("--trace", "print each step, and compare state hashes after each")
   .parse();
 const options = program.opts();
 const trace = options.trace ? console.log : undefined;
-const containers = options.container && { limitsMiB: options.container, trace };
+const containers = options.container && { limitsMiB: options.container, skipsFill: options.empty, trace };
 const comparison = new Comparison({
   blockedMsMax: options.cpuMs,
   grownMiBMax: options.memory,
@@ -62,7 +63,9 @@ function report(finding: string | undefined, selection: string): void {
   runs++;
   if (finding === undefined) return;
   findings++;
-  console.log(`${finding}\n  repeat: npm run extremes -- ${selection}${sameOptions} --trace\n`);
+  console.log(
+    `${finding}\n  repeat: npm run extremes -- ${selection}${sameOptions}${options.empty ? " --empty" : ""} --trace\n`,
+  );
 }
 
 if (containers && options.kind === undefined) {

@@ -23,6 +23,8 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       "t[i] = s:rep(3000):upper()",
       "t[i] = function() return i end",
       "t[i] = coroutine.wrap(function() coroutine.yield() end) t[i]()",
+      "s = s .. i",
+      "s = s .. s:sub(1, 9) t[i] = s",
       "t[i] = loadstring('return ' .. i)",
     ].map(endless),
   }),
@@ -68,6 +70,55 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
     steps: growing(1e5 * scale, 1e6 * scale, (count) => [
       loop(count, "redis.call('SET', 'k', i, 'EX', 100)"),
     ]),
+  }),
+  "deleted-keys": (scale) => ({
+    setup: [
+      ...batches(2e6, `redis.call('SET', 'key:' .. i, s:sub(1, ${85 * scale - 55}))`),
+      single("CONFIG", "SET", "notify-keyspace-events", "Ex"),
+      open(single("PSUBSCRIBE", "*")),
+      open(
+        pipeline([
+          ["HELLO", "3"],
+          ["CLIENT", "TRACKING", "ON", "BCAST"],
+        ]),
+      ),
+    ],
+    steps: [succeeds(loop(2e6, "redis.call('DEL', 'key:' .. i)"))],
+  }),
+  "deleted-watched-keys": (scale) => ({
+    setup: [
+      ...batches(400_000 * scale, "redis.call('SET', 'key:' .. i, s:sub(1, 250))"),
+      single("ETCD", "KEEP", ""),
+    ],
+    steps: [succeeds(loop(400_000 * scale, "redis.call('DEL', 'key:' .. i)"))],
+  }),
+  "deleted-fields": (scale) => ({
+    setup: batches(600_000, `redis.call('HSET', 'a', i, s:sub(1, ${200 * scale}))`),
+    steps: [
+      loop(300_000, "redis.call('HDEL', 'a', 2 * i)"),
+      multi(times(300_000, (i) => ["HDEL", "a", `${2 * i + 1}`])),
+    ].map(succeeds),
+  }),
+  "deleted-members": () => ({
+    setup: batches(2.4e6, "redis.call('ZADD', 'a', i, i)"),
+    steps: [
+      stepOf(["ZREM", "a", ...times(1.2e6, (i) => `${2 * i}`)]),
+      script("return redis.call('ZREMRANGEBYRANK', 'a', 1, -2)"),
+      stepOf(["DEL", ...times(2e6, String)]),
+    ].map(succeeds),
+  }),
+  "growing-scripts": (scale) => ({
+    // The first calls make the member expect that the script stores little.
+    steps: [1, 1, 17_000 * scale].map((count) =>
+      pipeline([
+        ["SET", "count", `${count}`],
+        ...times(5, () => [
+          "EVAL",
+          "local s = ('x'):rep(1e4) for i = 1, redis.call('GET', 'count') do redis.call('RPUSH', 'a', s) end",
+          "0",
+        ]),
+      ]),
+    ),
   }),
   "writes-when-full": (scale) => ({
     steps: [
@@ -478,6 +529,15 @@ function script(source: string): LoadStep {
 /** A script that repeats `body`, in which `t` is a table and `s` is a string of 10 KB. */
 function loop(count: number, body: string): LoadStep {
   return script(`local t, s = {}, ('x'):rep(1e4) for i = 1, ${count} do ${body} end`);
+}
+
+/** Like `loop`, in 20 scripts. */
+function batches(count: number, body: string): LoadStep[] {
+  return times(20, (i) => succeeds(loop(count / 20, `local i = i + ${(i * count) / 20} ${body}`)));
+}
+
+function succeeds(step: LoadStep): LoadStep {
+  return { ...step, mustSucceed: true };
 }
 
 /** An endless script. Setting the time limit ends the reduction that follows an aborted script. */

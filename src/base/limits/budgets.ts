@@ -1,6 +1,6 @@
 /**
  * Limits that shrink with the memory of the smallest member, which is divided by these numbers. Half
- * of a container is for data and a tenth for clients, so one command or script has to fit into the rest. Most
+ * of a container is for data and a tenth for clients, so one command or script has to fit into the rest, even if the store is full. Most
  * are enforced while applying log entries, so a change needs a new engine version.
  */
 export const memoryDivisors = {
@@ -47,7 +47,7 @@ export const heapDivisors = {
   scriptBytesMax: 1024,
   compiledBytesMax: 64,
   jsonPathBytesMax: 512,
-  /** A pending keyspace notification takes about 200 bytes. */
+  /** A pending message takes about 600 bytes, and counts as three changes. */
   transactionChangesMax: 512,
 
   // Each of these lets its objects take up to a quarter of the heap.
@@ -61,6 +61,49 @@ export const heapDivisors = {
   subscribedBytesMax: 32,
   trackedBytesMax: 16,
 } as const;
+
+/**
+ * Limits that grow while the store is not full. The unused part of the memory for data is divided by these numbers
+ * and added. They leave a fifth of it for the writes that were applied after it was measured.
+ */
+export const unusedDivisors = {
+  workingBytesMax: 1.25,
+  listingBytesMax: 3,
+  mgetBytesMax: 3,
+  outputBytesMax: 3,
+  etcdResponseBytesMax: 1.25,
+  lcsCellsMax: 2.5,
+  dumpBytesMax: 3,
+  multipliedBytesMax: 3,
+  dumpElementsMax: 80,
+  jsonMatchesMax: 256,
+  longArgumentsBytesMax: 2,
+  argumentsMax: 128,
+  leasesMax: 128,
+  scriptsBytesMax: 4,
+} as const;
+
+/** The limits of `heapDivisors` whose objects may take `commandHeapShare` instead of a quarter, if that much memory is free. */
+export const growingHeapLimits: readonly (keyof typeof heapDivisors)[] = [
+  "scriptMemoryBytesMax",
+  "scriptBytesMax",
+  "transactionChangesMax",
+  "combinedKeysMax",
+  "dumpGroupRowsMax",
+  "watchedKeysMax",
+  "subscriptionsMax",
+];
+
+/** The fraction of the available heap for the objects of one command. Their real size is up to 1.55 times the estimate. */
+export const commandHeapShare = 0.6;
+/** The part of V8's heap limit that holds only new objects. */
+export const youngHeapBytes = 50_331_648; // 48 MiB
+/** The heap of an idle member. */
+export const idleHeapBytes = 33_554_432; // 32 MiB
+/** The fraction of a container that a transaction gets in addition to `workingBytesMax`, because that includes its Lua values. */
+export const luaShare: number = 1 / 6;
+/** The precision with which budgets follow the memory in use, as a fraction of a container. */
+export const usageStepShare: number = 1 / 64;
 
 /** A smaller member counts as this large, because ordinary scripts need the limits that follow from it. */
 export const budgetedBytesMin = 268_435_456; // 256 MiB

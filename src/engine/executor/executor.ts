@@ -16,6 +16,7 @@ import { applyTransaction } from "./apply-transaction.ts";
 import { Branch } from "./branch.ts";
 import type { EngineCommand } from "./engine-command.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
+import { LegacyWriteMemory } from "./legacy-write-memory.ts";
 import { serveWaiters } from "./serving.ts";
 import { slotRefusal } from "./slot-check.ts";
 import { forEachWithin } from "./within.ts";
@@ -36,6 +37,7 @@ export class Executor implements NestedExecutor {
   readonly #execution: ReusedExecution;
   readonly #demand = new Demand();
   readonly #writeMemory = new WriteMemory();
+  readonly #legacyWriteMemory = new LegacyWriteMemory();
   /** The time limit of the running transaction if it is a dry run, which is always undone. See `finishesWithin`. */
   #dryRunMs: number | undefined;
   /** Receives the replies of a dry run. */
@@ -148,7 +150,7 @@ export class Executor implements NestedExecutor {
       changedDbs.push(db);
       return hasTime && (isScript || this.#hold(command, args, steps));
     });
-    this.#writeMemory.clear();
+    if (budget.limitsMemory) this.#memory.clear();
     x.draws = savedDraws;
     x.workLeft = limits.transactionWorkMax;
     const isDone = budget.error === "";
@@ -383,7 +385,11 @@ export class Executor implements NestedExecutor {
     if (!state.isInTransaction) return true;
     const { allocates } = this.table.commandsById[command.id]!;
     if (!state.budget.hold(heldWork(command, args, steps, allocates))) return false;
-    return !state.budget.limitsMemory || this.#writeMemory.charge(this.#execution, steps, allocates);
+    return !state.budget.limitsMemory || this.#memory.charge(this.#execution, steps, allocates);
+  }
+
+  get #memory(): WriteMemory | LegacyWriteMemory {
+    return this.state.rules.freeMemoryBudgets ? this.#writeMemory : this.#legacyWriteMemory;
   }
 
   /** Executes a command of a script whose pages are limited. If it needs too many, its work counts as infinite. */

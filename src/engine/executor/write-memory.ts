@@ -1,6 +1,7 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import { valueLength } from "../storage/memory/record.ts";
 import { treeBytesOf } from "../types/size.ts";
@@ -15,53 +16,110 @@ import { keysOf } from "./work.ts";
 export class WriteMemory {
   /** The bytes that have been charged for each large value, by database and key. */
   readonly #charged = new Map<string, number>();
+  /** The keyspace of the last measured write, and its `undoLength` after that write. */
+  #keyspace: Keyspace | undefined;
+  #undoLength = 0;
+  /** The part of `History.undoableBytes` that has been charged. */
+  #historyBytes = 0;
 
   /** Call this when a transaction ends. */
   clear(): void {
-    if (this.#charged.size > 0) this.#charged.clear();
+    this.#forgetKeys();
+    this.#historyBytes = 0;
   }
 
   /** Charges for the write that `x` has just executed in `steps`. Returns false if the budget is exceeded. */
   charge(x: Execution, steps: number, allocates: Allocation): boolean {
     const { budget, limits } = x.state;
     const keys = keysOf(x.command, x.args);
-    let bytes = (allocates === "result" ? 2 : 1) * steps + copiedBytes;
+    const bytesMax = (allocates === "result" ? 2 : 1) * steps + (keys === 0 ? 0 : copiedBytes);
+    let bytes = bytesMax * slotFactor;
     // FLUSHDB and SWAPDB give the names to other values.
-    if (keys === 0) this.clear();
-    // Most transactions are far below the budget, and need no lookups. The target of a copy can be in any database.
-    else if (
-      budget.bytesLeft - bytes < limits.workingBytesMax * preciseBelowShare &&
-      !copies.has(x.command.name)
-    )
-      bytes = this.#bytesOfKeys(x, bytes, allocates === "result" && x.command.denyOom);
-    return budget.holdMemory(Math.ceil(bytes * slotFactor), Math.max(keys, 1));
+    if (keys === 0) this.#forgetKeys();
+    // Most transactions are far below the budget, and need no lookups.
+    else if (budget.bytesLeft - bytes < limits.heldBytesMax * preciseBelowShare)
+      bytes = this.#measure(x, keys, bytesMax, allocates);
+    return budget.holdMemory(Math.ceil(bytes), 0);
   }
 
-  /** Returns the bytes to charge for the keys that a command writes. `isRebuilt`: it has replaced their values. */
-  #bytesOfKeys({ command, args, keyspace, db }: Execution, bytesMax: number, isRebuilt: boolean): number {
-    let bytes = 0;
+  #forgetKeys(): void {
+    if (this.#charged.size > 0) this.#charged.clear();
+    this.#keyspace = undefined;
+  }
+
+  #measure(x: Execution, keys: number, bytesMax: number, allocates: Allocation): number {
+    const { command, args, keyspace, state } = x;
+    /** The keys that the transaction has changed for the first time. */
+    const newKeys =
+      keyspace === this.#keyspace ? Math.min(keys, keyspace.undoLength - this.#undoLength) : keys;
+    this.#keyspace = keyspace;
+    this.#undoLength = keyspace.undoLength;
+    const keyBytes = writtenKeyBytes(x, allocates === "none" ? newKeys : keys);
+    let bytes = keyBytes + bytesPerWrite + newKeys * bytesPerChangedKey;
+    if (newKeys > 0 && state.history.isKept(x.db)) {
+      bytes += keyBytes + newKeys * bytesPerVersion + state.history.undoableBytes - this.#historyBytes;
+      this.#historyBytes = state.history.undoableBytes;
+    }
+    // A deleted key stays where it is until the commit.
+    if (allocates === "none") return bytes;
+    // The target of a copy can be in any database.
+    if (copies.has(command.name)) return bytes + (2 * x.work + bytesPerRecord + keyBytes) * slotFactor;
+    const factor = addsData(command) ? slotFactor : 1;
+    if (newKeys > 0) bytes += keyBytes * factor;
+    else bytes += (keys - 1) * bytesPerWrite;
     for (const spec of keySpecsOf(command)) {
       if (spec.use.startsWith("RO")) continue;
       for (const at of keyPositions(spec, args, 0) ?? []) {
-        const handle = keyspace.peek(args.bytes, args.start[at]!, args.end[at]!);
-        const size =
-          handle === 0
-            ? 0
-            : bytesPerKey + valueLength(keyspace.arena, handle) + treeBytesOf(keyspace, handle);
-        const name = args.lengthOf(at) <= trackedKeyBytesMax ? `${db} ${args.text(at)}` : undefined;
-        const before = name === undefined || isRebuilt ? 0 : (this.#charged.get(name) ?? 0);
-        // The size of a stream is only sampled, so it can miss large entries and names.
-        const least = command.group === "stream" ? args.to - args.from : 0;
-        const after = Math.min(before + bytesMax, size);
-        bytes += 2 * args.lengthOf(at) + Math.max(after - before, least);
-        if (name === undefined) continue;
-        if (after >= trackedBytesMin || this.#charged.size < alwaysTrackedKeys)
-          this.#charged.set(name, after);
-        else this.#charged.delete(name);
+        // The replaced tree is not freed before the commit.
+        if (allocates === "result" && spec.use.startsWith("OW")) this.#charged.delete(nameOf(x, at));
+        bytes += factor * this.#bytesOfValue(x, at, bytesMax, allocates, newKeys === 0);
       }
     }
     return bytes;
   }
+
+  /** Returns the bytes to charge for the value whose key is argument `at`. `isCopy`: the transaction has changed it before. */
+  #bytesOfValue(x: Execution, at: number, bytesMax: number, allocates: Allocation, isCopy: boolean): number {
+    const { command, args, keyspace } = x;
+    const handle = keyspace.peek(args.bytes, args.start[at]!, args.end[at]!);
+    const recordBytes = handle === 0 ? 0 : bytesPerRecord + valueLength(keyspace.arena, handle);
+    const grows = addsData(command);
+    const size = handle === 0 ? 0 : recordBytes + treeBytesOf(keyspace, handle);
+    const addedBytes = grows ? args.to - args.from : 0;
+    const name = nameOf(x, at);
+    const growsByRequest = !grows || allocates === "request" || allocates === "elements";
+    const isPaid = isCopy && growsByRequest && size < trackedBytesMin;
+    const before = this.#charged.get(name) ?? (isPaid ? Math.max(0, size - addedBytes) : 0);
+    // A record is copied whole, and a tree only where it changes.
+    let after = Math.min(Math.max(before + bytesMax, recordBytes), size);
+    // A list that shrinks at its ends frees each copied node before it copies the next.
+    if (!grows && command.group === "list" && allocates === "elements")
+      after = Math.min(after, Math.max(before, listEndsBytes));
+    if (name !== "" && (after >= trackedBytesMin || this.#charged.size < alwaysTrackedKeys))
+      this.#charged.set(name, after);
+    else this.#charged.delete(name);
+    // The size of a stream is only sampled, so it can miss large entries and names.
+    return Math.max(after - before, command.group === "stream" ? addedBytes : 0);
+  }
+}
+
+/** Returns the name under which the value of the key at `at` is tracked, or "" if the key is too long. */
+function nameOf({ args, db }: Execution, at: number): string {
+  return args.lengthOf(at) <= trackedKeyBytesMax ? `${db} ${args.text(at)}` : "";
+}
+
+/** Returns an upper bound for the total length of `count` of the keys that a command writes. */
+function writtenKeyBytes({ command, args }: Execution, count: number): number {
+  let total = 0;
+  let longest = 0;
+  for (const spec of keySpecsOf(command)) {
+    if (spec.use.startsWith("RO")) continue;
+    for (const at of keyPositions(spec, args, 0) ?? []) {
+      total += args.lengthOf(at);
+      longest = Math.max(longest, args.lengthOf(at));
+    }
+  }
+  return Math.min(total, count * longest);
 }
 
 /** Returns the memory that a command may allocate to store its arguments. */
@@ -80,6 +138,11 @@ const growthMax = 4;
 /** Whether a command can make the data grow. Redis allows some of these above maxmemory. */
 export function addsData({ denyOom, name }: Command): boolean {
   return denyOom || growingAboveMaxmemory.has(name);
+}
+
+/** Whether a command is a write that cannot make the data grow, such as DEL or ZREM. */
+export function onlyRemoves(command: Command): boolean {
+  return command.isWrite && !command.script && command.wrappedCommandAt === undefined && !addsData(command);
 }
 
 /** Whether a command can store a result whose size depends on the values of other keys. */
@@ -112,8 +175,16 @@ const growingAboveMaxmemory: ReadonlySet<string> = new Set([
 const copies: ReadonlySet<string> = new Set(["copy", "move"]);
 /** Bytes that a write may copy without counting steps: a small collection, or a few tree nodes. */
 const copiedBytes = 4_096;
-/** A record's header, its entries in the indexes, and the second notification of a write with a TTL. */
-const bytesPerKey = 160;
+/** The paths to the first and the last element of a list. */
+const listEndsBytes = 12_288;
+/** A record's header and deadline, and its entries in the indexes. */
+const bytesPerRecord = 48;
+/** A packed notification, excluding its key. */
+const bytesPerWrite = 8;
+/** An entry of the undo log with its spare capacity, and another notification. */
+const bytesPerChangedKey = 28;
+/** An entry of the history and of its indexes, excluding its key and value. */
+const bytesPerVersion = 96;
 /** The memory that a byte of data takes in partly filled slots and pages. */
 const slotFactor = 1.25;
 /** The remaining fraction of the budget below which the sizes of values are looked up. */

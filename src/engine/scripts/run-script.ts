@@ -79,6 +79,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
       // Other aborts are charged their whole time limit after the rollback.
       if (!isRead && state.budget.error === overMaxmemory) x.executor.costlySteps += steps - budget.steps;
       x.work = Number.POSITIVE_INFINITY;
+      if (error instanceof OutOfMemory && client.isLimitedByWrites) state.budget.abortForMemory();
       state.budget.abortScript(name, steps, error instanceof OutOfMemory ? error.message : undefined);
       if (isRead) state.budget.recordAbort(out);
       out.error(state.budget.error);

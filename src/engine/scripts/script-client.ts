@@ -72,6 +72,10 @@ export class ScriptClient {
    */
   readonly #countedErrors = new WeakSet<Table>();
   #bytes: Buffer = allocateBuffer(retainedBytesMax);
+  /** Whether the script's values and writes are charged to the same memory budget. */
+  #sharesMemory = false;
+  /** The part of that budget that the values may use. */
+  #luaBytesMax = 0;
 
   /** Prepares the client for the next script. */
   begin({ state, executor, db }: Execution, mayWrite: boolean): void {
@@ -84,6 +88,10 @@ export class ScriptClient {
     this.addedBytes = 0;
     this.out.protocol = 2;
     this.out.limitBytes = state.limits.outputBytesMax;
+    this.#sharesMemory = state.budget.limitsMemory && state.isInTransaction && state.rules.freeMemoryBudgets;
+    if (!this.#sharesMemory) return;
+    this.#luaBytesMax = budget.initialBytesMax;
+    this.#limitLuaMemory();
   }
 
   /** Prepares the client for a library of functions that is being loaded. */
@@ -104,7 +112,7 @@ export class ScriptClient {
       return this.#counted(this.#refuse(error, values));
     }
     const { errors } = out;
-    if (isOwn(command!, this.state.version)) answerOwn(this, command!);
+    if (this.#sharesMemory) this.#executeSharingMemory(command!);
     else this.#execute(command!);
     if (out.overflowed)
       throw new OutOfMemory(`${Math.floor(out.limitBytes / 2 ** 20)} MiB of memory for one reply`);
@@ -163,7 +171,31 @@ export class ScriptClient {
     return command !== undefined && this.#executor.isDefined(command) ? command : undefined;
   }
 
+  /** Executes a command with the memory that the Lua values leave, and then limits those to the rest. */
+  #executeSharingMemory(command: Command): void {
+    const luaBytes = budget.bytes + this.#luaBytesMax - budget.bytesMax;
+    this.state.budget.bytesLeft -= luaBytes;
+    this.#execute(command);
+    this.state.budget.bytesLeft += luaBytes;
+    this.#limitLuaMemory();
+  }
+
+  /** Whether the writes of the transaction have lowered the limit on Lua values. */
+  get isLimitedByWrites(): boolean {
+    return this.#sharesMemory && this.#luaBytesMax < budget.initialBytesMax;
+  }
+
+  #limitLuaMemory(): void {
+    const excess = Math.max(0, this.#luaBytesMax - this.state.budget.bytesLeft);
+    this.#luaBytesMax -= excess;
+    budget.bytesMax -= excess;
+  }
+
   #execute(command: Command): void {
+    if (isOwn(command, this.state.version)) {
+      answerOwn(this, command);
+      return;
+    }
     if (this.isMemoryExhausted && addsData(command)) {
       this.state.budget.error = overMaxmemory;
       throw new Exhausted();

@@ -153,7 +153,7 @@ export class State {
     this.scripts = new Scripts(this.tables, this);
     this.scriptTime = new ScriptTime(this.tables, this);
     this.budget = new TransactionBudget(this.scriptTime, this);
-    this.growthLimit = new GrowthLimit(this.tables);
+    this.growthLimit = new GrowthLimit(this.tables, () => this.settings.followGrowth());
     this.subscribers = new ReplicatedCounts(this.tables);
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables, this);
@@ -452,6 +452,7 @@ export class State {
     }
     if (!this.rules.markedEtcdKeys && rulesAt(version).markedEtcdKeys) recordEtcdFlagStart(this);
     this.version = Math.max(this.version, version);
+    this.settings.reloadMemory();
     this.settings.onChange();
   }
 

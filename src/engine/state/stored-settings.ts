@@ -1,6 +1,13 @@
+import { usageStepShare } from "../../base/limits/budgets.ts";
 import { limits } from "../../base/limits.ts";
 import { decodeRenames, type Renames } from "../../protocol/commands/renames.ts";
-import { limitsOf, limitsWithin, type MemberMemory, type ReplicatedLimits } from "../replicated-limits.ts";
+import {
+  fixedLimitsWithin,
+  limitsOf,
+  limitsWithin,
+  type MemberMemory,
+  type ReplicatedLimits,
+} from "../replicated-limits.ts";
 import { Span } from "../storage/trees/item.ts";
 import { defaultEncodingSizes, type EncodingSizes, readEncodingSizes } from "../structures/encoding-sizes.ts";
 import { type EngineRules, introducedIn } from "../version.ts";
@@ -28,6 +35,7 @@ export const renamesRowPrefix = "renames of ";
 /** The parts of the state that the settings read or resize. */
 interface Parts {
   readonly rules: EngineRules;
+  readonly growthLimit: { readonly totalBytes: number };
   readonly databases: { grow(count: number): void };
 }
 
@@ -46,6 +54,12 @@ export function decodeMemberMemory(text: string): MemberMemory | undefined {
   const [processBytes = 0, heapBytes = 0] = text.split(" ").map(Number);
   return processBytes > 0 && heapBytes > 0 ? { processBytes, heapBytes } : undefined;
 }
+
+/** The memory that a member used, and `GrowthLimit.totalBytes` at that time. */
+export type MemoryUsage = readonly [usedBytes: number, grownBytes: number];
+
+/** The name of the row with the last reported `MemoryUsage`: both numbers, separated by a space. */
+export const usageRow = "memory usage";
 
 /** The name of the row with the hashed password of the last CONFIG SET requirepass. */
 export const requirepassRow = "requirepass";
@@ -87,7 +101,13 @@ export class StoredSettings {
   renames: Renames | undefined = undefined;
   /** The members that have a memory limit, by ID, cached from their rows. */
   readonly memberMemory: Map<string, MemberMemory> = new Map();
-  /** The limits that follow from the smallest values in `memberMemory`. */
+  /** Cached from its row; undefined if no member has reported it. */
+  usage: MemoryUsage | undefined = undefined;
+  /** The memory in use from which `limits` follow, rounded up; Infinity if it is unknown. */
+  usedBytes: number = Number.POSITIVE_INFINITY;
+  /** The smallest values in `memberMemory`. */
+  smallest: MemberMemory = { processBytes: Number.POSITIVE_INFINITY, heapBytes: Number.POSITIVE_INFINITY };
+  /** The limits that follow from the smallest member and `usedBytes`. */
   limits: ReplicatedLimits = limitsOf(introducedIn.memoryBudgets);
   #encodingSizes: EncodingSizes = defaultEncodingSizes;
   readonly #state: Parts;
@@ -153,7 +173,7 @@ export class StoredSettings {
     this.memberRenames = this.#valuesByMember(renamesRowPrefix);
     this.renames = this.memberRenames.size === 0 ? undefined : decodeRenames(...this.memberRenames.values());
     this.#encodingSizes = readEncodingSizes((name) => this.get(name)?.value);
-    this.#reloadMemory();
+    this.reloadMemory();
     this.#reloadAdvancedTime();
     this.onChange();
   }
@@ -178,7 +198,24 @@ export class StoredSettings {
     return values;
   }
 
-  #reloadMemory(): void {
+  /** Returns the `MemoryUsage` for a measurement that was just made. */
+  usageOf(usedBytes: number): MemoryUsage {
+    return [Math.ceil(usedBytes), this.#state.growthLimit.totalBytes];
+  }
+
+  /** Returns the bytes of a measurement plus what scripts and copies have added since; Infinity without one. */
+  usedBytesSince(usage: MemoryUsage | undefined): number {
+    if (usage === undefined) return Number.POSITIVE_INFINITY;
+    return usage[0] + Math.max(0, this.#state.growthLimit.totalBytes - usage[1]);
+  }
+
+  /** Updates `limits` after scripts or copies have added data. Those that follow in the log precede the next report. */
+  followGrowth(): void {
+    if (this.#roundedUsage() !== this.usedBytes) this.#updateLimits();
+  }
+
+  /** Updates `limits` from the rows and the engine version. */
+  reloadMemory(): void {
     const smallest = { processBytes: Number.POSITIVE_INFINITY, heapBytes: Number.POSITIVE_INFINITY };
     this.memberMemory.clear();
     for (const [id, text] of this.#valuesByMember(memoryRowPrefix)) {
@@ -188,7 +225,24 @@ export class StoredSettings {
       smallest.processBytes = Math.min(smallest.processBytes, memory.processBytes);
       smallest.heapBytes = Math.min(smallest.heapBytes, memory.heapBytes);
     }
-    this.limits = limitsWithin(smallest);
+    this.smallest = smallest;
+    const [usedBytes = 0, grownBytes = 0] = this.get(usageRow)?.value.split(" ").map(Number) ?? [];
+    this.usage = usedBytes > 0 && Number.isFinite(grownBytes) ? [usedBytes, grownBytes] : undefined;
+    this.#updateLimits();
+  }
+
+  #updateLimits(): void {
+    this.usedBytes = this.#roundedUsage();
+    this.limits = this.#state.rules.freeMemoryBudgets
+      ? limitsWithin(this.smallest, this.usedBytes)
+      : fixedLimitsWithin(this.smallest);
+  }
+
+  #roundedUsage(): number {
+    const stepBytes = this.smallest.processBytes * usageStepShare;
+    return Number.isFinite(stepBytes)
+      ? Math.ceil(this.usedBytesSince(this.usage) / stepBytes) * stepBytes
+      : stepBytes;
   }
 }
 

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { onlyRemoves } from "../../engine/executor/write-memory.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
@@ -19,7 +20,7 @@ export function oversizedRequest(
   args: Arguments,
   { elementBytesMax, settings }: Replica["store"],
 ): string {
-  if (args.count > settings.limits.argumentsMax)
+  if (args.count > settings.limits.argumentsMax && !onlyRemoves(command))
     return `TOO_LARGE the memory of the smallest member allows ${settings.limits.argumentsMax} arguments: split the command, or give the members more memory`;
   // A message is copied for the other members, and the arguments of a script become strings.
   if (3 * (args.to - args.from) > settings.limits.workingBytesMax && (command.publishes || command.script))

@@ -39,8 +39,17 @@ export class MemoryBudget {
 
   /** The process' baseline memory that counts toward maxmemory. The default limit of a container always includes it. */
   get programBytes(): number {
-    const bytes = Math.min(this.#stats.emptyProcessBytes, limits.programBytesMax);
+    const bytes = this.#baselineBytes;
     return this.#settings.hasDefaultLimit ? bytes : countedBaseline(this.#settings, bytes);
+  }
+
+  /** The baseline and all data, whether or not they count toward maxmemory. */
+  get processBytes(): number {
+    return this.#baselineBytes + this.#replica.store.residentBytes;
+  }
+
+  get #baselineBytes(): number {
+    return Math.min(this.#stats.emptyProcessBytes, limits.programBytesMax);
   }
 
   get countedBytes(): number {

@@ -12,6 +12,8 @@ import type { HostProcess } from "../../platform/process.ts";
 export class Collector {
   readonly #process: HostProcess;
   readonly #clock: Clock;
+  /** Called before each collection, possibly during a command, to release pooled memory. */
+  beforeCollecting: (() => void) | undefined;
   /** Called after each collection, possibly during a command. Returns true if it has released more memory. */
   onCollected: (() => boolean) | undefined;
   containerBytes: number;
@@ -54,6 +56,7 @@ export class Collector {
     const leftBytes = Math.max(headroomBytes - 2 * wantedBytes, untilStepBytes) - wantedBytes;
     if (leftBytes <= 0) {
       clearViewCache();
+      this.beforeCollecting?.();
       heap.collect();
       if (this.onCollected?.()) heap.collect();
       this.#floorBytes = heap.allocatedBytes();

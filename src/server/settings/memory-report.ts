@@ -1,11 +1,17 @@
-import type { MemberMemory } from "../../engine/replicated-limits.ts";
+import { limitsWithin, type MemberMemory, type ReplicatedLimits } from "../../engine/replicated-limits.ts";
 import { encodeMemberMemory, memoryRowPrefix } from "../../engine/state/stored-settings.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import { call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
+import { UsageReport } from "../memory/usage-report.ts";
 
-/** Stores this member's memory limits in the log, so that all members apply the budgets of the smallest. */
+/** Stores this member's memory limits and usage in the log, so that all members apply the budgets of the smallest. */
 export class MemoryReport {
+  /** The limits that follow from this member's own memory. They are updated in place. */
+  readonly ownLimits: ReplicatedLimits;
+  /** The memory in use from which `ownLimits` follow. */
+  #usedBytes = Number.POSITIVE_INFINITY;
+  readonly usage: UsageReport;
   readonly #replica: Replica;
   readonly #nodeId: string;
   /** Undefined if this member has no limit. */
@@ -13,13 +19,16 @@ export class MemoryReport {
   /** The members whose rows are being written. */
   readonly #inFlight = new Set<string>();
 
-  constructor(replica: Replica, nodeId: string, own: MemberMemory) {
+  constructor(replica: Replica, nodeId: string, own: MemberMemory, usedBytes: () => number) {
+    this.usage = new UsageReport(replica, usedBytes);
     this.#replica = replica;
     this.#nodeId = nodeId;
+    this.ownLimits = limitsWithin(own, this.#usedBytes);
     this.resize(own);
   }
 
   resize(own: MemberMemory): void {
+    Object.assign(this.ownLimits, limitsWithin(own, this.#usedBytes));
     this.#own = Number.isFinite(Math.min(own.processBytes, own.heapBytes)) ? own : undefined;
   }
 
@@ -31,6 +40,12 @@ export class MemoryReport {
     const { store, unavailability } = this.#replica;
     const stored = store.settings.memberMemory.get(this.#nodeId);
     const own = this.#own;
+    // A larger member reports too, because the smallest may be down, and replay these entries later.
+    const containerBytes = Math.min(
+      store.settings.smallest.processBytes,
+      own?.processBytes ?? Number.POSITIVE_INFINITY,
+    );
+    if (containerBytes < Number.POSITIVE_INFINITY) this.usage.submit(containerBytes);
     if (stored?.processBytes === own?.processBytes && stored?.heapBytes === own?.heapBytes) return;
     if (unavailability?.everything === undefined && this.#isMember(this.#nodeId))
       void this.#write(this.#nodeId, own);
@@ -39,7 +54,12 @@ export class MemoryReport {
   /** Retries `submit`. The leader also clears the rows of members that have left. */
   tick(): void {
     const { store, leads } = this.#replica;
+    this.usage.invalidate();
     if (store.settings.isSupported) this.submit();
+    if (this.#own !== undefined && this.#usedBytes !== store.settings.usedBytes) {
+      this.#usedBytes = store.settings.usedBytes;
+      this.resize(this.#own);
+    }
     if (!leads) return;
     for (const id of store.settings.memberMemory.keys())
       if (!this.#isMember(id)) void this.#write(id, undefined);

@@ -261,6 +261,11 @@ export class History {
     return hasRoom && this.#parts.rules.raisedEtcdLimits && isEtcdKey(arena, handle);
   }
 
+  /** The bytes of the values that the running transaction has saved. */
+  get undoableBytes(): number {
+    return this.#undoableBytes;
+  }
+
   #savedValue(bytes: number): void {
     this.#entryBytes += bytes;
     if (this.#context.isUndoable) this.#undoableBytes += bytes;

@@ -18,8 +18,11 @@ export class GrowthLimit {
   #softBytes = 0;
   #hardBytes = 0;
   readonly #rows: TextRows;
+  readonly #onGrowth: () => void;
 
-  constructor(store: Tables) {
+  /** `onGrowth` is called when a commit has changed `totalBytes`. */
+  constructor(store: Tables, onGrowth: () => void) {
+    this.#onGrowth = onGrowth;
     this.#rows = new TextRows(store, tables.scriptGrowth);
   }
 
@@ -64,6 +67,7 @@ export class GrowthLimit {
     this.totalBytes += this.#uncommittedBytes;
     this.#uncommittedBytes = 0;
     this.#rows.set("", `${this.totalBytes}`);
+    this.#onGrowth();
   }
 
   undo(): void {

@@ -20,7 +20,7 @@ const bytesPerCompilation = 1_000;
 const cachedScriptsMax = 1_000;
 const cachedShare = 6 / 64;
 
-/** Estimated memory of a pending notification and an entry of the undo log, excluding the key. */
+/** Estimated memory of one of `limits.transactionChangesMax`, excluding its key or message. */
 const bytesPerChange = 160;
 
 const undone = "it was stopped and has changed nothing";
@@ -32,7 +32,7 @@ const undone = "it was stopped and has changed nothing";
 export class TransactionBudget {
   /** The error reply if the budget was exceeded, otherwise "". */
   error = "";
-  /** What is left of `limits.workingBytesMax`, in bytes. */
+  /** What is left of `limits.heldBytesMax`, in bytes. */
   bytesLeft = 0;
   #changesLeft = 0;
   readonly #state: { readonly limits: ReplicatedLimits };
@@ -86,8 +86,8 @@ export class TransactionBudget {
     this.#minStepsLeft = this.#stepsMin();
     this.#stepsLeft = isBounded ? this.#transactionSteps() : Number.POSITIVE_INFINITY;
     this.#writeStepsLeft = time.isLegacy ? Number.POSITIVE_INFINITY : limits.transactionWriteWorkMax;
-    const { workingBytesMax, transactionChangesMax } = this.#state.limits;
-    this.bytesLeft = workingBytesMax;
+    const { heldBytesMax, transactionChangesMax } = this.#state.limits;
+    this.bytesLeft = heldBytesMax;
     this.#changesLeft = transactionChangesMax;
     if (this.#compiledBytes === 0) return;
     this.#forgetCompiled();
@@ -163,8 +163,13 @@ export class TransactionBudget {
     this.bytesLeft -= total;
     this.#changesLeft -= changes;
     if (this.bytesLeft >= 0 && this.#changesLeft >= 0) return true;
-    this.error ||= `TOO_LARGE the script or transaction writes or publishes more than the smallest member can hold for a rollback: ${undone}. Split its work, or give the members more memory`;
+    this.abortForMemory();
     return false;
+  }
+
+  /** Records that the writes of the transaction leave too little memory. */
+  abortForMemory(): void {
+    this.error ||= `TOO_LARGE the script or transaction writes or publishes more than the smallest member can hold for a rollback: ${undone}. Split its work, or give the members more memory`;
   }
 
   /**

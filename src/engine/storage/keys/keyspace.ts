@@ -341,6 +341,11 @@ export class Keyspace {
     return this.#undoLog.mustKeep(handle);
   }
 
+  /** The number of keys that the running transaction has added, replaced or removed. This is the same on all members. */
+  get undoLength(): number {
+    return this.#undoLog.length;
+  }
+
   /** Sets or removes the deadline of a record. */
   expire(handle: number, deadline: number): number {
     const size = valueLength(this.arena, handle);

@@ -21,6 +21,10 @@ export class UndoLog {
     this.#context = context;
   }
 
+  get length(): number {
+    return this.#replaced.length + this.#added.length;
+  }
+
   /** Whether a record must not be overwritten, because it is older than the running transaction. */
   mustKeep(handle: number): boolean {
     const context = this.#context;
@@ -53,7 +57,7 @@ export class UndoLog {
     const { arena, finder } = this.#store;
     const { revision } = this.#context;
     const replaced = this.#replaced.splice(0);
-    for (const hash of [...this.#added, ...replaced.map((handle) => finder.hashOf(handle))]) {
+    const removeWritten = (hash: number): void => {
       for (
         let handle = finder.writtenAt(hash, revision);
         handle !== 0;
@@ -62,7 +66,9 @@ export class UndoLog {
         this.#store.unlink(hash, handle);
         arena.free(handle);
       }
-    }
+    };
+    for (const hash of this.#added) removeWritten(hash);
+    for (const handle of replaced) removeWritten(finder.hashOf(handle));
     for (const handle of replaced) restore(finder.hashOf(handle), handle, deadlineOf(arena, handle));
     this.clear();
   }
