@@ -27,7 +27,8 @@ import type { Links } from "./links.ts";
 import { MessageBarrier } from "./message-barrier.ts";
 import { Placement } from "./placement.ts";
 import type { PublishingScripts } from "./publishing-scripts.ts";
-import { clusterRefusal, movedError, movedForCluster } from "./redirection.ts";
+import { movedError, movedForCluster } from "./redirection.ts";
+import { Redirector } from "./redirector.ts";
 import type { Sharing } from "./sharing.ts";
 
 /** The components that the routers of all clients share. */
@@ -49,6 +50,7 @@ export class ClientRouter implements Routing {
   forwarding: Forwarder | undefined = undefined;
   readonly #parts: RouterParts;
   readonly #connection: Connection;
+  readonly #redirector: Redirector;
   /** A copy of the blocking command that the replica has, in case a split moves its keys. */
   #blocked: { readonly args: Arguments; readonly sinceMs: number } | undefined;
   /** The number of outstanding replies up to the last one that is complete only if the cluster has one shard. */
@@ -58,6 +60,7 @@ export class ClientRouter implements Routing {
   constructor(parts: RouterParts, connection: Connection) {
     this.#parts = parts;
     this.#connection = connection;
+    this.#redirector = new Redirector(parts, connection);
   }
 
   get isActive(): boolean {
@@ -141,7 +144,7 @@ export class ClientRouter implements Routing {
     if (this.#isPlainAndForeign(command, place)) return this.#forward(command, args, place.span);
     const redirects = this.#redirects(place);
     if (this.#isRedirected && isShardChannelCommand(command)) {
-      const refusal = clusterRefusal(this.#parts, place.span.addCommand(command, args));
+      const refusal = this.#redirector.refusalOf(place.span.addCommand(command, args));
       place.span.clear();
       if (refusal !== undefined) return this.#refuse(command, args, refusal);
     }
@@ -149,10 +152,10 @@ export class ClientRouter implements Routing {
     if (!isQueued && this.#awaitsMessages(place)) return WAIT;
     if (place.isAnywhere && !this.#repeats(place))
       return isQueued ? EXECUTE : this.#routeKeyless(command, args);
-    // During the handover of a merge, source and target would redirect to each other.
+    // The gate resumes a command as soon as a merge has handed its slot over.
     if (!own.isCurrent || (redirects && own.state.isArriving(place.max)))
       return this.#parts.gate.hold(this.#connection);
-    const refusal = redirects ? clusterRefusal(this.#parts, place.span, place.isNumbered) : undefined;
+    const refusal = redirects ? this.#redirector.refusalOf(place.span, place.isNumbered) : undefined;
     if (refusal !== undefined) return this.#refuse(command, args, refusal);
     const mustMove = server.clusterClients.redirectsAll && this.#connection.stream.ignoresRedirects !== true;
     if (mustMove && !place.span.isEmpty)
@@ -306,8 +309,8 @@ export class ClientRouter implements Routing {
   }
 
   /** As in Redis, a missing permission is reported before a redirection. */
-  #refuse(command: Command, args: Arguments, error: string): RoutingVerdict {
-    if (this.#connection.isWaiting) return WAIT;
+  #refuse(command: Command, args: Arguments, error: typeof WAIT | string): RoutingVerdict {
+    if (error === WAIT || this.#connection.isWaiting) return WAIT;
     return this.#parts.server.admission.denialOf(this.#connection, command, args) || error;
   }
 
