@@ -138,13 +138,14 @@ export class Tracking {
     return read;
   }
 
-  /** Called after the reply to a forwarded read. Tracks its keys, or invalidates those that have changed meanwhile. */
+  /** Called after the reply to a forwarded read. Tracks its keys, and invalidates those that have changed meanwhile. */
   endForwarded(read: TrackedRead): void {
     const { tracker, keys, changed } = read;
     if (!this.#forwarded.remove(read)) return;
     if (changed.size > 0) tracker.sendInvalidation(new Invalidation([...changed]));
     if (tracker.isBroadcast) return;
-    for (const key of keys) if (!changed.has(key)) this.#track(key, tracker);
+    // A client may have ignored that invalidation, as node-redis does if a null invalidation preceded the reply.
+    for (const key of keys) this.#track(key, tracker);
     this.#evictExcess();
   }
 
@@ -161,25 +162,50 @@ export class Tracking {
       else this.#changed(key.toString("latin1"), label === "" ? undefined : writerOf(label));
     }
     this.#broadcast(true);
-    if (isFlushed) this.invalidateOtherShards(shard);
+    if (isFlushed) this.flushedElsewhere(shard);
   }
 
-  /** Invalidates all keys of the clients that may have cached keys of other shards. `flushed` is the shard whose flush is the cause, if any. */
-  invalidateOtherShards(flushed?: number): void {
-    this.#forwarded.allChanged();
+  /** Reports the flush of another shard to the clients that may have cached its keys. */
+  flushedElsewhere(shard: number): void {
+    this.#forwarded.invalidateAll();
     const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers) {
-      if (!tracker.spansShards) continue;
-      if (flushed === undefined) tracker.sendInvalidation(everything);
-      else if (!tracker.awaitsAllFlushes) tracker.sendFlush(flushed, everything);
-    }
-    if (flushed !== undefined) this.#flushes.add(flushed, this.#shardCount);
+    for (const tracker of this.trackers)
+      if (tracker.spansShards && !tracker.awaitsAllFlushes) tracker.sendFlush(shard, everything);
+    this.#flushes.add(shard, this.#shardCount);
+  }
+
+  /** Invalidates all keys of the clients that may have cached keys of other shards. */
+  invalidateOtherShards(): void {
+    this.#forwarded.invalidateAll();
+    this.#invalidateCaches([...this.trackers].filter(({ spansShards }) => spansShards));
   }
 
   /** Invalidates all keys of the clients that `invalidateOtherShards` omits. */
   invalidateOwnShard(): void {
+    this.#invalidateCaches([...this.trackers].filter(({ spansShards }) => !spansShards));
+  }
+
+  /**
+   * Invalidates all keys of some clients, by name unless they use BCAST. After a null invalidation, node-redis
+   * caches the replies to its outstanding reads even if an invalidation of their keys arrives with them.
+   */
+  #invalidateCaches(trackers: readonly Tracker[]): void {
     const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers) if (!tracker.spansShards) tracker.sendInvalidation(everything);
+    for (const tracker of trackers) if (tracker.isBroadcast) tracker.sendInvalidation(everything);
+    if (trackers.length > 0) this.#evictKeysOf(new Set(trackers), this.#readers.keys(), this.#readers.size);
+  }
+
+  /** Evicts those of the next `count` keys that one of the clients tracks, in batches. */
+  #evictKeysOf(trackers: ReadonlySet<Tracker>, keys: Iterator<string>, count: number): void {
+    for (let i = 0; i < Math.min(count, evictionBatchSize); i++) {
+      const { done, value: key } = keys.next();
+      if (done) return;
+      const found = this.#readers.get(key)!;
+      const readers = found instanceof Set ? [...found] : [found];
+      if (readers.some((reader) => trackers.has(reader))) this.#invalidate(key, undefined);
+    }
+    if (count > evictionBatchSize)
+      this.#parts.clock.nextTurn(() => this.#evictKeysOf(trackers, keys, count - evictionBatchSize));
   }
 
   get #shardCount(): number {
@@ -324,7 +350,7 @@ export class Tracking {
   }
 
   #invalidateAll(isFlush: boolean, by?: ReplyWriter): void {
-    this.#forwarded.allChanged();
+    this.#forwarded.invalidateAll();
     this.#clear();
     const everything = new Invalidation(undefined);
     for (const tracker of this.trackers)

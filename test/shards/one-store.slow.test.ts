@@ -151,7 +151,7 @@ test("a subscriber gets each event once through merges, and caches are invalidat
       using tracker = await connect(cluster, "n1", "HELLO 3", "CLIENT TRACKING ON", `GET {${high}}`);
       const plan = { ticket: 10 - shard, into: shard - 1 };
       await until(async () => (await shards.ask(shard, "merge", plan)).phase === "released", 20);
-      assert.deepEqual(await tracker.reply(), ["invalidate", null]);
+      assert.deepEqual(await tracker.reply(), ["invalidate", [`{${high}}`]]);
     }
   });
 });
@@ -220,7 +220,7 @@ test("tracking covers the keys of another shard in every mode", async () => {
   assert.deepEqual([...(await replies), await racing.reply()], ["OK", "3", ["invalidate", [high]]]);
 
   await cluster.kill("n1.1");
-  assert.deepEqual(await racing.reply(), ["invalidate", null]);
+  assert.deepEqual(await racing.reply(), ["invalidate", [last]]);
 });
 
 test("FLUSHALL invalidates a cache once, unless the client reads between the flushes of two shards", async () => {

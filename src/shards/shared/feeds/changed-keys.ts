@@ -23,14 +23,16 @@ export function changedKeyTasks(parts: ShardParts): ShardTask[] {
     isWanted: () => tracking.needsAllShards,
     received: (records, _ageMs, shard) => tracking.changedElsewhere(shard, records, writerOf),
     interrupted: () => tracking.invalidateOtherShards(),
-    flushedEmpty: (shard) => tracking.invalidateOtherShards(shard),
+    flushedEmpty: (shard) => tracking.flushedElsewhere(shard),
   });
   tracking.feeds = readers;
   tracking.onEmptyFlush = () => source.addEmptyFlush();
-  let { last } = own.state.ownership;
+  let { first, last } = own.state.ownership;
   own.state.listen(() => {
-    const hasLostSlots = own.state.ownership.last < last;
-    last = own.state.ownership.last;
+    const { ownership } = own.state;
+    // A learner that founds a new shard loses the lower slots.
+    const hasLostSlots = ownership.last < last || ownership.first > first;
+    ({ first, last } = ownership);
     if (!hasLostSlots) return;
     if (own.state.phase === "merged") tracking.invalidateAllSoon();
     // The caches of the other clients are invalidated when the feed of the new shard starts.
