@@ -1,7 +1,7 @@
 import { parseAddress } from "../../../src/base/address.ts";
 import type { ConnectHandler, Dialer, DialledStream } from "../../../src/platform/net/net-connect.ts";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
-import { PARTIAL, REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
+import { PARTIAL, PUSH, REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 
 /** A plain Redis connection, which never retries and follows no redirection. */
@@ -13,6 +13,8 @@ export class Connection implements ConnectHandler {
   readonly stream: DialledStream;
   /** Called with the payload of each Pub/Sub message. */
   onMessage: ((payload: string) => void) | undefined;
+  /** Called with each RESP3 push message. */
+  onPush: ((push: Reply) => void) | undefined;
   readonly #decoder = new ReplyDecoder("text");
   readonly #waiting: ((reply: Reply | undefined) => void)[] = [];
   #resolveOpened: (isOpen: boolean) => void = () => {};
@@ -54,6 +56,10 @@ export class Connection implements ConnectHandler {
       }
       if (this.onMessage !== undefined && Array.isArray(decoder.value) && decoder.value[0] === "message") {
         this.onMessage(String(decoder.value[2]));
+        continue;
+      }
+      if (this.onPush !== undefined && found === PUSH) {
+        this.onPush(decoder.value);
         continue;
       }
       const resolve = this.#waiting.shift();

@@ -30,9 +30,8 @@ export abstract class RedisClient extends Client {
     // Changing nodes now and then brings clients to the members of new shards.
     if (this.#address === undefined || this.random.chance(0.02)) this.#address = this.pickNode().client;
     const slot = keySlot(Buffer.from(key));
-    const connection = this.#connectionTo(this.#owners.get(slot) ?? this.#address);
-    const isOpen = await this.#within(connectMsMax, connection, connection.opened);
-    const result = isOpen ? await this.#within(replyMsMax, connection, use(connection)) : undefined;
+    const connection = this.connectionTo(this.#owners.get(slot) ?? this.#address);
+    const result = await this.use(connection, use);
     if (!connection.isOpen) this.#forget(slot);
     return result;
   }
@@ -64,10 +63,30 @@ export abstract class RedisClient extends Client {
     return this.record(action, sender, replies.at(-1)!);
   }
 
-  #connectionTo(address: string): Connection {
+  /** Like `connected`, for a given connection. */
+  protected async use<T>(
+    connection: Connection,
+    task: (connection: Connection) => Promise<T>,
+  ): Promise<T | undefined> {
+    const isOpen = await this.#within(connectMsMax, connection, connection.opened);
+    return isOpen ? this.#within(replyMsMax, connection, task(connection)) : undefined;
+  }
+
+  /** Returns the address at which a random node serves Redis Cluster clients. */
+  protected pickClusterAddress(): string {
+    const { running, client } = this.pickNode();
+    const members = running?.shards?.map.flatMap((shard) => shard.members);
+    return members?.find((member) => member.client === client)?.clusterClient ?? client;
+  }
+
+  protected dial(address: string): Connection {
+    return new Connection(this.parts.sockets.dialerOf(this.process), address);
+  }
+
+  protected connectionTo(address: string): Connection {
     const known = this.#connections.get(address)?.connection;
     if (known?.isOpen) return known;
-    const connection = new Connection(this.parts.sockets.dialerOf(this.process), address);
+    const connection = this.dial(address);
     this.#connections.set(address, { name: `${this.name}.${this.#connects++}`, connection });
     return connection;
   }
