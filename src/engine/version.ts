@@ -176,6 +176,8 @@ export const introducedIn = {
   // Release 0.4.0
   /** Values that are too large for the history do not count toward the size at which FLUSHDB discards it. */
   flushIgnoresOmittedValues: 10,
+  /** If release 0.2.0 has split the cluster, a script may again use KEYS or FLUSHALL on its shard (`redirectRecord`). */
+  legacySplitScripts: 10,
   /** A write serves blocked commands immediately, and their replies are held until their clients are confirmed. */
   heldReplies: 10,
   /** KVORUM USER can require that the user exists, or that it does not. */

@@ -33,6 +33,8 @@ export interface NodeReport {
   readonly dataBytes: number;
   /** The earliest time that can be recovered from its data directory, in Unix ms; absent if it reports none. */
   readonly recoverableFromMs?: number;
+  /** Set if release 0.2.0 has split the cluster, and the member still lacks `cluster-client-listen`. */
+  readonly needsClusterPort?: boolean;
 }
 
 export interface MemberStatus {
@@ -239,6 +241,7 @@ function answerOf(fields: Fields): StatusReply {
     logBytes: number("log_bytes"),
     dataBytes: number("data_bytes"),
     recoverableFromMs: number("recoverable_from_ms"),
+    needsClusterPort: number("needs_cluster_port") === 1,
     writeQuorum: number("write_quorum"),
     // Releases before 0.2.0 report no alarms, only the error with which they refuse commands.
     alarms:
@@ -267,6 +270,7 @@ function reportOf(answer: StatusReply): NodeReport {
     logBytes,
     dataBytes,
     ...(notReady && { notReady }),
+    ...(answer.needsClusterPort && { needsClusterPort: true }),
     ...(answer.recoverableFromMs && { recoverableFromMs: answer.recoverableFromMs }),
   };
 }

@@ -102,5 +102,6 @@ for (const release of [thirdRelease, fourthRelease])
       assert.doesNotMatch(String(await producer.call("CLUSTER", "NODES")), /:1255\d@/, "the ports are kept");
       for (const machine of cluster.machines.values())
         await cluster.until(() => machine.stderr.includes("set cluster-client-listen"));
+      assert.match((await cluster.run("status")).stdout, /^Recommended: .* cluster-client-listen/m);
     },
   );

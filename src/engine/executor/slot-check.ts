@@ -5,7 +5,7 @@ import { SlotSpan, slotOfPattern } from "../../protocol/commands/slot-span.ts";
 import { commandOf, commands } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { homeShard, ownerOf } from "../../protocol/shard-map.ts";
-import { redirectRecord, type ShardState } from "../state/shard/shard-state.ts";
+import { hasLegacySplit, redirectRecord, type ShardState } from "../state/shard/shard-state.ts";
 import type { State } from "../state/state.ts";
 import { forEachQueued } from "./transaction.ts";
 
@@ -49,7 +49,11 @@ export function partialRefusal(
   const scope = shardScopeOf(command, db);
   if (scope === "home" && shard.ownership.shard !== homeShard)
     return `ERR ${nameOf(command)} needs the databases 1 to 15, which are in shard 0: select one of them before you run the script`;
-  if (scope !== "shards" || coversOneShard || shard.record(redirectRecord) === "moved") return "";
+  if (scope !== "shards" || coversOneShard) return "";
+  const redirect = shard.record(redirectRecord);
+  if (redirect === "moved") return "";
+  // Cluster clients still share the client port, and send such a script to every master.
+  if (redirect === "" && rules.legacySplitScripts && hasLegacySplit(shard)) return "";
   const slot = slotOfPattern(command, args);
   if (slot >= shard.ownership.first && slot <= shard.ownership.last) return "";
   return `ERR ${nameOf(command)} needs all shards, but a script runs in only one: send the command directly.`;

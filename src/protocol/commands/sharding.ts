@@ -32,7 +32,7 @@ export interface Sharding {
   readonly repeatsAfterExec?: true;
   /** Set if the command causes push messages, which cannot be forwarded. */
   readonly pushes?: true;
-  /** Set if only Redis Cluster clients send the command. */
+  /** Set if the command is typical of Redis Cluster clients. */
   readonly marksClusterClient?: true;
   /** Returns the position of the glob pattern that restricts the command's keys, or 0 if there is none. */
   readonly patternAt?: (args: Arguments) => number;

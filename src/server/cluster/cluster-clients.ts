@@ -1,6 +1,6 @@
 import { type Address, isWildcardHost } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
-import { clusterClientPortsRecord } from "../../engine/state/shard/shard-state.ts";
+import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
 import { pause } from "../../platform/clock.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import type { ClientPort } from "../client-port.ts";
@@ -34,16 +34,23 @@ export class ClusterClients {
   }
 
   /**
-   * Whether the slot map and MOVED name the members' ports for cluster clients. A cluster that 0.2.0 has split
-   * needs the setting, because its firewall may admit only the client ports.
+   * Whether cluster clients use the client port with the behavior of release 0.2.0. A cluster that 0.2.0 has
+   * split keeps it until `cluster-client-listen` is set, because its firewall may admit only the client ports.
    */
-  get arePortsAdvertised(): boolean {
+  get isLegacyMode(): boolean {
     const { replica, settings } = this.#server;
-    const { shard } = replica.store;
-    return (
-      shard.isSharded &&
-      (settings.clusterClientListen !== "" || shard.record(clusterClientPortsRecord) !== "")
-    );
+    return settings.clusterClientListen === "" && hasLegacySplit(replica.store.shard);
+  }
+
+  /** Whether the operator should set `cluster-client-listen`. In the other modes, the port is never opened. */
+  get isPortRecommended(): boolean {
+    const { redirect, redisMode } = this.#server.settings;
+    return this.isLegacyMode && redirect === "forward" && redisMode === "cluster";
+  }
+
+  /** Whether the slot map and MOVED name the members' ports for cluster clients. */
+  get arePortsAdvertised(): boolean {
+    return this.#server.replica.store.shard.isSharded && !this.isLegacyMode;
   }
 
   /** Whether a connection that has requested the slot map is open at this member. */

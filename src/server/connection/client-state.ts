@@ -63,7 +63,7 @@ export class ClientState {
   isReadonly = false;
   /** Whether the client has chosen a read mode. Otherwise it follows the setting `read-mode`. */
   hasOwnReadMode = false;
-  /** Whether the client has sent a command that only Redis Cluster clients use, such as CLUSTER SLOTS. */
+  /** Whether the client has sent a command that is typical of Redis Cluster clients, such as CLUSTER SLOTS or READONLY. */
   isClusterAware = false;
   /** Whether the client has sent CLUSTER NODES, SLOTS or SHARDS. */
   hasSlotMap = false;

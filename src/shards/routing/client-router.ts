@@ -75,7 +75,11 @@ export class ClientRouter implements Routing {
   }
 
   route(command: Command, args: Arguments): RoutingVerdict {
-    const verdict = this.#route(command, args, placement.locate(this.#connection.state, command, args));
+    const place = placement.locate(this.#connection.state, command, args);
+    // In release 0.2.0, SCRIPT in a transaction concerns only the shard that executes it.
+    if (place.isWideOnlyForScripts && this.#parts.server.clusterClients.isLegacyMode)
+      place.isShardWide = false;
+    const verdict = this.#route(command, args, place);
     placement.clear();
     return verdict;
   }
@@ -317,10 +321,12 @@ export class ClientRouter implements Routing {
   /** Whether a command such as DBSIZE concerns all shards. Redis Cluster clients add up the replies of all shards. */
   #spansShards({ command }: Placement): boolean {
     if (this.#isRedirected) return false;
-    if (!this.#connection.state.isClusterAware || !isSummedByClients(command)) return true;
-    // Only if cluster clients share the client port is a request for the slot map taken as a sign of one.
+    const { isClusterAware, hasSlotMap } = this.#connection.state;
+    if (!isClusterAware || !isSummedByClients(command)) return true;
     const { clusterClients } = this.#parts.server;
-    return clusterClients.address !== undefined && clusterClients.arePortsAdvertised;
+    if (clusterClients.isLegacyMode) return false;
+    // Only if cluster clients share the client port is a request for the slot map taken as a sign of one.
+    return !hasSlotMap || (clusterClients.address !== undefined && clusterClients.arePortsAdvertised);
   }
 
   /**
@@ -332,8 +338,10 @@ export class ClientRouter implements Routing {
   }
 
   /** Whether all shards must repeat a command of the transaction, such as SCRIPT LOAD. */
-  #repeats({ hasRepeats }: Placement): boolean {
-    return hasRepeats && !this.#isRedirected;
+  #repeats({ hasRepeats, transaction }: Placement): boolean {
+    if (!hasRepeats || this.#isRedirected) return false;
+    if (!this.#parts.server.clusterClients.isLegacyMode) return true;
+    return !this.#connection.state.isClusterAware && boundCommandOf(transaction!) === undefined;
   }
 
   /** Whether the client gets MOVED for the keys of other shards, instead of having its commands forwarded. */

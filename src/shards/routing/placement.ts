@@ -20,6 +20,8 @@ export class Placement {
   readonly watched: SlotSpan = new SlotSpan();
   /** Whether the command, or one in the transaction, concerns all keys or scripts of a shard. */
   isShardWide = false;
+  /** Whether `isShardWide` is due only to subcommands of SCRIPT in the transaction. */
+  isWideOnlyForScripts = false;
   /** Whether the transaction contains a command that all shards repeat after EXEC. */
   hasRepeats = false;
   /** Whether the command or transaction runs a script that may publish. `MessageBarrier` sets it. */
@@ -50,6 +52,7 @@ export class Placement {
     this.span.clear();
     this.watched.clear();
     this.isShardWide = false;
+    this.isWideOnlyForScripts = false;
     this.hasRepeats = false;
     this.scriptPublishes = false;
     this.transaction = undefined;
@@ -91,10 +94,15 @@ export class Placement {
 
   #addTransaction(state: ClientState, transaction: Transaction): void {
     this.transaction = transaction;
+    let usesScriptCache = false;
     forEachCommand(transaction, (command, args, db) => {
       if (command.sharding.repeatsAfterExec) this.hasRepeats = true;
+      else if (command.sharding.scope === "shards" && command.fullName.startsWith("script|"))
+        usesScriptCache = true;
       else this.#add(command, args, db);
     });
+    this.isWideOnlyForScripts = usesScriptCache && !this.isShardWide;
+    this.isShardWide ||= usesScriptCache;
     for (const { db, key } of state.watched.all) this.watched.add(db === 0 ? keySlot(key) : homeSlot);
   }
 }

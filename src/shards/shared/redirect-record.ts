@@ -1,4 +1,4 @@
-import { redirectRecord } from "../../engine/state/shard/shard-state.ts";
+import { hasLegacySplit, redirectRecord } from "../../engine/state/shard/shard-state.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 
 /**
@@ -17,7 +17,9 @@ export class RedirectRecord implements ShardTask {
     const { own, server } = this.#parts;
     if (!own.state.isActive || !own.leads || this.#isWriting) return;
     const stored = own.state.record(redirectRecord);
-    const wanted = server.settings.redirect === "moved" ? "moved" : "";
+    const { redirect } = server.settings;
+    const hasLeftLegacyMode = hasLegacySplit(own.state) && !server.clusterClients.isLegacyMode;
+    const wanted = redirect === "moved" || hasLeftLegacyMode ? redirect : "";
     if (stored === wanted) return;
     this.#isWriting = true;
     // After a failure, the next tick retries.

@@ -166,6 +166,17 @@ test("a script in a log entry of release 0.2.0 still flushes one shard", () => {
   assert.equal(child.run("EVAL", "return redis.call('SWAPDB', 1, 2)", 0), "OK");
 });
 
+test("after a split by release 0.2.0, only the log entries of 0.3.0 refuse a script on all keys", () => {
+  const parent = new EngineClient();
+  parent.engine.raiseVersion(8);
+  split(parent);
+  const flush = (): string => parent.run("EVAL", "return redis.call('FLUSHALL')", 0);
+  parent.engine.raiseVersion(9);
+  assert.match(flush(), /needs all shards/);
+  parent.engine.raiseVersion(10);
+  assert.equal(flush(), "OK");
+});
+
 test("changes of a whole shard wait while slots are frozen, since the copy would undo them", () => {
   const parent = newestClient();
   freeze(parent);

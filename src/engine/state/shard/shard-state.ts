@@ -19,7 +19,10 @@ import {
 import { SessionSlots } from "./session-slots.ts";
 import { Usage, type UsageSource } from "./usage.ts";
 
-/** The name of the record that is "moved" while the shard's leader has `redirect moved`. */
+/**
+ * The name of the record that is "moved" while the shard's leader has `redirect moved`. Otherwise, in a cluster that
+ * release 0.2.0 has split, it is "forward" while the leader has `cluster-client-listen`.
+ */
 export const redirectRecord = "redirect";
 /** The name of the record that is set if the slot map names the members' ports for Redis Cluster clients. */
 export const clusterClientPortsRecord = "cluster-client-ports";

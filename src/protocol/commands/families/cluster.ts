@@ -178,6 +178,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
     flags: ["loading", "stale", "fast"],
     since: "3.0.0",
     changesConnection: true,
+    sharding: { marksClusterClient: true },
     summary: "Lets this connection read the node's local data, which may be stale",
     complexity: "O(1)",
     categories: ["connection"],

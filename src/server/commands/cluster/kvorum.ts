@@ -165,6 +165,7 @@ function status({ out, server, state: client }: ClientContext, args: Arguments):
     );
   if (ownership.merged !== undefined) fields.push(["merged", Object.keys(ownership.merged).join()]);
   if (server.settings.redirect === "moved") fields.push(["redirect", "moved"]);
+  if (server.clusterClients.isPortRecommended) fields.push(["needs_cluster_port", 1]);
   if (server.settings.shards > 0) fields.push(["notify", Number(client.followsTopology)]);
   if (client.port.isForClusterClients) fields.push(["plain_port", (server.settings.announce || server).port]);
   out.map(fields.length + 2);

@@ -1,4 +1,3 @@
-import { hasLegacySplit } from "../../../engine/state/shard/shard-state.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import { homeShard } from "../../../protocol/shard-map.ts";
 import type { ShardParts, ShardTask } from "../../parts.ts";
@@ -14,7 +13,7 @@ export function keyspaceEventTasks(parts: ShardParts): ShardTask[] {
     notices.record(({ revision, db, key, event }) => source.add({ revision, db, key, label: event })),
   );
   // Applications written for 0.2.0 subscribe at each shard, and would get duplicates.
-  const spansShards = (): boolean => !hasLegacySplit(own.state) || server.settings.clusterClientListen !== "";
+  const spansShards = (): boolean => !server.clusterClients.isLegacyMode;
   const readers = new FeedReaders(parts, {
     name,
     isWanted: () => notices.needsAllShards && spansShards(),
