@@ -47,13 +47,13 @@ export function partialRefusal(
 ): string {
   if (command.isPlain || !shard.isSharded || !rules.scriptsRejectPartialCommands) return "";
   const scope = shardScopeOf(command, db);
-  if (scope === "home" && shard.ownership.shard !== homeShard)
-    return `ERR ${nameOf(command)} needs the databases 1 to 15, which are in shard 0: select one of them before you run the script`;
-  if (scope !== "shards" || coversOneShard) return "";
+  if (scope !== "home" && scope !== "shards") return "";
   const redirect = shard.record(redirectRecord);
-  if (redirect === "moved") return "";
   // Cluster clients still share the client port, and send such a script to every master.
   if (redirect === "" && rules.legacySplitScripts && hasLegacySplit(shard)) return "";
+  if (scope === "home" && shard.ownership.shard !== homeShard)
+    return `ERR ${nameOf(command)} needs the databases 1 to 15, which are in shard 0: select one of them before you run the script`;
+  if (scope === "home" || coversOneShard || redirect === "moved") return "";
   const slot = slotOfPattern(command, args);
   if (slot >= shard.ownership.first && slot <= shard.ownership.last) return "";
   return `ERR ${nameOf(command)} needs all shards, but a script runs in only one: send the command directly.`;
