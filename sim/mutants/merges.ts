@@ -35,4 +35,23 @@ export const merges: readonly Mutant[] = [
     right: "this.#track(change);",
     wrong: 'if (state.shard.phase === "serving") this.#track(change);',
   },
+  {
+    name: "redirected-in-a-loop",
+    bug: "The target of a merge replies MOVED from its own state, and sends a cluster client back to the source.",
+    rule: "A member confirms the owner of a higher slot before it redirects a client.",
+    ...inOperations,
+    file: "shards/routing/redirector.js",
+    right: "this.#redirectUp(min)",
+    wrong: "movedForCluster(this.#parts, min)",
+  },
+  {
+    name: "cache-misses-moved-keys",
+    bug: "A member does not invalidate the keys that its clients have cached when a split moves them away.",
+    rule: "A split or merge never leaves a client-side cache stale.",
+    foundBy: ["simulator"],
+    run: { shards: 2 },
+    file: "shards/shared/feeds/changed-keys.js",
+    right: "tracking.invalidateOwnShard();",
+    wrong: ";",
+  },
 ];

@@ -56,6 +56,8 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "time-behind-log": { seconds: 12, clients: 1, ...noPrograms },
   "stale-map-sweeps-merged-keys": { voters: 1, clients: 2 },
   "revision-goes-back": { voters: 1, clients: 2 },
+  "redirected-in-a-loop": { voters: 1, clients: 0 },
+  "cache-misses-moved-keys": { ...oneSplit, clients: 0 },
   "write-after-freeze": oneSplit,
   "stale-read-at-parent": oneSplit,
   "session-id-reused": oneSplit,

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { homeShard } from "../../src/protocol/shard-map.ts";
 import type { ShardOperation } from "../../src/protocol/shard-operation.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
+import { callAt } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
 
@@ -84,4 +85,22 @@ test("a merge whose target is down can be canceled, and the source keeps its key
   await client.call("SHARD", "CANCEL");
   await until(async () => String(await client.call("SHARD", "STATUS")).includes("state,canceled"), 20);
   assert.equal(await client.call("INCR", key), 2);
+});
+
+test("a member without a quorum redirects to another shard, but not for the slots of a merge that it has missed", async () => {
+  await using cluster = await ShardedCluster.start(3, { redirect: "moved" });
+  await cluster.split(0, 5_000);
+  await cluster.split(1, 10_000);
+  const [merged, foreign] = [keysInSlots(5_000, 9_999)[0]!, keysInSlots(10_000, 16_383)[0]!];
+  assert.equal(await callAt(cluster, "n1", "SAVE"), "OK");
+  await cluster.kill("n1");
+  const shards = cluster.nodes.get("n2")!.shards!;
+  await until(async () => (await shards.ask(1, "merge", { ticket: 9, into: 0 })).phase === "released", 20);
+  await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
+  await cluster.startNode("n1", { "write-timeout": "1000" });
+  const get = async (key: string): Promise<string> => String(await callAt(cluster, "n1", "GET", key));
+  await until(async () => /^-MOVED .*:7002$/.test(await get(foreign)), 20);
+  assert.match(await get(merged), /^-CLUSTERDOWN .* which shard serves the slot/);
+  await cluster.startNode("n2");
+  await until(async () => /^null|^-MOVED .*:7000$/.test(await get(merged)), 20);
 });

@@ -294,6 +294,17 @@ test("each split and merge invalidates a cache once, and later changes are repor
   }
 });
 
+test("a split invalidates each key of a large cache by name", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  const keys = keysInSlots(0, 16_383, 2_500);
+  using client = await connect(cluster, "n1", "HELLO 3", "CLIENT TRACKING ON", `MGET ${keys.join(" ")}`);
+  await cluster.split();
+  assert.deepEqual(
+    await client.replies(keys.length),
+    keys.map((key) => ["invalidate", [key]]),
+  );
+});
+
 test("a cluster client gets only the events and invalidations of its shard", async () => {
   await using cluster = await ShardedCluster.start(1, { "notify-keyspace-events": "E$m" });
   await cluster.split();

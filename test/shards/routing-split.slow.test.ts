@@ -207,7 +207,7 @@ test("blocked commands, WATCH, SCAN, tracking and sessions outlast the first spl
     [cursor, found] = [next, [...found, ...page]];
   }
   assert.deepEqual(new Set(found), new Set([...keys, high2]));
-  assert.deepEqual(await tracker.reply(), ["invalidate", null]);
+  assert.deepEqual(await tracker.reply(), ["invalidate", [high2]]);
   assert.equal(await client.call(...numbered), 2);
   assert.deepEqual((await run(watcher, [["MULTI"], ["INCR", high2], ["EXEC"]]))[2], [3]);
   await client.call("RPUSH", high, "x");

@@ -30,7 +30,7 @@ export abstract class RedisClient extends Client {
     // Changing nodes now and then brings clients to the members of new shards.
     if (this.#address === undefined || this.random.chance(0.02)) this.#address = this.pickNode().client;
     const slot = keySlot(Buffer.from(key));
-    const connection = this.connectionTo(this.#owners.get(slot) ?? this.#address);
+    const connection = this.#connectionTo(this.#owners.get(slot) ?? this.#address);
     const result = await this.use(connection, use);
     if (!connection.isOpen) this.#forget(slot);
     return result;
@@ -83,7 +83,7 @@ export abstract class RedisClient extends Client {
     return new Connection(this.parts.sockets.dialerOf(this.process), address);
   }
 
-  protected connectionTo(address: string): Connection {
+  #connectionTo(address: string): Connection {
     const known = this.#connections.get(address)?.connection;
     if (known?.isOpen) return known;
     const connection = this.dial(address);

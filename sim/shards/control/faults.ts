@@ -10,6 +10,7 @@ import type { StormFault } from "../../world/knobs.ts";
 import type { SimWorld } from "../../world/world.ts";
 import type { Host } from "./host.ts";
 import type { HostProcess } from "./host-process.ts";
+import type { HostedNode } from "./hosted-node.ts";
 import { operationSteps } from "./steps.ts";
 
 export const hostFaults: readonly StormFault[] = [
@@ -48,7 +49,9 @@ export class HostFaults {
   /** The functions that end the current faults. */
   readonly #repairs = new Set<() => void>();
   #isActive = false;
-  /** If not empty, only these of `stepFaultNames` are injected, each once. */
+  /** Whether `aimAtMergeTarget` has chosen the current merge. */
+  #missesMerge = false;
+  /** If not empty, only these of `stepFaultNames` are injected, each once, and the faults of `aimAtMergeTarget`. */
   #aims: readonly string[] = [];
 
   constructor(world: SimWorld, sockets: SimSockets, hosts: readonly Host[], kinds: readonly StormFault[]) {
@@ -116,6 +119,23 @@ export class HostFaults {
   pause(host: Host, process: HostProcess, chance: number): void {
     if (!this.#kinds.includes("pause") || !this.#isDue(chance)) return;
     process.after(0, () => this.#inject("pause", host, process));
+  }
+
+  /**
+   * In half of the merges, makes the first member of the target miss the handover: it crashes before, and the others pause
+   * afterwards, so that it restarts without a leader.
+   */
+  aimAtMergeTarget(step: string, [first, ...others]: readonly HostedNode[]): void {
+    const inject = (kind: StormFault, { host, shard }: HostedNode): void => {
+      const process = host.childOf(shard)?.process;
+      if (this.#kinds.includes(kind))
+        this.#world.scheduler.after(0, () => process?.isAlive && this.#inject(kind, host, process));
+    };
+    if (step === "merge freeze") {
+      this.#missesMerge = others.length > 1 && this.#random.chance(0.5);
+      if (this.#missesMerge) inject("crash", first!);
+    } else if (step === "merge release" && this.#missesMerge)
+      for (const node of others) inject("pause", node);
   }
 
   /** With this probability, fails the disk call that a supervisor is beginning. It must recover without a restart. */

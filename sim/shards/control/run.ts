@@ -271,11 +271,13 @@ export class ControlRun extends NodesRun {
     this.#steps.look(node);
   }
 
-  #aimAt(step: string, { id, host, shard }: HostedNode): void {
+  #aimAt(step: string, { id, host, shard, ownership }: HostedNode): void {
     this.world.trace.note(`${step} at ${id}`);
     // A member that is being erased has no process.
     const process = (host.childOf(shard) ?? host.service!).process;
     this.#faults.aimAtStep(step, host, process, this.plan.faults.aimChance / 5);
+    const target = ownership?.exporting && this.#shards[ownership.exporting.into];
+    if (target !== undefined) this.#faults.aimAtMergeTarget(step, target);
   }
 
   /** Often pauses the leader of a shard, so that the supervisors learn of a cancellation before it does. */
