@@ -371,7 +371,7 @@ describe("a cluster that 0.2.0 has split", { concurrency: true }, () => {
       [["KVORUM STATUS"], /needs_cluster_port/, /^(?!.*needs_cluster_port)/s],
     ];
     const run = async (commands: readonly string[]): Promise<string> => {
-      using client = await connect(cluster, "n1", ...commands.slice(0, -1));
+      using client = await connect(cluster, "n1", "PING", ...commands.slice(0, -1));
       return String(await client.call(...commands.at(-1)!.split(" ")));
     };
     for (const [commands, before] of programs) assert.match(await run(commands), before);
