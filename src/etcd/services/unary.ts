@@ -48,26 +48,20 @@ export function unary<Request extends MessageName, Response extends MessageName>
   };
 }
 
-/** Creates a unary method that makes a change and responds with only a header. */
-export function change<Request extends MessageName>(
-  host: Answering,
-  request: Request,
-  work: (message: Message<Request>) => Promise<void>,
-): Method {
-  return unary(host, request, "HeaderOnly", async (message) => {
-    await work(message);
-    return { revision: host.revision, response: {} };
-  });
-}
-
-/** Like `change`, for users and roles. `work` sees the current ones, and may run again after a concurrent change. */
+/**
+ * Creates a unary method that changes users or roles, and responds with only a header. `work` sees the current ones,
+ * and may run again after a concurrent change.
+ */
 export function userChange<Request extends MessageName>(
   host: Answering,
   { access }: ServerContext,
   request: Request,
   work: (message: Message<Request>) => Promise<void>,
 ): Method {
-  return change(host, request, (message) => access.store.update(() => work(message)));
+  return unary(host, request, "HeaderOnly", async (message) => {
+    await access.store.update(() => work(message));
+    return { revision: host.revision, response: {} };
+  });
 }
 
 /** Creates a unary method that any user may call, regardless of role. */
