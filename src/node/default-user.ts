@@ -1,10 +1,12 @@
 import { defaultUser } from "../engine/state/users/users.ts";
-import { poll } from "../platform/retry.ts";
+import { finishesWithin, poll } from "../platform/retry.ts";
 import { ReplyError } from "../protocol/reply.ts";
 import { call } from "../replica/caller.ts";
 import type { ServerContext } from "../server/context.ts";
 
 const retryMs = 500;
+/** How long a reset waits for the removal of the stored password, which then continues in the background. */
+const removalMsMax = 1_000;
 
 /**
  * Startup tasks for the user "default": resetting it, and storing and checking `requirepass`. They need
@@ -24,10 +26,10 @@ export class DefaultUser {
    * members. Resolves after the first attempt, so that a member without a quorum still finishes its start; retries continue.
    */
   async reset(): Promise<void> {
-    const { access, settings, parts, replica } = this.#server;
+    const { access, settings, parts, replica, clock } = this.#server;
     settings.update({ requirepass: settings.initial.requirepass });
-    // Without a quorum, this write is retried in the background.
-    access.requirepass.store("")?.catch(() => {});
+    const removal = access.requirepass.store("")?.catch(() => {});
+    if (removal !== undefined) await finishesWithin(clock, removalMsMax, removal);
     const hasPassword = settings.requirepass !== "";
     const isAlone = replica.leads && (replica.status?.configuration.members.length ?? 1) === 1;
     // Without a password or other members, drop the stored ACL rules, so that each member uses its own
