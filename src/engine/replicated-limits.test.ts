@@ -180,13 +180,18 @@ for (const [count, setup, words] of [
   });
 
 test("the values and the writes of a script share one budget", () => {
-  const values = "local kept = ('x'):rep(4e7) ";
-  const writes = "for i = 1, 55 do redis.call('SETRANGE', i, 1e6, 'x') end ";
+  const values = "local kept = ('x'):rep(48e6) ";
+  const writes = "for i = 1, 42 do redis.call('SETRANGE', i, 1e6, 'x') end ";
   const run = (body: string): string =>
     smallClient(introducedIn.freeMemoryBudgets).run("EVAL", `${body} return 1`, 0);
   assert.deepEqual([values, writes].map(run), ["1", "1"]);
   assert.match(run(values + writes), /TOO_LARGE/);
   assert.match(run(writes + values), /TOO_LARGE/);
+});
+
+test("a script adds no more data to a full store than a command may", () => {
+  const script = "for i = 1, 50 do redis.call('SETRANGE', i, 1e6, 'x') end";
+  assert.match(smallClient(introducedIn.freeMemoryBudgets).run("EVAL", script, 0), /TOO_LARGE/);
 });
 
 test("copies count toward the budget", () => {

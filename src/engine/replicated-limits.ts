@@ -73,9 +73,9 @@ const removedLimits = {
 
 /** Limits that apply only if a member has a memory limit. Otherwise the limits on work bound this memory. */
 const budgetOnlyLimits = {
-  /** Estimated memory for the result of one command. */
+  /** Estimated memory for the result of one command, or for the new data of one script or transaction. */
   workingBytesMax: Number.POSITIVE_INFINITY,
-  /** The same for the writes of one script or transaction and, with `introducedIn.freeMemoryBudgets`, its Lua values. */
+  /** The same for all writes of one script or transaction and, with `introducedIn.freeMemoryBudgets`, its Lua values. */
   heldBytesMax: Number.POSITIVE_INFINITY,
   /** Published messages of one script or transaction and, before `introducedIn.freeMemoryBudgets`, its changed keys. */
   transactionChangesMax: Number.POSITIVE_INFINITY,

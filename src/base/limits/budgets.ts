@@ -64,10 +64,10 @@ export const heapDivisors = {
 
 /**
  * Limits that grow while the store is not full. The unused part of the memory for data is divided by these numbers
- * and added. They leave a fifth of it for the writes that were applied after it was measured.
+ * and added. Each divisor is about the memory that one unit takes.
  */
 export const unusedDivisors = {
-  workingBytesMax: 1.25,
+  workingBytesMax: 1,
   listingBytesMax: 3,
   mgetBytesMax: 3,
   outputBytesMax: 3,

@@ -59,7 +59,7 @@ export function isBatchFull(x: Execution, bytes: number): boolean {
  */
 export function refusesMemory({ state, command, out, maySlice }: Execution, bytes: number): boolean {
   const isNested = !maySlice && state.isInTransaction;
-  const bytesMax = isNested ? state.budget.bytesLeft : state.limits.workingBytesMax;
+  const bytesMax = Math.min(state.limits.workingBytesMax, isNested ? state.budget.bytesLeft : bytes);
   if (bytes <= bytesMax) return false;
   out.error(
     `TOO_LARGE ${command.name.toUpperCase()} needs more than the ${Math.floor(bytesMax / 2 ** 20)} MiB that the memory of the smallest member allows: split its work, or give the members more memory`,

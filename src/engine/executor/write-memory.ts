@@ -21,11 +21,14 @@ export class WriteMemory {
   #undoLength = 0;
   /** The part of `History.undoableBytes` that has been charged. */
   #historyBytes = 0;
+  /** The charges for new data, which stays after the commit, and is therefore limited like the result of a command. */
+  #addedBytes = 0;
 
   /** Call this when a transaction ends. */
   clear(): void {
     this.#forgetKeys();
     this.#historyBytes = 0;
+    this.#addedBytes = 0;
   }
 
   /** Charges for the write that `x` has just executed in `steps`. Returns false if the budget is exceeded. */
@@ -39,7 +42,9 @@ export class WriteMemory {
     // Most transactions are far below the budget, and need no lookups.
     else if (budget.bytesLeft - bytes < limits.heldBytesMax * preciseBelowShare)
       bytes = this.#measure(x, keys, bytesMax, allocates);
-    return budget.holdMemory(Math.ceil(bytes), 0);
+    if (this.#addedBytes <= limits.workingBytesMax) return budget.holdMemory(Math.ceil(bytes), 0);
+    budget.abortForMemory();
+    return false;
   }
 
   #forgetKeys(): void {
@@ -48,7 +53,7 @@ export class WriteMemory {
   }
 
   #measure(x: Execution, keys: number, bytesMax: number, allocates: Allocation): number {
-    const { command, args, keyspace, state } = x;
+    const { command, keyspace, state } = x;
     /** The keys that the transaction has changed for the first time. */
     const newKeys =
       keyspace === this.#keyspace ? Math.min(keys, keyspace.undoLength - this.#undoLength) : keys;
@@ -63,16 +68,25 @@ export class WriteMemory {
     // A deleted key stays where it is until the commit.
     if (allocates === "none") return bytes;
     // The target of a copy can be in any database.
-    if (copies.has(command.name)) return bytes + (2 * x.work + bytesPerRecord + keyBytes) * slotFactor;
-    const factor = addsData(command) ? slotFactor : 1;
-    if (newKeys > 0) bytes += keyBytes * factor;
-    else bytes += (keys - 1) * bytesPerWrite;
+    let dataBytes = copies.has(command.name)
+      ? 2 * x.work + bytesPerRecord
+      : this.#bytesOfValues(x, bytesMax, allocates, newKeys === 0);
+    if (newKeys > 0) dataBytes += keyBytes;
+    bytes += Math.max(0, keys - newKeys - 1) * bytesPerWrite;
+    if (!addsData(command)) return bytes + dataBytes;
+    this.#addedBytes += dataBytes * slotFactor;
+    return bytes + dataBytes * slotFactor;
+  }
+
+  #bytesOfValues(x: Execution, bytesMax: number, allocates: Allocation, isCopy: boolean): number {
+    const { command, args } = x;
+    let bytes = 0;
     for (const spec of keySpecsOf(command)) {
       if (spec.use.startsWith("RO")) continue;
       for (const at of keyPositions(spec, args, 0) ?? []) {
         // The replaced tree is not freed before the commit.
         if (allocates === "result" && spec.use.startsWith("OW")) this.#charged.delete(nameOf(x, at));
-        bytes += factor * this.#bytesOfValue(x, at, bytesMax, allocates, newKeys === 0);
+        bytes += this.#bytesOfValue(x, at, bytesMax, allocates, isCopy);
       }
     }
     return bytes;
