@@ -16,7 +16,7 @@ test("programs contain every command that a client can send, unless it is omitte
       .filter((name) => !omitted.includes(name) && !omitted.includes(name.split("|")[0]!)),
   );
   const scope = { tags: ["{a}"], databases: [2, 3] } as const;
-  const options = { scope, pipelines: 30, members: 3, isSharded: false, isDisruptive: true };
+  const options = { scope, pipelines: 30, members: 3, isSharded: false, kind: "disruptive" } as const;
   for (let seed = 1; seed <= 1_000 && missing.size > 0; seed++)
     for (const { args } of drawProgram(new Prng(seed), options).flat())
       missing.delete(commandIn(args)?.fullName ?? "");

@@ -5,7 +5,7 @@ import type { Cut } from "../network/partition.ts";
 import type { Prng } from "../prng.ts";
 import { type NodeParts, ShardNode } from "../shards/node.ts";
 import { ProgramClient, type Transcript } from "./client.ts";
-import { drawProgram, type Program } from "./program.ts";
+import { drawProgram, type Program, type ProgramOptions } from "./program.ts";
 import { drawThresholds } from "./thresholds.ts";
 
 /** The number of clients that have their own keys, unless there are more nodes. */
@@ -51,8 +51,11 @@ export class CommandPhase {
 
   async #compare(): Promise<void> {
     const nodes = this.#parts.shards.flat();
+    // Reads take a different path at a member that has no writes of its own.
+    const quiet = this.#random.pick(nodes);
+    const others = nodes.length > 1 ? nodes.filter((node) => node !== quiet) : nodes;
     const programs = Array.from({ length: Math.max(ownersMin, nodes.length) }, (_, at) =>
-      this.#draw(at + 1, false),
+      this.#draw(at + 1, others.includes(nodes[at % nodes.length]!) ? "mixed" : "reading"),
     );
     this.#reference.enter({ memory: true });
     while (!this.#reference.isReady) await this.#pause(1);
@@ -65,7 +68,7 @@ export class CommandPhase {
     this.#parts.world.trace.note(`thresholds: ${JSON.stringify(thresholds)}`);
     await Promise.all([
       ...programs.map((program, at) => this.#send(nodes[at % nodes.length]!, program, expected[at])),
-      ...[1, 2, 3].map(() => this.#send(this.#random.pick(nodes), this.#draw(0, false))),
+      ...[1, 2, 3].map(() => this.#send(this.#random.pick(others), this.#draw(0, "mixed"))),
     ]);
   }
 
@@ -90,19 +93,21 @@ export class CommandPhase {
       await this.#pause(random.pick([100, 1_500, 6_000]));
       sockets.heal(cuts);
     };
-    const clients = [...nodes, random.pick(nodes)].map((node) => this.#send(node, this.#draw(0, true)));
+    const clients = [...nodes, random.pick(nodes)].map((node) =>
+      this.#send(node, this.#draw(0, "disruptive")),
+    );
     await Promise.all([...clients, isolate().then(isolate)]);
   }
 
   /** Programs with the same `owner` use the same keys. */
-  #draw(owner: number, isDisruptive: boolean): Program {
+  #draw(owner: number, kind: ProgramOptions["kind"]): Program {
     const { shards } = this.#parts;
     return drawProgram(this.#random, {
       scope: { tags: [`{a${owner}}`, `{b${owner}}`], databases: [2 * owner + 2, 2 * owner + 3] },
       pipelines: this.#pipelines,
       members: shards[0]!.length,
       isSharded: shards.length > 1,
-      isDisruptive,
+      kind,
     });
   }
 

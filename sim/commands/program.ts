@@ -27,8 +27,8 @@ export interface ProgramOptions {
   readonly members: number;
   /** Whether to avoid what shards refuse: transactions, scripts and commands that could span two of them. */
   readonly isSharded: boolean;
-  /** Whether the program may affect all clients. */
-  readonly isDisruptive: boolean;
+  /** A reading program stops writing after a third of its pipelines. A disruptive one may affect all clients. */
+  readonly kind: "mixed" | "reading" | "disruptive";
 }
 
 const script = "return redis.pcall(unpack(ARGV))";
@@ -40,7 +40,9 @@ redis.register_function{function_name = "read", callback = call, flags = {"no-wr
 
 export function drawProgram(random: Prng, options: ProgramOptions): Program {
   const generator = new Generator(random, options);
-  const pipelines = Array.from({ length: options.pipelines }, () => generator.pipeline());
+  const pipelines = Array.from({ length: options.pipelines }, (_, at) =>
+    generator.pipeline(options.kind === "reading" && at > options.pipelines / 3),
+  );
   return [generator.setup(), ...pipelines, [request(["RESET"])]].map((pipeline, at) => [
     ...pipeline,
     request(["ECHO", `end of pipeline ${at}`]),
@@ -82,14 +84,23 @@ class Generator {
     ].map((words) => request(words));
   }
 
-  pipeline(): Request[] {
+  pipeline(isReadOnly: boolean): Request[] {
     const length = 1 + this.#random.below(this.#random.pick([1, 5, 20]));
-    return Array.from({ length }, () => this.#next()).flat();
+    return Array.from({ length }, () => (isReadOnly ? this.#read() : this.#next())).flat();
+  }
+
+  /** Draws a read, often of a collection that `setup` has created. */
+  #read(): Request[] {
+    this.#tag = this.#options.scope.tags[0]!;
+    const keys = this.#random.pick([/^(list|set|zset|hash):[01]$/, /^/]);
+    const isWanted = (args: readonly Buffer[]): boolean =>
+      commandIn(args)?.route === "read" && keys.test(lower(args[1]));
+    return [["SELECT", 0], this.#command(isWanted)].map((words) => request(words));
   }
 
   #next(): Request[] {
     const random = this.#random;
-    const { scope, isDisruptive, members } = this.#options;
+    const { scope, kind, members } = this.#options;
     this.#tag = random.chance(0.7) ? scope.tags[0]! : random.pick(scope.tags);
     const share = random.below(100);
     if (share < 55) return [request(this.#command())];
@@ -102,7 +113,7 @@ class Generator {
     if (share < 85) return [request(["CONSISTENCY", "WRITE", members - random.below(2)], anyReply)];
     if (share < 86)
       return [["SELECT", scope.databases[0]], ["FLUSHDB"], ["SELECT", 0]].map((one) => request(one));
-    const makers = isDisruptive && share < 88 ? disruptiveCommands : uncomparedCommands;
+    const makers = kind === "disruptive" && share < 88 ? disruptiveCommands : uncomparedCommands;
     const { name, make } = this.#words.chance.pickWeighted(makers);
     // A different prefix hides these keys from KEYS.
     return [request(confine([name, ...make(this.#words)].map(toBytes), scope, `-${this.#tag}`), anyReply)];
@@ -178,7 +189,7 @@ class Generator {
     if (placedByProgram.test(`${lower(args[0])} ${lower(args[1])}`)) return false;
     if (this.#options.isSharded && databasesIn(args).length > 0 && keysIn(args).length > 0) return false;
     // Clients that share keys may also send what has a random result, such as SPOP.
-    if (this.#options.isDisruptive && keysIn(args).length > 0) return true;
+    if (this.#options.kind === "disruptive" && keysIn(args).length > 0) return true;
     return !isOmitted({ args, isInline: false }, new Book(), 0);
   }
 
