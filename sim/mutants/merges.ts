@@ -45,13 +45,13 @@ export const merges: readonly Mutant[] = [
     wrong: "movedForCluster(this.#parts, min)",
   },
   {
-    name: "cache-misses-moved-keys",
-    bug: "A member does not invalidate the keys that its clients have cached when a split moves them away.",
+    name: "forwarded-read-not-tracked",
+    bug: "A member does not track the keys of a read that it has forwarded to another shard.",
     rule: "A split or merge never leaves a client-side cache stale.",
     foundBy: ["simulator"],
     run: { shards: 2 },
-    file: "shards/shared/feeds/changed-keys.js",
-    right: "tracking.invalidateOwnShard();",
+    file: "pubsub/tracking.js",
+    right: "this.#track(key, tracker);",
     wrong: ";",
   },
 ];

@@ -57,7 +57,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "stale-map-sweeps-merged-keys": { voters: 1, clients: 2 },
   "revision-goes-back": { voters: 1, clients: 2 },
   "redirected-in-a-loop": { voters: 1, clients: 0 },
-  "cache-misses-moved-keys": { ...oneSplit, clients: 0 },
+  "forwarded-read-not-tracked": { ...oneSplit, clients: 0 },
   "write-after-freeze": oneSplit,
   "stale-read-at-parent": oneSplit,
   "session-id-reused": oneSplit,
