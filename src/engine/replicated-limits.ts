@@ -137,8 +137,10 @@ export function limitsWithin(memory: MemberMemory, usedBytes: number): Replicate
     raise(name, raised[name] + unusedBytes / divisor);
   raise("heldBytesMax", raised.workingBytesMax + Math.max(processBytes, budgetedBytesMin) * luaShare);
   const freeHeapBytes = Math.min(heapBytes - youngHeapBytes, processBytes / 2) - idleHeapBytes;
-  const objectBytes = Math.min(freeHeapBytes * commandHeapShare, raised.heldBytesMax / 2);
-  for (const name of growingHeapLimits) raise(name, (4 * objectBytes) / heapDivisors[name]);
+  const objectBytes = freeHeapBytes * commandHeapShare;
+  raise("scriptMemoryBytesMax", Math.min(objectBytes, raised.heldBytesMax / 2));
+  const assumedHeapBytes = Math.min(4 * objectBytes, processBytes / 2 + unusedBytes);
+  for (const name of growingHeapLimits) raise(name, assumedHeapBytes / heapDivisors[name]);
   return raised;
 }
 

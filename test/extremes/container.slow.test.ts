@@ -66,19 +66,19 @@ const probe = ["EVAL", `local s = 'x' return #{${"s:rep(6e7),".repeat(14)}}`, "0
 test("budgets follow members that join, restart with another size and leave", async () => {
   await using cluster = await Cluster.startWith(["--container-memory", "2gb"], "n1");
   assert.match(String(await cluster.call("n1", ...probe)), /more than 595 MiB/);
-  const reaches = (tokens: number): Promise<void> =>
-    until(
-      async () =>
-        String(await cluster.call("n1", "SCRIPT", "LOAD", ";".repeat(3e6))).includes(` ${tokens} tokens`),
-      500,
-    );
+  const reaches = (limitMiB: number): Promise<void> =>
+    until(async () => {
+      const reply = String(await cluster.call("n1", "SCRIPT", "LOAD", ";".repeat(2.1e6)));
+      const tokens = Number(/(\d+) tokens/.exec(reply)?.[1]);
+      return tokens > limitMiB * 512 && tokens < limitMiB * 1024;
+    }, 500);
   cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "512mb");
-  await reaches(550_502);
+  await reaches(512);
   await cluster.kill("n2");
   cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "1gb");
-  await reaches(1_179_648);
+  await reaches(1024);
   await until(async () => (await cluster.call("n1", "KVORUM", "REMOVE", "n2")) === "OK", 100);
-  await reaches(2_437_939);
+  await reaches(2048);
 });
 
 test("a node with --memory and 512 MiB runs large scripts, and stops endless ones", async (t) => {

@@ -83,9 +83,8 @@ export const unusedDivisors = {
   scriptsBytesMax: 4,
 } as const;
 
-/** The limits of `heapDivisors` whose objects may take `commandHeapShare` instead of a quarter, if that much memory is free. */
+/** The limits of `heapDivisors` for which unused memory counts as heap, until their objects take `commandHeapShare`. */
 export const growingHeapLimits: readonly (keyof typeof heapDivisors)[] = [
-  "scriptMemoryBytesMax",
   "scriptBytesMax",
   "transactionChangesMax",
   "combinedKeysMax",
