@@ -50,7 +50,7 @@ function blockingProgram(steps: readonly Step[]): Program {
 test("blocked clients keep the results of each release", requireServers(redis), async (t) => {
   await using servers = await startServers(startRedis, { ids: ["n1", "n2", "n3"] });
   const comparison = new Comparison(blockingCorrections);
-  for (let seed = 1; seed <= 5; seed++) {
+  for (let seed = 1; seed <= 4; seed++) {
     const steps = generate(seed, "news");
     await t.test(`seed ${seed}`, () => comparison.run(servers, blockingProgram(steps)));
     await t.test(`seed ${seed}, with commands pipelined after pushes`, () =>

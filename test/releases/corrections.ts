@@ -31,7 +31,7 @@ export const containerCorrections: readonly Correction[] = [
     title: "memory budgets assumed a full store",
     release: fourthRelease,
     action: /./,
-    result: /TOO_LARGE/,
+    result: /TOO_LARGE .*more memory/,
   },
 ];
 
