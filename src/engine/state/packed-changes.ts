@@ -1,4 +1,5 @@
 import { allocateBuffer } from "../../base/memory/allocations.ts";
+import { readU32, writeU32 } from "../../base/numbers.ts";
 
 /** The fields of a `Change` that are known before its transaction commits. */
 interface Packable {
@@ -33,9 +34,8 @@ export class PackedChanges<Change extends Packable> {
       if (!indexes.has(kind)) indexes.set(kind, this.#kinds.push({ ...change, key: key && bytes }) - 1);
       const length = key?.length ?? 0;
       if (key !== undefined && !isRepeated(i)) end += key.copy(bytes, end);
-      bytes.writeUInt16LE(indexes.get(kind)!, i * entryBytes);
-      bytes.writeUInt16LE(length, i * entryBytes + 2);
-      bytes.writeUInt32LE(end - length, i * entryBytes + 4);
+      writeU32(bytes, i * entryBytes, indexes.get(kind)! + length * 2 ** 16);
+      writeU32(bytes, i * entryBytes + 4, end - length);
     }
     this.#bytes = bytes;
     this.#count = changes.length;
@@ -44,11 +44,12 @@ export class PackedChanges<Change extends Packable> {
   unpack(): Change[] {
     const bytes = this.#bytes;
     return Array.from({ length: this.#count }, (_, i) => {
-      const kind = this.#kinds[bytes.readUInt16LE(i * entryBytes)]!;
-      const start = bytes.readUInt32LE(i * entryBytes + 4);
+      const head = readU32(bytes, i * entryBytes);
+      const kind = this.#kinds[head & 0xffff]!;
+      const start = readU32(bytes, i * entryBytes + 4);
       return {
         ...kind,
-        key: kind.key && bytes.subarray(start, start + bytes.readUInt16LE(i * entryBytes + 2)),
+        key: kind.key && bytes.subarray(start, start + (head >>> 16)),
       };
     });
   }
