@@ -74,7 +74,9 @@ export class WriteMemory {
     if (newKeys > 0) dataBytes += keyBytes;
     bytes += Math.max(0, keys - newKeys - 1) * bytesPerWrite;
     if (!addsData(command)) return bytes + dataBytes;
-    this.#addedBytes += dataBytes * slotFactor;
+    // The nodes that were copied to add elements only replace others.
+    const addedBytes = allocates === "elements" ? Math.min(dataBytes, requestGrowth(x.args)) : dataBytes;
+    this.#addedBytes += addedBytes * slotFactor;
     return bytes + dataBytes * slotFactor;
   }
 
