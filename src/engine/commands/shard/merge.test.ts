@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { Chance } from "../../../../test/support/chance.ts";
 import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { loadedCopy, startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
+import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
 import { testSize } from "../../../../test/support/test-size.ts";
 import { limits } from "../../../base/limits.ts";
 import { ShardExport } from "../../snapshot/merge/export.ts";
@@ -342,6 +343,32 @@ test("an offline merge copies long values and cached scripts", () => {
   assert.deepEqual([target.run("PTTL", "a"), target.run("EVALSHA", digest, 0)], ["500", "7"]);
   assert.equal(stateHash(loadedCopy(target.engine)), stateHash(target.engine));
 });
+
+for (const mode of ["online", "offline"])
+  test(`an ${mode} merge returns the elements of held replies to their keys`, () => {
+    const pair = new Pair();
+    const { source, target } = pair;
+    const run = (client: EngineClient, line: string): string => client.run(...line.split(" "));
+    const readGroup = "XREADGROUP GROUP g c BLOCK 0 STREAMS {a}s >";
+    source.engine.waiters.presence.begin(1);
+    run(source, "XGROUP CREATE {a}s g 0 MKSTREAM");
+    const clients = new WaitingClients(source.engine);
+    for (const line of ["BLPOP a 0", "BLMOVE a {a}to LEFT LEFT 0", readGroup])
+      clients.call(line, line.split(" "));
+    for (const line of ["RPUSH a x y z", "XADD {a}s 1 f v", "XADD {a}s 2 f v", readGroup]) run(source, line);
+    assert.equal(run(source, "LLEN a"), "1");
+    if (mode === "offline") mergeOffline(target.engine, loadedCopy(source.engine));
+    else {
+      pair.begin();
+      pair.round();
+      pair.freeze();
+      pair.release();
+    }
+    assert.deepEqual(
+      ["LRANGE a 0 -1", "LLEN {a}to", readGroup].map((line) => run(target, line)),
+      ['["x", "y", "z"]', "0", '[["{a}s", [["1-0", ["f", "v"]]]]]'],
+    );
+  });
 
 for (const owner of ["target", "source"] as const)
   test(`keys and fields that expire between the freeze and their copy are reported by the ${owner} if it gets the slots`, () => {
