@@ -24,6 +24,11 @@ test("credentials are redacted, also in malformed commands, and other arguments 
     assert.equal(redact(line.split(" ")).join(" "), line.replaceAll("$", "(redacted)"));
 });
 
+test("a setting name that includes its value is redacted", () => {
+  for (const name of ["requirepass=secret", "requirepass secret"])
+    assert.doesNotMatch(redact(["CONFIG", "SET", name, "timeout=0"]).join(" "), /secret/);
+});
+
 test("every command with a password declares it, and is executed by the connection", () => {
   for (const { fullName, syntax = "", secret, route, isInternal } of commands) {
     if (syntax.includes("password")) assert.ok(secret, fullName);

@@ -56,8 +56,9 @@ function redactSettings(words: readonly string[], from: number, shown: string[])
   for (let at = from; at < words.length; at += 2) {
     const isSecret = settingNames.get(words[at]!.toLowerCase());
     if (isSecret === undefined) {
-      // After the first position, an unknown name may be a misplaced value, or part of an unquoted one.
-      shown.fill(redacted, Math.max(at, from + 1));
+      // An unknown name may include its value. After the first position, it may also be a misplaced or unquoted value.
+      const isName = at === from && /^[\w.-]+$/.test(words[at]!);
+      shown.fill(redacted, isName ? at + 1 : at);
       return;
     }
     if (isSecret) shown.fill(redacted, at + 1, at + 2);
