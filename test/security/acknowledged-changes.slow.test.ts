@@ -4,7 +4,7 @@ import net from "node:net";
 import { test } from "node:test";
 import { parseAddress } from "../../src/base/address.ts";
 import { Cluster } from "../support/cluster.ts";
-import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
+import { fourthRelease, oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -131,17 +131,18 @@ test("EXEC with CONFIG SET gets exactly one reply if writes need all voters", as
   assert.equal(await send(client, "PING"), "PONG");
 });
 
-test(
-  "a delayed member of an earlier release has each change before the reply",
-  requireRelease(thirdRelease, "only members of this release are tested"),
-  async () => {
-    await using cluster = new Cluster(ids);
-    using _proxy = await startWithDelay(cluster, oldRelease(thirdRelease));
-    using near = await cluster.client("n1");
-    using far = await cluster.client("n3");
-    assert.equal(await send(near, "ACL SETUSER u on >old"), "OK");
-    assert.equal(await send(far, "ACL SETUSER u <old"), "OK");
-    assert.equal(await send(near, "MULTI", "AUTH default any", `CONFIG SET ${events} gK`, "EXEC"), "OK,OK");
-    assert.equal(await send(far, `CONFIG GET ${events}`), `${events},gK`);
-  },
-);
+for (const release of [thirdRelease, fourthRelease])
+  test(
+    `a delayed member of release ${release} has each change before the reply`,
+    requireRelease(release, "only members of this release are tested"),
+    async () => {
+      await using cluster = new Cluster(ids);
+      using _proxy = await startWithDelay(cluster, oldRelease(release));
+      using near = await cluster.client("n1");
+      using far = await cluster.client("n3");
+      assert.equal(await send(near, "ACL SETUSER u on >old"), "OK");
+      assert.equal(await send(far, "ACL SETUSER u <old"), "OK");
+      assert.equal(await send(near, "MULTI", "AUTH default any", `CONFIG SET ${events} gK`, "EXEC"), "OK,OK");
+      assert.equal(await send(far, `CONFIG GET ${events}`), `${events},gK`);
+    },
+  );
