@@ -17,8 +17,7 @@ export function checkOf(args: readonly Buffer[]): Check {
   if (commandIn(args)?.flags.includes("admin")) return anyReply;
   if (/^h?(ttl|expiretime)$/.test(name)) return within(runSecondsMax);
   if (/^h?p(ttl|expiretime)$/.test(name)) return within(runSecondsMax * 1000);
-  // With CLAIM, each entry has its idle time.
-  if (name === "xreadgroup") return within(runSecondsMax * 1000);
+  if (name === "xreadgroup") return (a, b) => equalReply(withoutIdleTimes(a), withoutIdleTimes(b));
   return (a, b) => equalReply(a, b) || isMasked({ args, isInline: false }, a, b, new Set());
 }
 
@@ -35,6 +34,12 @@ const dependsOnOthers = /^(dbsize|randomkey|scan|object\|encoding)$/;
 
 /** The longest simulated time between the execution of a command by the single node and by the cluster. */
 const runSecondsMax = 120;
+
+/** With the option CLAIM, a stream entry consists of its ID, its fields, its idle time and its delivery count. */
+function withoutIdleTimes(reply: ReplyTree): ReplyTree {
+  const elements = reply.elements.filter(({ kind }, at) => kind !== ":" || at !== 2);
+  return { ...reply, elements: elements.map(withoutIdleTimes) };
+}
 
 /** Compares replies whose non-negative integers may differ by `distance`. */
 function within(distance: number): Check {
