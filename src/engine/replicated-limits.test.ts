@@ -200,3 +200,13 @@ test("copies count toward the budget", () => {
     assert.match(smallClient(introducedIn.freeMemoryBudgets).run("EVAL", script, 0), /TOO_LARGE/);
   }
 });
+
+test("a collection is charged again after it was removed, because its memory is held until the commit", () => {
+  for (const [count, removal] of [
+    [60, "redis.call('DEL', 'a')"],
+    [35, "redis.call('MOVE', 'a', 1) redis.call('SELECT', 1) redis.call('DEL', 'a') redis.call('SELECT', 0)"],
+  ]) {
+    const script = `for i = 1, ${count} do redis.call('RPUSH', 'a', ('x'):rep(1e6)) ${removal} end`;
+    assert.match(smallClient(introducedIn.freeMemoryBudgets).run("EVAL", script, 0), /TOO_LARGE/);
+  }
+});

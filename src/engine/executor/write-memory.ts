@@ -52,6 +52,15 @@ export class WriteMemory {
     this.#keyspace = undefined;
   }
 
+  /** Call this after a command has removed or replaced values. Their trees are held until the commit, so new ones add to them. */
+  #forgetWrittenKeys(x: Execution): void {
+    if (this.#charged.size === 0) return;
+    for (const spec of keySpecsOf(x.command)) {
+      if (spec.use.startsWith("RO")) continue;
+      for (const at of keyPositions(spec, x.args, 0) ?? []) this.#charged.delete(nameOf(x, at));
+    }
+  }
+
   #measure(x: Execution, keys: number, bytesMax: number, allocates: Allocation): number {
     const { command, keyspace, state } = x;
     /** The keys that the transaction has changed for the first time. */
@@ -65,6 +74,7 @@ export class WriteMemory {
       bytes += keyBytes + newKeys * bytesPerVersion + state.history.undoableBytes - this.#historyBytes;
       this.#historyBytes = state.history.undoableBytes;
     }
+    if (allocates === "none" || copies.has(command.name)) this.#forgetWrittenKeys(x);
     // A deleted key stays where it is until the commit.
     if (allocates === "none") return bytes;
     // The target of a copy can be in any database.
