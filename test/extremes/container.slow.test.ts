@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { startKvorum } from "../support/command-line.ts";
 import { requireRight } from "../support/programs.ts";
@@ -55,6 +55,28 @@ test("budgets follow the free memory at a follower, even if a member fails while
   await until(async () => (await hold()) === "2", 200);
 });
 
+/** Starts a node with --memory and 512 MiB for the duration of a test. */
+async function connectToMemoryNode(t: TestContext): Promise<RawClient> {
+  const node = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0", "--container-memory", "512mb"]);
+  t.after(() => node.process.kill("SIGKILL"));
+  const address = /serves on \S*?127\.0\.0\.1:(\d+)/;
+  return RawClient.connect(Number(address.exec(await node.sees(address))![1]));
+}
+
+test("the command after FLUSHALL can use the freed memory", async (t) => {
+  using client = await connectToMemoryNode(t);
+  const load = [
+    "EVAL",
+    "for i = 1, 20000 do redis.call('SET', i, ARGV[1]) end return 1",
+    "0",
+    "x".repeat(1e4),
+  ];
+  for (let round = 0; round < 3; round++) {
+    assert.equal(await client.call(...load), 1);
+    assert.equal(await client.call("FLUSHALL"), "OK");
+  }
+});
+
 test("three members stay within 512 MiB while one does not read its messages", linux, async () => {
   const steps = [...memoryLoads["relayed-messages"]!(1).steps].slice(1, testSize(2, 4));
   assert.equal(await runInContainers({ steps }, { limitsMiB: [512, 512, 512] }), undefined);
@@ -82,10 +104,7 @@ test("budgets follow members that join, restart with another size and leave", as
 });
 
 test("a node with --memory and 512 MiB runs large scripts, and stops endless ones", async (t) => {
-  const node = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0", "--container-memory", "512mb"]);
-  t.after(() => node.process.kill("SIGKILL"));
-  const address = /serves on \S*?127\.0\.0\.1:(\d+)/;
-  using client = await RawClient.connect(Number(address.exec(await node.sees(address))![1]));
+  using client = await connectToMemoryNode(t);
   for (const [count, words] of [
     [400_000, "'HINCRBY', 'totals', i, 1"],
     [1_000_000, "'SET', 'key:' .. i, i"],

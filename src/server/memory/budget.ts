@@ -43,9 +43,10 @@ export class MemoryBudget {
     return this.#settings.hasDefaultLimit ? bytes : countedBaseline(this.#settings, bytes);
   }
 
-  /** The baseline and all data, whether or not they count toward maxmemory. */
+  /** The baseline and all data, whether or not they count toward maxmemory. Pooled memory is released on demand. */
   get processBytes(): number {
-    return this.#baselineBytes + this.#replica.store.residentBytes;
+    const { residentBytes, eviction } = this.#replica.store;
+    return this.#baselineBytes + residentBytes - eviction.spareBytes;
   }
 
   get #baselineBytes(): number {

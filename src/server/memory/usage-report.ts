@@ -18,6 +18,8 @@ export class UsageReport {
   #inFlight: MemoryUsage | undefined;
   /** The value of `allocations.bytes` at which the last measurement is outdated. */
   #outdatedAtBytes = 0;
+  /** The value of `Eviction.freedBytes` at the last measurement. */
+  #freedBytes = 0;
 
   constructor(replica: Replica, measure: () => number) {
     this.#replica = replica;
@@ -31,9 +33,11 @@ export class UsageReport {
 
   /** Submits the usage if it has changed noticeably for the smallest member, whose limit is `containerBytes`. */
   submit(containerBytes: number): void {
-    if (allocations.bytes < this.#outdatedAtBytes) return;
+    const { freedBytes } = this.#replica.store.eviction;
+    if (allocations.bytes + Math.abs(freedBytes - this.#freedBytes) < this.#outdatedAtBytes) return;
     const stepBytes = containerBytes * usageStepShare;
     this.#outdatedAtBytes = allocations.bytes + stepBytes;
+    this.#freedBytes = freedBytes;
     const { store, unavailability } = this.#replica;
     if (unavailability?.everything !== undefined) return;
     const { settings } = store;

@@ -116,13 +116,24 @@ export class Eviction {
     return this.#state.maintain();
   }
 
+  /** The bytes that `dropSpares` would release. */
+  get spareBytes(): number {
+    return this.#state.pages.spareBytes + this.#state.segments.spareBytes;
+  }
+
+  /** The bytes of the pages that were freed since the last `releaseFreed`, and have not been reused. */
+  get freedBytes(): number {
+    const { pages } = this.#state;
+    return pages.spareBytes + pages.droppedBytes;
+  }
+
   /**
    * If at least `bytesMin` were freed since the last release, drops the spare pages and returns true. The caller then
    * runs the garbage collector.
    */
   releaseFreed(bytesMin: number): boolean {
     const { pages, image } = this.#state;
-    if (pages.spareBytes + pages.droppedBytes < bytesMin) return false;
+    if (this.freedBytes < bytesMin) return false;
     this.dropSpares();
     // A running snapshot may still reference the buffers, so they need another collection.
     if (image === undefined) pages.droppedBytes = 0;
