@@ -52,7 +52,7 @@ const smallRuns: Readonly<Record<string, RunOptions>> = {
   "document-changed-in-part": { seconds: 5, faults: [], clients: 1 },
   "served-without-confirmation": { seconds: 5, voters: 3, faults: [], clients: 1 },
   "members-share-session-limit": { seconds: 15, voters: 3, faults: ["crash"], clients: 1, ...noPrograms },
-  "delayed-write-logs-in-a-loop": { seconds: 3 },
+  "delayed-write-logs-in-a-loop": { seconds: 10 },
   "time-behind-log": { seconds: 12, clients: 1, ...noPrograms },
   "stale-map-sweeps-merged-keys": { voters: 1, clients: 2 },
   "revision-goes-back": { voters: 1, clients: 2 },
