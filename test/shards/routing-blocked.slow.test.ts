@@ -135,7 +135,7 @@ test("a forwarded write with a long argument is sent again after a freeze", asyn
     ["DEL", key],
     ["CONFIG", "RESETSTAT"],
   ]);
-  const value = Buffer.alloc(2 * limits.itemBytesMax);
+  const value = Buffer.alloc(limits.wholeArgumentBytesMax + 1);
   void freezeBefore(t, "append");
   const reply = client.call("APPEND", key, value);
   await untilInfoHas("errorstat_TRYAGAIN", reply).finally(cancel);
