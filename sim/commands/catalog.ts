@@ -21,7 +21,7 @@ export const comparedCommands: readonly Maker[] = [
     6,
     `BLPOP @list @list 0.01; BRPOP @list 0.01; BLMOVE @list @list LEFT RIGHT 0.01; BRPOPLPUSH @list @list 0.01
     BLMPOP 0.01 1 @list LEFT COUNT 9; BZPOPMIN @zset 0.01; BZPOPMAX @zset 0.01; BZMPOP 0.01 1 @zset MIN COUNT 9
-    XREAD BLOCK 5 STREAMS s 0; XREAD BLOCK 5 STREAMS s $; XREADGROUP GROUP g ann BLOCK 5 STREAMS s >
+    XREAD BLOCK 5 STREAMS s 0-0; XREAD BLOCK 5 STREAMS s $; XREADGROUP GROUP g ann BLOCK 5 STREAMS s >
     DUMP @list; DUMP @set; DUMP @zset; DUMP @hash; DUMP s; DUMP document; DELIFEQ a 1
     COPY @list @list REPLACE; COPY @set @set REPLACE; COPY @zset @zset REPLACE; COPY @hash @hash REPLACE`,
   ),

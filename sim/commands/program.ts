@@ -1,4 +1,6 @@
 import { createHash } from "node:crypto";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
+import { mayWait } from "../../src/protocol/commands/table.ts";
 import { Book } from "../../test/differential/book.ts";
 import { lower, toBytes, type Word } from "../../test/differential/conversation.ts";
 import { isOmitted } from "../../test/differential/exceptions.ts";
@@ -188,6 +190,10 @@ class Generator {
   #isPredictable(args: readonly Buffer[]): boolean {
     if (placedByProgram.test(`${lower(args[0])} ${lower(args[1])}`)) return false;
     if (this.#options.isSharded && databasesIn(args).length > 0 && keysIn(args).length > 0) return false;
+    // In a malformed blocking command, a 0 may have become the timeout, which never expires.
+    const command = commandIn(args);
+    if (command && mayWait(command, encodeArguments(args)) && args.some((arg) => lower(arg) === "0"))
+      return false;
     // Clients that share keys may also send what has a random result, such as SPOP.
     if (this.#options.kind === "disruptive" && keysIn(args).length > 0) return true;
     return !isOmitted({ args, isInline: false }, new Book(), 0);
