@@ -180,14 +180,15 @@ export class ClientReplies extends ReplyWriter {
     if (this.#isLinkPrefix(command, args)) return;
     this.#depth--;
     if (this.#mutesAccesses) this.#muteAccesses(false);
-    if (command.route !== "local" && this.#writtenBytes() > this.#writtenBefore) this.#completeReply();
+    if (this.#connection.isWaiting && command.route !== "local" && this.#writtenBytes() > this.#writtenBefore)
+      this.#completeReply();
     // An internal command wraps the one that the client sent, which is recorded by itself.
     if (command.isInternal === undefined) this.#record(command, args);
     if (this.#held.length > 0) this.#release();
   }
 
   #completeReply(): void {
-    this.hasUnclaimedReply = this.#depth === 0 && !this.#isInTransaction && this.#connection.isWaiting;
+    this.hasUnclaimedReply = this.#depth === 0 && !this.#isInTransaction;
   }
 
   override truncate(length: number): void {
