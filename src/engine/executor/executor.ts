@@ -205,8 +205,10 @@ export class Executor implements NestedExecutor {
   undo(waiter: Waiter): boolean {
     const x = this.#execution;
     const { state } = this;
+    const held = state.waiters.held.commandOf(waiter);
+    if (held.reply.isError) return true;
     const { command, args, db, out, changed } = x;
-    const isUndone = this.#prepareBlocked(waiter).undo!(x, state.waiters.held.commandOf(waiter));
+    const isUndone = this.#prepareBlocked(waiter).undo!(x, held);
     if (x.changed) state.waiters.presence.restored(state.revision + 1, state.waiters.hasReady);
     if (x.changed && !state.isInTransaction) {
       this.#finishWrite(waiter.db);

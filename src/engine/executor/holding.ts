@@ -37,7 +37,8 @@ export function serveAndHold(executor: Executor, { waiter, key }: QueuedWaiter, 
   const { errors } = captured;
   if (!executor.serve(waiter, key, captured, shares)) return false;
   const reply = captured.buffer.subarray(0, captured.length);
-  if (captured.errors > errors)
+  // An error needs no confirmation, but a command that has only just blocked is not linked to its client yet.
+  if (captured.errors > errors && waiter.id !== state.waiters.presence.arriving)
     endWaiter(state, waiter, (out) => out.error(reply.toString("latin1", 1, reply.length - 2)));
   else state.waiters.hold(waiter, { revision: state.revision, keys, reply, checkpoint, deadline });
   captured.clear();

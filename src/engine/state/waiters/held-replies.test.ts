@@ -238,3 +238,15 @@ for (const wait of ["XREAD BLOCK 0 STREAMS s $", "BRPOPLPUSH q q 0"])
     for (let i = 0; i < 3; i++) confirm();
     assert.ok(replies().every((reply) => reply.includes(value)));
   });
+
+test("a command that finds data at a follower and then fails gets its error", () => {
+  const { clients, call, run, leave, confirm } = start([]);
+  run("RPUSH q x");
+  run("SET to text");
+  for (const name of "ab") assert.equal(call(name, "BRPOPLPUSH q to 0"), "waits");
+  leave("b");
+  confirm();
+  assert.match(clients.replies.get("a")!, /WRONGTYPE/);
+  assert.equal(clients.replies.get("b"), "removed");
+  assert.equal(run("LLEN q"), 1);
+});

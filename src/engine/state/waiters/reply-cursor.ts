@@ -6,6 +6,7 @@ const CR = 13;
 const DOLLAR = 36;
 const PERCENT = 37;
 const STAR = 42;
+const MINUS = 45;
 
 /** Reads the RESP3 reply of a served blocking command in place, since it can have millions of elements. */
 export class ReplyCursor {
@@ -16,6 +17,10 @@ export class ReplyCursor {
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
     this.#value = new Span().set(bytes, 0, 0);
+  }
+
+  get isError(): boolean {
+    return this.#bytes[0] === MINUS;
   }
 
   get isAtEnd(): boolean {
@@ -55,7 +60,7 @@ export class ReplyCursor {
   /** Writes the whole reply in the RESP version of `out`. In RESP2, a map of streams is an array of pairs. */
   writeTo(out: ReplyWriter): void {
     const bytes = this.#bytes;
-    if (out.protocol === 3) out.raw(bytes);
+    if (out.protocol === 3 && !this.isError) out.raw(bytes);
     else if (bytes[0] !== PERCENT) writeKept(out, bytes, bytes.length);
     else {
       out.array(this.number());
