@@ -248,5 +248,5 @@ test("a command that finds data at a follower and then fails gets its error", ()
   confirm();
   assert.match(clients.replies.get("a")!, /WRONGTYPE/);
   assert.equal(clients.replies.get("b"), "removed");
-  assert.equal(run("LLEN q"), 1);
+  assert.equal(run("LLEN q"), "1");
 });
