@@ -83,6 +83,8 @@ export class Side {
         // A server replies to this only after it has applied everything that the other servers have
         // acknowledged.
         await observer.call("GET", "text");
+        // A served client counts as blocked until its member has confirmed it. This write follows that confirmation.
+        await observer.call("DEL", "absent");
         const info = String(await observer.call("INFO", "clients"));
         blocked += Number(/blocked_clients:(\d+)/.exec(info)![1]);
       }
