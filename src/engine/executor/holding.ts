@@ -3,6 +3,7 @@ import type { State } from "../state/state.ts";
 import { endWaiter, isAbandoned } from "../state/waiters/replies.ts";
 import { isHeld, type QueuedWaiter, type Shares, type Waiter } from "../state/waiters/waiter.ts";
 import { deadlineOf } from "../storage/memory/record.ts";
+import { kinds } from "../storage/trees/head.ts";
 import type { Execution } from "./execution.ts";
 import type { Executor } from "./executor.ts";
 
@@ -56,14 +57,47 @@ export function confirmHeld(x: Execution, waiter: Waiter): void {
  * its key was deleted, gets its reply, since its client may be connected after all. Returns the other waiters.
  */
 export function undoHeld({ state, executor }: Execution, waiters: readonly Waiter[]): readonly Waiter[] {
+  const held = waiters.filter(isHeld);
+  const followers = laterListPops(state, held);
   const answered = new Set<Waiter>();
   // Starting with the last pop restores the order of a list.
-  for (const waiter of waiters.filter(isHeld).sort((a, b) => b.offer!.revision - a.offer!.revision)) {
-    if (executor.undo(waiter)) continue;
-    sendHeld(state, waiter);
-    answered.add(waiter);
+  for (const waiter of [...held, ...followers].sort((a, b) => b.offer!.revision - a.offer!.revision)) {
+    const isUndone = executor.undo(waiter);
+    if (followers.has(waiter)) {
+      if (isUndone) state.waiters.withdraw(waiter);
+    } else if (!isUndone) {
+      sendHeld(state, waiter);
+      answered.add(waiter);
+    }
   }
   return waiters.filter((waiter) => !answered.has(waiter));
+}
+
+/**
+ * Returns the other held commands that have popped from a list after one of `undone` did. They are undone too and
+ * then served again, so that the list keeps its order if their clients turn out to be gone as well.
+ */
+function laterListPops({ waiters }: State, undone: readonly Waiter[]): ReadonlySet<Waiter> {
+  const firstPops = new Map<string, number>();
+  for (const waiter of undone.filter(isHeldListPop)) {
+    const list = poppedList(waiter);
+    firstPops.set(list, Math.min(waiter.offer!.revision, firstPops.get(list) ?? Number.POSITIVE_INFINITY));
+  }
+  if (firstPops.size === 0) return new Set();
+  const ids = new Set(undone.map(({ id }) => id));
+  const isLater = (waiter: Waiter): boolean =>
+    waiter.offer!.revision > (firstPops.get(poppedList(waiter)) ?? Number.POSITIVE_INFINITY);
+  return new Set(waiters.all().filter((each) => isHeldListPop(each) && !ids.has(each.id) && isLater(each)));
+}
+
+function isHeldListPop(waiter: Waiter): boolean {
+  return waiter.kind === kinds.list && isHeld(waiter);
+}
+
+/** Identifies the list that has served a held pop. */
+function poppedList({ db, args, offer }: Waiter): string {
+  const [key] = offer!.shares.keys();
+  return `${db} ${args.text(key!)}`;
 }
 
 /** Ends the blocked command with this session and sequence number, if any, because it was resent on another connection. */

@@ -103,6 +103,33 @@ test("an unconfirmed client delays nobody, and its element passes to the next on
   assert.deepEqual(replies(), ["removed", '["q", "y"]', '["q", "x"]']);
 });
 
+for (const [wait, push] of [
+  ["BLPOP q 0", "RPUSH"],
+  ["BRPOP e q 0", "LPUSH"],
+  ["BLMPOP 0 1 q LEFT COUNT 2", "RPUSH"],
+  ["BRPOPLPUSH q to 0", "LPUSH"],
+] as const)
+  test(`the elements of ${wait} keep their order in whichever order its clients disconnect`, () => {
+    for (const order of ["a b c", "a c b", "b a c", "b c a", "c a b", "c b a", "ac b", "b ac"]) {
+      const { engine, run, leave } = start([wait, wait, wait]);
+      for (const key of ["q", "copy"]) run(`${push} ${key} 1 2 3 4 5 6 7`);
+      for (const names of order.split(" ")) leave(names);
+      assert.equal(run("LRANGE q 0 -1"), run("LRANGE copy 0 -1"), order);
+      assert.equal(engine.waiters.held.bytes, 0);
+    }
+  });
+
+test("a client that awaits its confirmation gets the earlier element of one that has disconnected", () => {
+  const { run, leave, confirm, replies } = start(["BLPOP q 0", "BLPOP q 0", "BLPOP other 0"]);
+  for (const line of ["RPUSH q x y", "RPUSH other z"]) run(line);
+  leave("a");
+  confirm();
+  assert.deepEqual(
+    [...replies(), run("LRANGE q 0 -1")],
+    ["removed", '["q", "x"]', '["other", "z"]', '["y"]'],
+  );
+});
+
 test("a served client neither times out nor can be unblocked", () => {
   const { clients, engine, run, confirm, replies } = start(["BLPOP q 1"]);
   run("RPUSH q x");
