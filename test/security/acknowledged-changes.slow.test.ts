@@ -6,6 +6,7 @@ import { parseAddress } from "../../src/base/address.ts";
 import { Cluster } from "../support/cluster.ts";
 import { fourthRelease, oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 const etcdPort = 23_790;
@@ -16,12 +17,12 @@ async function send(client: RawClient, ...lines: readonly string[]): Promise<str
   return String((await client.pipeline(lines.map((line) => line.split(" ")))).at(-1));
 }
 
-/** Starts the members. Whatever the others send to n3, which is a follower, arrives 80 ms late. */
-async function startWithDelay(cluster: Cluster, programOfN3?: string): Promise<Disposable> {
+/** Starts the members. Whatever the others send to n3, which is a follower, arrives `delayMs` late. */
+async function startWithDelay(cluster: Cluster, programOfN3?: string, delayMs = 80): Promise<Disposable> {
   const { host, port } = parseAddress(cluster.peersOf("n3"))!;
   const proxy = net.createServer((from) => {
     const to = net.connect(port + 1, host);
-    from.on("data", (bytes) => setTimeout(() => to.write(bytes), 80));
+    from.on("data", (bytes) => setTimeout(() => to.write(bytes), delayMs));
     to.pipe(from);
     from.on("error", () => {}).on("close", () => to.destroy());
     to.on("error", () => from.destroy());
@@ -117,6 +118,27 @@ test("changes with a delayed member", async (t) => {
     }
     assert.equal(await send(near, "CONFIG SET timeout 100"), "OK");
   });
+});
+
+test("a member that lags by seconds applies maxmemory to the current eviction policy", async () => {
+  await using cluster = new Cluster(ids);
+  using _proxy = await startWithDelay(cluster, undefined, 1_400);
+  using near = await cluster.client("n1");
+  using far = await cluster.client("n3");
+  const evicts = send(near, "CONFIG SET maxmemory-policy allkeys-lru maxmemory 2gb");
+  const read = async (name: string) => String(await cluster.call("n2", "CONFIG", "GET", name));
+  await until(async () => /allkeys-lru/.test(await read("maxmemory-policy")));
+  assert.equal(await send(far, "CONFIG SET maxmemory 1gb"), "OK");
+  assert.deepEqual([await evicts, await read("maxmemory")], ["OK", `maxmemory,${2 ** 30}`]);
+});
+
+test("without a quorum, only a member's own memory limit is acknowledged", async () => {
+  await using cluster = await Cluster.start(...ids);
+  for (const id of ["n2", "n3"]) await cluster.kill(id);
+  using client = await cluster.client("n1");
+  assert.equal(await send(client, "CONFIG SET maxmemory 1gb"), "OK");
+  // The other members could have enabled eviction meanwhile.
+  assert.match(await send(client, "CONFIG SET maxmemory-policy noeviction"), /^-UNKNOWN_OUTCOME/);
 });
 
 test("EXEC with CONFIG SET gets exactly one reply if writes need all voters", async () => {

@@ -105,8 +105,9 @@ export class ReplicatedSettings {
   /**
    * Applies the values of a CONFIG SET to this node, and replicates those of scope `cluster`. If a write to the log has started,
    * returns a promise that resolves when all reachable members have the values, or rejects with KvorumError.
+   * `isCurrent` is false if the stored settings may be outdated.
    */
-  set(changes: SettingChanges): Promise<void> | undefined {
+  set(changes: SettingChanges, isCurrent: boolean): Promise<void> | undefined {
     const { settings: current, replica } = this.#parts;
     // While a change of the policy is uncommitted, the other members may still evict.
     const wasEvicting =
@@ -123,6 +124,9 @@ export class ReplicatedSettings {
     } else if (replica.store.shard.isSharded) {
       // Other members execute most writes of this node's clients, so its own limit would not restrict them.
       shared.push(...namedCache);
+    } else if (!isCurrent && named.includes(policy)) {
+      // The other members may have enabled eviction meanwhile.
+      shared.push(policy);
     } else {
       // Without eviction, maxmemory only rejects the writes of this node's clients, so each node has its own.
       for (const setting of namedCache)

@@ -1,7 +1,6 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
-import { finishesWithin } from "../../../platform/retry.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { catchUp } from "../../../replica/caller.ts";
 import { Invalid } from "../../../settings/definition.ts";
@@ -103,20 +102,27 @@ function dependsOnLog(changes: SettingChanges, { replica }: ServerContext): bool
 function apply(
   changes: SettingChanges,
   { access, replicatedSettings }: ServerContext,
+  isCurrent: boolean = true,
 ): Promise<void> | undefined {
   const password =
     changes.requirepass === undefined ? undefined : access.requirepass.store(changes.requirepass);
-  const others = replicatedSettings.set(changes);
+  const others = replicatedSettings.set(changes, isCurrent);
   return password === undefined ? others : Promise.all([password, others]).then(() => {});
 }
 
-/** How long CONFIG SET waits for the current state. A member without a quorum then continues, so that it can be repaired. */
-const catchUpMsMax = 1_000;
+/**
+ * Waits until this member has the cluster's current settings. Returns false if it has no leader to ask: the command
+ * then continues, so that such a member can be repaired. Rejects if it has a leader, but lags too far.
+ */
+async function catchUpWithLeader({ replica }: ServerContext): Promise<boolean> {
+  const error = await catchUp(replica);
+  if (error !== "" && replica.status?.leaderId !== undefined) throw new Error(error);
+  return error === "";
+}
 
 async function runStepsAndSet(client: ClientContext, changes: SettingChanges): Promise<void> {
   const { server } = client;
-  if (dependsOnLog(changes, server))
-    await finishesWithin(server.clock, catchUpMsMax, catchUp(server.replica));
+  const isCurrent = !dependsOnLog(changes, server) || (await catchUpWithLeader(server));
   let committed: Promise<void> | undefined;
   const done: Step[] = [];
   try {
@@ -124,7 +130,7 @@ async function runStepsAndSet(client: ClientContext, changes: SettingChanges): P
       await step.run();
       done.unshift(step);
     }
-    committed = apply(changes, server);
+    committed = apply(changes, server, isCurrent);
   } catch (error) {
     for (const step of done) await step.undo?.();
     throw error;
