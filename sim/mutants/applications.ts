@@ -55,8 +55,8 @@ export const applications: readonly Mutant[] = [
     foundBy: ["simulator"],
     run: { applications: 3 },
     file: "engine/executor/holding.js",
-    right: "if (executor.undo(waiter))",
-    wrong: "if (true)",
+    right: "isUndone = executor.undo(waiter)",
+    wrong: "isUndone = true",
   },
   {
     name: "disconnect-logged-late",
