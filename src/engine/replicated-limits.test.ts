@@ -96,6 +96,27 @@ test("the budget for a source counts tokens, so comments and strings may be long
   assert.match(client.run("EVAL", " ".repeat(2e6), 0), /may have 1048576 bytes/);
 });
 
+test("a stored script or library is checked against the current budget, but not in old log entries", () => {
+  const client = smallClient();
+  report(client, "n1", `${512 * MiB} Infinity`);
+  const [dense, sparse] = [`local a ${"a=a ".repeat(5e4)}`, `--${"c".repeat(2e5)}\n`].map((head, i) => {
+    const body = `${head} return 1`;
+    client.run("FUNCTION", "LOAD", `#!lua name=l${i}\nredis.register_function('f${i}', function() ${body} end)`);
+    const name = String(client.reply("SCRIPT", "LOAD", body));
+    return () => `${client.run("EVALSHA", name, 0)} ${client.run("FCALL", `f${i}`, 0)}`;
+  });
+  report(client, "n1", `${256 * MiB} Infinity`);
+  assert.equal(dense!(), "1 1");
+  client.engine.raiseVersion(introducedIn.freeMemoryBudgets);
+  for (let round = 0; round < 2; round++) {
+    assert.match(dense!(), /a script of 131072 tokens.*a library of 131072 tokens/);
+    assert.equal(sparse!(), "1 1");
+    client.run("KVORUM", "SETTINGS", "ALWAYS", 0, usageRow, `${16 * MiB} 0`);
+    assert.equal(dense!(), "1 1");
+    client.run("KVORUM", "SETTINGS", "ALWAYS", 0, usageRow, `${128 * MiB} 0`);
+  }
+});
+
 test("DUMP and RESTORE of a string may use an eighth of the container, except in a script", () => {
   const client = smallClient();
   client.run("SETRANGE", "a", 20 * MiB, "x");

@@ -4,6 +4,8 @@ import { endOfText, Lexer } from "../../lua/syntax/lexer.ts";
 import { stepsPerCompiledByte } from "../costs.ts";
 import type { Execution } from "../executor/execution.ts";
 import { orMoreMemory } from "../replicated-limits.ts";
+import type { Library } from "../state/scripts/functions.ts";
+import { newProgramCache } from "./programs.ts";
 
 /**
  * Returns the error for the source of a script or library that is too large to compile, or "". The memory budget
@@ -23,6 +25,30 @@ export function oversizedSource(x: Execution, what: "script" | "library", text: 
   return hasMoreTokens(text, budget)
     ? `TOO_LARGE the memory of the smallest member allows a ${what} of ${budget} tokens${advice}`
     : "";
+}
+
+/** The lowest budget that has accepted each long stored source, by script name or library ID. */
+const acceptedBudgets = newProgramCache<number, string | symbol>();
+
+/**
+ * Like `oversizedSource`, for a library or the name of a script that may have been stored under a higher budget. Any
+ * member may have to compile it again, so the result and the counted work do not depend on what this one has cached.
+ */
+export function oversizedStoredSource(x: Execution, source: Library | string): string {
+  const { scripts, functions, rules, limits: current } = x.state;
+  const isScript = typeof source === "string";
+  const budget = current.scriptBytesMax;
+  if ((isScript ? scripts.bytesOf(source) : source.bytes) <= budget || !rules.freeMemoryBudgets) return "";
+  const id = isScript ? source : source.id;
+  if ((acceptedBudgets.get(id) ?? Number.POSITIVE_INFINITY) <= budget) return "";
+  const { work } = x;
+  const refusal = isScript
+    ? oversizedSource(x, "script", scripts.textOf(source)!)
+    : oversizedSource(x, "library", functions.codeOf(source));
+  if (refusal !== "") return refusal;
+  x.work = work;
+  acceptedBudgets.set(id, budget, 0);
+  return "";
 }
 
 function hasMoreTokens(text: string, tokensMax: number): boolean {

@@ -22,7 +22,7 @@ import { cacheProgram, LibraryProgram, programOfLibrary } from "../../scripts/li
 import { client } from "../../scripts/redis-library.ts";
 import { rulesOf, scriptMemoryOf } from "../../scripts/rules.ts";
 import { messageOf, refusesArguments, runScript } from "../../scripts/run-script.ts";
-import { oversizedSource } from "../../scripts/source-size.ts";
+import { oversizedSource, oversizedStoredSource } from "../../scripts/source-size.ts";
 import {
   type FunctionInfo,
   type Library,
@@ -73,6 +73,11 @@ function call(x: Execution, mayWrite: boolean): void {
   // Writing outside the Raft log would change only this cluster member.
   if (!isReadOnly && !state.isInTransaction) {
     x.out.error("TRYAGAIN the function was just replaced by one that writes, and was not run: call it again");
+    return;
+  }
+  const refusal = oversizedStoredSource(x, known.library);
+  if (refusal !== "") {
+    x.out.error(refusal);
     return;
   }
   if (refusesArguments(x)) return;

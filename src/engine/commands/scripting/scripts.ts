@@ -5,7 +5,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { nameAt, nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { refusesArguments, runScript } from "../../scripts/run-script.ts";
-import { oversizedSource } from "../../scripts/source-size.ts";
+import { oversizedSource, oversizedStoredSource } from "../../scripts/source-size.ts";
 import { reject } from "../shared/errors.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
@@ -53,8 +53,11 @@ function evaluateKnown(x: Execution, mayWrite: boolean): void {
   if (keys < 0) return;
   const name = nameAt(x.args, 1);
   const { scripts, isInTransaction } = x.state;
-  if (!scripts.has(name)) {
-    x.out.error("NOSCRIPT No matching script. Please use EVAL.");
+  const refusal = scripts.has(name)
+    ? oversizedStoredSource(x, name)
+    : "NOSCRIPT No matching script. Please use EVAL.";
+  if (refusal !== "") {
+    x.out.error(refusal);
     return;
   }
   const rules = rulesOf(x.state);

@@ -58,6 +58,11 @@ export class Scripts {
     return this.#known.has(name);
   }
 
+  /** Returns the length of a script's source, or 0 if it is not cached. */
+  bytesOf(name: string): number {
+    return this.#known.get(name)?.bytes ?? 0;
+  }
+
   /** Returns the source of the script with this SHA-1 digest, or undefined if it is not cached. */
   textOf(name: string, lengthMax: number = Number.POSITIVE_INFINITY): string | undefined {
     if (!this.#known.has(name)) return undefined;
