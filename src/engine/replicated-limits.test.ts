@@ -101,7 +101,11 @@ test("a stored script or library is checked against the current budget, but not 
   report(client, "n1", `${512 * MiB} Infinity`);
   const [dense, sparse] = [`local a ${"a=a ".repeat(5e4)}`, `--${"c".repeat(2e5)}\n`].map((head, i) => {
     const body = `${head} return 1`;
-    client.run("FUNCTION", "LOAD", `#!lua name=l${i}\nredis.register_function('f${i}', function() ${body} end)`);
+    client.run(
+      "FUNCTION",
+      "LOAD",
+      `#!lua name=l${i}\nredis.register_function('f${i}', function() ${body} end)`,
+    );
     const name = String(client.reply("SCRIPT", "LOAD", body));
     return () => `${client.run("EVALSHA", name, 0)} ${client.run("FCALL", `f${i}`, 0)}`;
   });
@@ -230,4 +234,15 @@ test("a collection is charged again after it was removed, because its memory is 
     const script = `for i = 1, ${count} do redis.call('RPUSH', 'a', ('x'):rep(1e6)) ${removal} end`;
     assert.match(smallClient(introducedIn.freeMemoryBudgets).run("EVAL", script, 0), /TOO_LARGE/);
   }
+});
+
+test("a string that RESTORE replaces is charged once, and a collection each time", () => {
+  const restoreRepeatedly = (create: string): string => {
+    const client = smallClient(introducedIn.freeMemoryBudgets);
+    client.run(create, "a", Buffer.alloc(1e6));
+    const script = "for i = 1, 60 do redis.call('RESTORE', 'b', 0, ARGV[1], 'REPLACE') end return 1";
+    return client.run("EVAL", script, 0, client.reply("DUMP", "a") as Buffer);
+  };
+  assert.equal(restoreRepeatedly("SET"), "1");
+  assert.match(restoreRepeatedly("RPUSH"), /can hold for a rollback/);
 });

@@ -16,6 +16,8 @@ import { keysOf } from "./work.ts";
 export class WriteMemory {
   /** The bytes that have been charged for each large value, by database and key. */
   readonly #charged = new Map<string, number>();
+  /** The names in `#charged` whose value has been a tree since it was last replaced. */
+  readonly #trees = new Set<string>();
   /** The keyspace of the last measured write, and its `undoLength` after that write. */
   #keyspace: Keyspace | undefined;
   #undoLength = 0;
@@ -49,6 +51,7 @@ export class WriteMemory {
 
   #forgetKeys(): void {
     if (this.#charged.size > 0) this.#charged.clear();
+    if (this.#trees.size > 0) this.#trees.clear();
     this.#keyspace = undefined;
   }
 
@@ -96,8 +99,9 @@ export class WriteMemory {
     for (const spec of keySpecsOf(command)) {
       if (spec.use.startsWith("RO")) continue;
       for (const at of keyPositions(spec, args, 0) ?? []) {
-        // The replaced tree is not freed before the commit.
-        if (allocates === "result" && spec.use.startsWith("OW")) this.#charged.delete(nameOf(x, at));
+        // Unlike a record, a replaced tree is not freed before the commit.
+        if (allocates === "result" && spec.use.startsWith("OW") && this.#trees.delete(nameOf(x, at)))
+          this.#charged.delete(nameOf(x, at));
         bytes += this.#bytesOfValue(x, at, bytesMax, allocates, isCopy);
       }
     }
@@ -124,6 +128,7 @@ export class WriteMemory {
     if (name !== "" && (after >= trackedBytesMin || this.#charged.size < alwaysTrackedKeys))
       this.#charged.set(name, after);
     else this.#charged.delete(name);
+    if (size > recordBytes && this.#charged.has(name)) this.#trees.add(name);
     // The size of a stream is only sampled, so it can miss large entries and names.
     return Math.max(after - before, command.group === "stream" ? addedBytes : 0);
   }
