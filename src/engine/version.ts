@@ -186,6 +186,8 @@ export const introducedIn = {
   freeMemoryBudgets: 10,
   /** Lua's `s = s .. x` is charged for the appended bytes. */
   linearAppends: 10,
+  /** RESTORE no longer counts decompression in addition to the elements that result from it. */
+  prepaidDecoding: 10,
 } as const;
 
 /** The highest engine version that this release supports. */

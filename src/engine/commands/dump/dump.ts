@@ -25,7 +25,6 @@ import { hasPassed, toDeadline } from "../shared/ttl.ts";
 import { removeRecord } from "../shared/values.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import {
-  countDecoding,
   type Dumped,
   dumpBytesMaxOf,
   emitElements,
@@ -198,7 +197,6 @@ function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
   const { bytes, start, end } = x.args;
   const input = new RdbInput(bytes, start[index]! + 1, end[index]! - dumpFooterBytes, dumpBytesMaxOf(x));
   input.setRounding(roundsIntegers(x));
-  input.spend = (steps) => countDecoding(x, steps);
   return takeStream(x, input, bytes[start[index]!]!);
 }
 

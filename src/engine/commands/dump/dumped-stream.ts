@@ -88,6 +88,7 @@ interface StreamValue extends StreamState {
 export function takeStream(x: Execution, input: RdbInput, type: number): StreamValue {
   const entries = new GatheredEntries();
   const size = new StreamSize(x);
+  input.spend = (steps) => size.prepay(steps);
   let taken: StreamValue | undefined;
   const entry = (each: StreamEntry): void => {
     size.countFields(each.texts.length / 2);

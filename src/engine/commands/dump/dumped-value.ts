@@ -168,6 +168,8 @@ export class DumpSize {
   #bytes = 0;
   #elementsMax = 0;
   #bytesMax = 0;
+  /** Steps of decompression that the costs of the following elements include. */
+  prepaidSteps = 0;
 
   begins(x: Execution, kind?: ValueKind): void {
     this.#x = x;
@@ -185,7 +187,7 @@ export class DumpSize {
   /** Counts one element of `bytes` bytes. Throws KvorumError if that exceeds a limit. */
   add(bytes: number): void {
     this.#elements++;
-    this.#x.work += stepsPerDumpedElement;
+    this.#charge(stepsPerDumpedElement);
     this.addBytes(bytes);
   }
 
@@ -194,9 +196,21 @@ export class DumpSize {
    */
   addBytes(bytes: number): void {
     this.#bytes += bytes;
-    this.#x.work += bytes * stepsPerDumpedByte;
+    this.#charge(bytes * stepsPerDumpedByte);
     if (isOutOfWork(this.#x)) throw new KvorumError("TOO_LARGE", takesTooLong(this.#x));
     if (this.#elements > this.#elementsMax || this.#bytes > this.#bytesMax) this.#refuse();
+  }
+
+  /** Counts decompression in advance, because a corrupt payload has no elements that pay for it. */
+  prepay(x: Execution, steps: number): void {
+    if (x.state.rules.prepaidDecoding) this.prepaidSteps += steps;
+    countDecoding(x, steps);
+  }
+
+  #charge(steps: number): void {
+    const prepaid = Math.min(steps, this.prepaidSteps);
+    this.prepaidSteps -= prepaid;
+    this.#x.work += steps - prepaid;
   }
 
   #refuse(): never {

@@ -42,6 +42,33 @@ test("old log entries are not aborted for decompressing", () => {
   assert.match(restoreRepeatedly(old, corruptPayloads.set), /^-ERR Bad data format/);
 });
 
+test("a valid payload takes no more counted time than in release 0.2.0, except in entries of 0.3.0", () => {
+  const value = Buffer.alloc(1e5);
+  for (const words of [
+    ["SET", "k", value],
+    ["RPUSH", "k", value, value],
+    ["XADD", "k", "1", "f", value],
+  ]) {
+    const source = newestClient();
+    source.run(...words);
+    const dumped = source.reply("DUMP", "k") as Buffer;
+    const [before, counted, prepaid] = [
+      introducedIn.countedDecoding - 1,
+      introducedIn.countedDecoding,
+      introducedIn.prepaidDecoding,
+    ].map((version) => {
+      const client = new EngineClient();
+      client.engine.raiseVersion(version);
+      const script = "for i = 1, ARGV[2] do redis.call('restore', 'k', 0, ARGV[1], 'replace') end return 1";
+      let count = 0;
+      do client.run("KVORUM", "SCRIPTTIME", 10);
+      while (client.run("EVAL", script, 0, dumped, ++count) === "1");
+      return count;
+    });
+    assert.ok(counted! < before! && prepaid! >= before!, `${words[0]}: ${[before, counted, prepaid]}`);
+  }
+});
+
 test("the deleted entries of a stream count toward the time and size limits", () => {
   const fields = Array(100).fill(1);
   const deletedEntry = [3, 0, 0, ...fields, 0];

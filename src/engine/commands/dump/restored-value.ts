@@ -16,13 +16,7 @@ import { meterOf } from "../json/execute.ts";
 import { MemberTable } from "../set/member-table.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { putBytes } from "../shared/values.ts";
-import {
-  checkElementBytes,
-  checkFieldsWithDeadlines,
-  countDecoding,
-  DumpSize,
-  dumpBytesMaxOf,
-} from "./dumped-value.ts";
+import { checkElementBytes, checkFieldsWithDeadlines, DumpSize, dumpBytesMaxOf } from "./dumped-value.ts";
 
 /**
  * Validates a value for RESTORE: checks its size, and that no field or member is duplicated. Throws
@@ -44,6 +38,7 @@ export class ValueCheck implements ValueSink {
 
   begins(x: Execution): void {
     this.#x = x;
+    this.#size.prepaidSteps = 0;
   }
 
   /** Releases the memory of the duplicate check. */
@@ -87,7 +82,7 @@ export class ValueCheck implements ValueSink {
   }
 
   spend(steps: number): void {
-    countDecoding(this.#x, steps);
+    this.#size.prepay(this.#x, steps);
   }
 
   /** Counts an element of `bytes` bytes. `more` is the size of its field name, if it has one. */

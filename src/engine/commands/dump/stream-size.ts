@@ -37,6 +37,11 @@ export class StreamSize implements StreamLimits {
     else if (part !== "group" || this.#countsAll) this.#countRow(bytes);
   }
 
+  /** See `DumpSize.prepay`. */
+  prepay(steps: number): void {
+    this.#size.prepay(this.#x, steps);
+  }
+
   /** Counts the fields of an entry. Each takes time to restore, even if it is empty. */
   countFields(fields: number): void {
     this.#fields += fields;
