@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { finishDump } from "../../src/rdb/dump.ts";
 import { Output } from "../../src/rdb/output.ts";
 import { ValueWriter } from "../../src/rdb/write-value.ts";
@@ -142,6 +142,14 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       times(8, (i) => script(`local a = ${i} ${"a=a+a ".repeat(count)}`)),
     ),
   }),
+  // The scripts are loaded while the store is empty, and do not fit into the cache together.
+  "recompiled-scripts": (scale) => {
+    const sources = times(8, (i) => `local a = ${i} ${"a=a+a ".repeat(87_000 * Math.min(scale, 2))}`);
+    return {
+      setup: sources.map((source) => single("SCRIPT", "LOAD", source)),
+      steps: sources.map((source) => single("EVALSHA", createHash("sha1").update(source).digest("hex"), 0)),
+    };
+  },
   "sparse-scripts": () => ({
     steps: growing(200_000, 4e6, (bytes) =>
       ["\\n", "\xff"].map((text) => script(`return #'${text.repeat(bytes / text.length)}'`)),
