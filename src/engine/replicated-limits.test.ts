@@ -2,6 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../test/support/engine/harness.ts";
 import { limits } from "../base/limits.ts";
+import { finishDump } from "../rdb/dump.ts";
+import { Output } from "../rdb/output.ts";
+import { ValueWriter } from "../rdb/write-value.ts";
 import { fixedLimitsWithin, limitsWithin, type ReplicatedLimits } from "./replicated-limits.ts";
 import { memoryRowPrefix, usageRow } from "./state/stored-settings.ts";
 import { introducedIn } from "./version.ts";
@@ -245,4 +248,27 @@ test("a string that RESTORE replaces is charged once, and a collection each time
   };
   assert.equal(restoreRepeatedly("SET"), "1");
   assert.match(restoreRepeatedly("RPUSH"), /can hold for a rollback/);
+});
+
+test("RESTORE accepts a collection above the budget of DUMP if it fits, but not in a script or an old log entry", () => {
+  const dump = (kind: "list" | "zset"): Buffer => {
+    const out = new Output();
+    const writer = new ValueWriter(out, 9);
+    writer.begin(kind, 400, false);
+    for (let i = 0; i < 400; i++) {
+      const element = Buffer.from(`${i}`.padEnd(1e5));
+      if (kind === "list") writer.item(element, 0, element.length);
+      else writer.member(element, 0, element.length, i);
+    }
+    writer.end();
+    return finishDump(out, 9);
+  };
+  const client = smallClient();
+  const list = dump("list");
+  assert.match(client.run("RESTORE", "a", 0, list), /TOO_LARGE/);
+  client.engine.raiseVersion(introducedIn.freeMemoryBudgets);
+  assert.match(client.transaction(["RESTORE", "a", 0, list])[0]!, /TOO_LARGE/);
+  assert.match(client.run("RESTORE", "a", 0, dump("zset")), /TOO_LARGE/);
+  assert.equal(client.run("RESTORE", "a", 0, list), "OK");
+  assert.equal(client.reply("LLEN", "a"), 400);
 });

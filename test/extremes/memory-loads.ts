@@ -467,6 +467,11 @@ function* restores(scale: number): Iterable<LoadStep> {
     ["string", 1, randomBytes(48 * MiB)],
     ["list", 1e6 * scale, Buffer.alloc(32)],
     ["list", 330 * scale, randomBytes(1e5)],
+    ["list", 480 * scale, randomBytes(1e5)],
+    ["list", 950 * scale, Buffer.alloc(1e5)],
+    ["list", 1_750 * scale, Buffer.alloc(1e5)],
+    ["list", 4.2e6 * scale, Buffer.alloc(1)],
+    ["list", 7.5e6 * scale, Buffer.alloc(1)],
   ] as const) {
     const out = new Output();
     const writer = new ValueWriter(out, 9);

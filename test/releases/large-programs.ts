@@ -1,4 +1,7 @@
 import type { RequestArgument } from "../../src/protocol/request-encoder.ts";
+import { finishDump } from "../../src/rdb/dump.ts";
+import { Output } from "../../src/rdb/output.ts";
+import { ValueWriter } from "../../src/rdb/write-value.ts";
 
 type Command = readonly RequestArgument[];
 
@@ -34,6 +37,16 @@ function send(...lines: readonly string[]): Command[] {
   return lines.map((line) => line.split(" "));
 }
 
+function restoreList(count: number, elementBytes: number): Command {
+  const out = new Output();
+  const writer = new ValueWriter(out, 9);
+  const element = Buffer.alloc(elementBytes, "v");
+  writer.begin("list", count, false);
+  for (let i = 0; i < count; i++) writer.item(element, 0, elementBytes);
+  writer.end();
+  return ["RESTORE", "list", 0, finishDump(out, 9)];
+}
+
 /** Each of these runs as a script and as a transaction. */
 const bulkWrites: Readonly<Record<string, (repeat: Repeat) => Iterable<readonly Command[]>>> = {
   "creates 400,000 keys": (repeat) => [...repeat("SET seat:# free", 400_000), send("DBSIZE", "GET seat:7")],
@@ -62,6 +75,8 @@ export const largePrograms: Readonly<Record<string, LargeProgram>> = {
   "PUBLISH sends 36 MiB": () => [[["PUBLISH", "news", "v".repeat(36 * MiB)]]],
   "RPUSH has 1,100,000 arguments": () => [[["RPUSH", "list", ...Array<string>(1_100_000).fill("v")]]],
   "LRANGE returns 70 MB": () => [...inBatches(`RPUSH list #${kilobyte}`, 70_000), send("LRANGE list 0 -1")],
+  "RESTORE stores a list of 150 MB": () => [[restoreList(1_500, 100_000)], send("LLEN list")],
+  "RESTORE stores 4 million elements": () => [[restoreList(4_000_000, 5)], send("LLEN list")],
   "MOVE and DEL handle a list of 110 MB": () => [
     ...inBatches(`RPUSH list #${kilobyte}`, 110_000),
     send("MOVE list 1", "SELECT 1", "LLEN list", "DEL list"),

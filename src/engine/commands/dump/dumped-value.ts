@@ -170,6 +170,8 @@ export class DumpSize {
   #bytesMax = 0;
   /** Steps of decompression that the costs of the following elements include. */
   prepaidSteps = 0;
+  /** Whether a value above the budgets of DUMP is accepted nevertheless. */
+  fits: (elements: number, bytes: number) => boolean = () => false;
 
   begins(x: Execution, kind?: ValueKind): void {
     this.#x = x;
@@ -198,7 +200,8 @@ export class DumpSize {
     this.#bytes += bytes;
     this.#charge(bytes * stepsPerDumpedByte);
     if (isOutOfWork(this.#x)) throw new KvorumError("TOO_LARGE", takesTooLong(this.#x));
-    if (this.#elements > this.#elementsMax || this.#bytes > this.#bytesMax) this.#refuse();
+    const isAboveBudget = this.#elements > this.#elementsMax || this.#bytes > this.#bytesMax;
+    if (isAboveBudget && !this.fits(this.#elements, this.#bytes)) this.#refuse();
   }
 
   /** Counts decompression in advance, because a corrupt payload has no elements that pay for it. */

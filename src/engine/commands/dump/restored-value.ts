@@ -1,6 +1,7 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import { encodeDocument } from "../../../json/document.ts";
+import { costs } from "../../../rdb/costs.ts";
 import { decodeDump } from "../../../rdb/dump.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import { workMaxOf } from "../../executor/command-work.ts";
@@ -17,6 +18,16 @@ import { MemberTable } from "../set/member-table.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { putBytes } from "../shared/values.ts";
 import { checkElementBytes, checkFieldsWithDeadlines, DumpSize, dumpBytesMaxOf } from "./dumped-value.ts";
+
+/** How often RESTORE holds the bytes of a collection, and the memory that it needs in addition for each element. */
+const memoryDemands: Partial<Record<ValueKind, Record<"copies" | "elementBytes", number>>> = {
+  list: { copies: 2, elementBytes: 44 },
+  set: { copies: 2, elementBytes: 48 },
+  hash: { copies: 2, elementBytes: 80 },
+  zset: { copies: 3, elementBytes: 96 },
+};
+/** A payload is held in the parts in which it was replicated, and as a whole. */
+const payloadCopies = 2;
 
 /**
  * Validates a value for RESTORE: checks its size, and that no field or member is duplicated. Throws
@@ -35,9 +46,16 @@ export class ValueCheck implements ValueSink {
   #x!: Execution;
   #kind: ValueKind = "string";
   #fieldBytes = 0;
+  /** The longest text that was decompressed. */
+  #unpackedBytes = 0;
+
+  constructor() {
+    this.#size.fits = (elements, bytes) => this.#fits(elements, bytes);
+  }
 
   begins(x: Execution): void {
     this.#x = x;
+    this.#unpackedBytes = 0;
     this.#size.prepaidSteps = 0;
   }
 
@@ -82,7 +100,18 @@ export class ValueCheck implements ValueSink {
   }
 
   spend(steps: number): void {
+    this.#unpackedBytes = Math.max(this.#unpackedBytes, steps / costs.unpackedByte);
     this.#size.prepay(this.#x, steps);
+  }
+
+  /** Whether a collection fits into the memory of a transaction, which is unused while RESTORE runs outside one. */
+  #fits(elements: number, bytes: number): boolean {
+    const { state, args } = this.#x;
+    const demand = memoryDemands[this.#kind];
+    if (demand === undefined || state.isInTransaction || !state.rules.freeMemoryBudgets) return false;
+    if (elements > limits.dumpElementsMax || bytes > limits.dumpBytesMax) return false;
+    const inputBytes = payloadCopies * args.lengthOf(3) + this.#unpackedBytes;
+    return inputBytes + demand.copies * bytes + demand.elementBytes * elements <= state.limits.heldBytesMax;
   }
 
   /** Counts an element of `bytes` bytes. `more` is the size of its field name, if it has one. */
