@@ -272,3 +272,16 @@ test("RESTORE accepts a collection above the budget of DUMP if it fits, but not 
   assert.equal(client.run("RESTORE", "a", 0, list), "OK");
   assert.equal(client.reply("LLEN", "a"), 400);
 });
+
+test("a script can empty a full database that has a history", () => {
+  const client = smallClient(introducedIn.freeMemoryBudgets);
+  const run = (from: number, to: number, call: string): string =>
+    client.run(
+      "EVAL",
+      `local s = ('x'):rep(1e3) for i = ${from}, ${to} do redis.call(${call}) end return 1`,
+      0,
+    );
+  for (let i = 0; i < 90_000; i += 30_000) assert.equal(run(i + 1, i + 30_000, "'SET', i, s"), "1");
+  client.run("ETCD", "KEEP", "");
+  assert.equal(run(1, 90_000, "'DEL', i"), "1");
+});

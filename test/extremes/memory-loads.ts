@@ -92,6 +92,13 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
     ],
     steps: [succeeds(loop(400_000 * scale, "redis.call('DEL', 'key:' .. i)"))],
   }),
+  "deleted-watched-values": (scale) => ({
+    setup: [
+      ...batches(160_000 * scale, "redis.call('SET', 'key:' .. i, s:sub(1, 1024))"),
+      single("ETCD", "KEEP", ""),
+    ],
+    steps: [succeeds(loop(160_000 * scale, "redis.call('DEL', 'key:' .. i)"))],
+  }),
   "deleted-fields": (scale) => ({
     setup: batches(600_000, `redis.call('HSET', 'a', i, s:sub(1, ${200 * scale}))`),
     steps: [

@@ -235,7 +235,7 @@ export class History {
       else this.forget(db, revision);
     } else if (
       this.#entryBytes > this.#parts.limits.historyEntryBytesMax &&
-      this.#mayOmit(keyspace, handle)
+      this.#mayOmit(keyspace, handle, isRemoval)
     ) {
       before.value.clear();
       before.isValueOmitted = true;
@@ -248,11 +248,15 @@ export class History {
 
   /**
    * Whether the value in `before` may be omitted once the log entry has saved more than
-   * `limits.historyEntryBytesMax`. Small values and those of keys written through the etcd API are exempt.
+   * `limits.historyEntryBytesMax`. Keys written through the etcd API are exempt. So are small values, unless
+   * they would leave a transaction too little memory to delete the other keys.
    */
-  #mayOmit({ arena }: Keyspace, handle: number): boolean {
-    const isLarge = before.value.storedLength > smallValueBytesMax;
-    return isLarge && this.#parts.rules.historyJournal && !isEtcdKey(arena, handle);
+  #mayOmit({ arena }: Keyspace, handle: number, isRemoval: boolean): boolean {
+    const { rules, limits: current } = this.#parts;
+    const isShortOfMemory =
+      isRemoval && rules.freeMemoryBudgets && this.#undoableBytes > current.heldBytesMax * savedValuesShare;
+    const isLarge = before.value.storedLength > (isShortOfMemory ? 0 : smallValueBytesMax);
+    return isLarge && rules.historyJournal && !isEtcdKey(arena, handle);
   }
 
   /** etcd clients can write values over `limits.historyValueBytesMax`, and expect to read their earlier versions. */
@@ -374,6 +378,8 @@ const backlogPerStep = 2_000;
  * that replaces it.
  */
 const smallValueBytesMax = 1_024;
+/** The fraction of a transaction's memory budget above which the values of deleted keys are omitted. */
+const savedValuesShare = 0.6;
 /** The growth in bytes after which the size limit is checked again. */
 const growthBytes = 65_536;
 const rowKey: RowKey = new RowKey();
