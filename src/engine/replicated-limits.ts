@@ -124,11 +124,16 @@ export function orMoreMemory(current: ReplicatedLimits, name: BudgetName): strin
     : "";
 }
 
+/** Returns V8's heap limit, of which a container's memory allows half for old objects. */
+export function heapLimitOf({ processBytes, heapBytes }: MemberMemory): number {
+  return Math.min(heapBytes, processBytes / 2 + youngHeapBytes);
+}
+
 /** Returns the limits of `introducedIn.freeMemoryBudgets` for a cluster whose smallest member has this memory, and uses `usedBytes`. */
 export function limitsWithin(memory: MemberMemory, usedBytes: number): ReplicatedLimits {
   const raised: Record<keyof ReplicatedLimits, number> = fixedLimitsWithin(memory);
   if (raised === currentLimits) return raised;
-  const { processBytes, heapBytes } = memory;
+  const { processBytes } = memory;
   const raise = (name: BudgetName, value: number): void => {
     raised[name] = Math.max(raised[name], Math.min(currentLimits[name], Math.floor(value)));
   };
@@ -136,9 +141,11 @@ export function limitsWithin(memory: MemberMemory, usedBytes: number): Replicate
   for (const [name, divisor] of Object.entries(unusedDivisors) as [BudgetName, number][])
     raise(name, raised[name] + unusedBytes / divisor);
   raise("heldBytesMax", raised.workingBytesMax + Math.max(processBytes, budgetedBytesMin) * luaShare);
-  const freeHeapBytes = Math.min(heapBytes - youngHeapBytes, processBytes / 2) - idleHeapBytes;
+  const freeHeapBytes = heapLimitOf(memory) - youngHeapBytes - idleHeapBytes;
   const objectBytes = freeHeapBytes * commandHeapShare;
   raise("scriptMemoryBytesMax", Math.min(objectBytes, raised.heldBytesMax / 2));
+  // A member subtracts its watches from the heap that it reports, which must not fall below the assumed minimum.
+  raise("watchesBytesMax", heapLimitOf(memory) - budgetedBytesMin / 2);
   const assumedHeapBytes = Math.min(4 * objectBytes, processBytes / 2 + unusedBytes);
   for (const name of growingHeapLimits) raise(name, assumedHeapBytes / heapDivisors[name]);
   return raised;

@@ -57,7 +57,9 @@ test("budgets follow the free memory at a follower, even if a member fails while
 
 /** Starts a node with --memory and 512 MiB for the duration of a test. */
 async function connectToMemoryNode(t: TestContext): Promise<RawClient> {
-  const node = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0", "--container-memory", "512mb"]);
+  const node = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0", "--container-memory", "512mb"], {
+    nodeOptions: ["--max-old-space-size=256"],
+  });
   t.after(() => node.process.kill("SIGKILL"));
   const address = /serves on \S*?127\.0\.0\.1:(\d+)/;
   return RawClient.connect(Number(address.exec(await node.sees(address))![1]));
@@ -75,6 +77,26 @@ test("the command after FLUSHALL can use the freed memory", async (t) => {
     assert.equal(await client.call(...load), 1);
     assert.equal(await client.call("FLUSHALL"), "OK");
   }
+});
+
+test("a node with 512 MiB accepts 85,000 watches, and then survives an endless script", async (t) => {
+  using first = await connectToMemoryNode(t);
+  const watching = Array.from({ length: 500 }, async (_, connection) => {
+    const client = await RawClient.connect(first.socket.remotePort!);
+    t.after(() => client.socket.destroy());
+    await client.call("HELLO", 3);
+    return client.pipeline(
+      Array.from({ length: 170 }, (_, i) => ["WATCHKEYS", "PREFIX", `${connection}/${i}/`]),
+    );
+  });
+  const replies = (await Promise.all(watching)).flat();
+  assert.equal(
+    replies.find((reply) => typeof reply === "string"),
+    undefined,
+  );
+  const endless = "local t = {} for i = 1, 1e9 do t[i] = { i, { tostring(i) } } end";
+  assert.match(String(await first.call("EVAL", endless, 0)), /^-TOO_LARGE/);
+  assert.equal(await first.call("PING"), "PONG");
 });
 
 test("three members stay within 512 MiB while one does not read its messages", linux, async () => {

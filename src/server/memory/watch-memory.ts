@@ -15,6 +15,10 @@ export class WatchMemory {
     this.#bytesMax = bytesMax;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Returns the reason why a connection may not watch another range, or "" if it may. */
   refusalOf(connection: object, range: KeyRange): string {
     const own = this.#byConnection.get(connection) ?? 0;
@@ -39,7 +43,7 @@ export class WatchMemory {
   }
 }
 
-/** The keys are held twice: in the range, and in the index of all ranges. */
+/** The keys are held in the range, and as strings in the index of all ranges, which takes more than their size. */
 function bytesOf({ from, to }: KeyRange): number {
-  return watchBytes + 2 * (from.length + (to?.length ?? 0));
+  return watchBytes + 3 * (from.length + (to?.length ?? 0));
 }

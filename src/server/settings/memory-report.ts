@@ -1,9 +1,19 @@
-import { limitsWithin, type MemberMemory, type ReplicatedLimits } from "../../engine/replicated-limits.ts";
+import {
+  fixedLimitsWithin,
+  heapLimitOf,
+  limitsWithin,
+  type MemberMemory,
+  type ReplicatedLimits,
+} from "../../engine/replicated-limits.ts";
 import { encodeMemberMemory, memoryRowPrefix } from "../../engine/state/stored-settings.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import { call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { UsageReport } from "../memory/usage-report.ts";
+import type { WatchMemory } from "../memory/watch-memory.ts";
+
+/** The precision with which the reported heap follows the memory of watches. */
+const watchStepBytes = 16_777_216; // 16 MiB
 
 /** Stores this member's memory limits and usage in the log, so that all members apply the budgets of the smallest. */
 export class MemoryReport {
@@ -16,10 +26,20 @@ export class MemoryReport {
   readonly #nodeId: string;
   /** Undefined if this member has no limit. */
   #own: MemberMemory | undefined;
+  readonly #watches: Pick<WatchMemory, "bytes">;
+  /** The memory of watches for which all budgets leave room. */
+  #spareWatchBytes = 0;
   /** The members whose rows are being written. */
   readonly #inFlight = new Set<string>();
 
-  constructor(replica: Replica, nodeId: string, own: MemberMemory, usedBytes: () => number) {
+  constructor(
+    replica: Replica,
+    nodeId: string,
+    own: MemberMemory,
+    usedBytes: () => number,
+    watches: Pick<WatchMemory, "bytes">,
+  ) {
+    this.#watches = watches;
     this.usage = new UsageReport(replica, usedBytes);
     this.#replica = replica;
     this.#nodeId = nodeId;
@@ -29,6 +49,7 @@ export class MemoryReport {
 
   resize(own: MemberMemory): void {
     Object.assign(this.ownLimits, limitsWithin(own, this.#usedBytes));
+    this.#spareWatchBytes = fixedLimitsWithin(own).watchesBytesMax;
     this.#own = Number.isFinite(Math.min(own.processBytes, own.heapBytes)) ? own : undefined;
   }
 
@@ -39,7 +60,7 @@ export class MemoryReport {
   submit(): void {
     const { store, unavailability } = this.#replica;
     const stored = store.settings.memberMemory.get(this.#nodeId);
-    const own = this.#own;
+    const own = this.#own && this.#withoutWatches(this.#own);
     // A larger member reports too, because the smallest may be down, and replay these entries later.
     const containerBytes = Math.min(
       store.settings.smallest.processBytes,
@@ -63,6 +84,13 @@ export class MemoryReport {
     if (!leads) return;
     for (const id of store.settings.memberMemory.keys())
       if (!this.#isMember(id)) void this.#write(id, undefined);
+  }
+
+  /** Subtracts numerous watches from the heap, so that the budgets of scripts shrink while they exist. */
+  #withoutWatches(memory: MemberMemory): MemberMemory {
+    const { bytes } = this.#watches;
+    if (bytes <= this.#spareWatchBytes) return memory;
+    return { ...memory, heapBytes: heapLimitOf(memory) - Math.ceil(bytes / watchStepBytes) * watchStepBytes };
   }
 
   #isMember(id: string): boolean {
