@@ -69,9 +69,9 @@ export const health: readonly Mutant[] = [
     bug: "Requests under backpressure have no timeout.",
     rule: rules.timeout,
     ...underStalls,
-    file: "replica/member.js",
-    right: "this.#pipeline.held.hold(origin) ||",
-    wrong: "true ||",
+    file: "replica/hold.js",
+    right: "error === undefined || client.isWaiting",
+    wrong: "true",
   },
   {
     name: "timeouts-wait-for-backlog",

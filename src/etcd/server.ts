@@ -112,8 +112,8 @@ export class EtcdServer implements CallHost {
     this.deadlines = new CallDeadlines(server.clock);
     this.#guard = new PortGuard(server);
     this.#gate = new StartupGate(server, () => this.#poll());
-    const { replica, admission, pause, clientMemory, parts, settings } = server;
-    this.#store = { replica, admission, pause, clientMemory, parts, settings, gate: this.#gate };
+    const { replica, admission, clientMemory, parts, settings } = server;
+    this.#store = { replica, admission, clientMemory, parts, settings, gate: this.#gate };
     this.#ownClient = new Client(this.#store, this.#outputPool);
     const watches = new DatabaseWatches(server);
     this.#services = new Services({

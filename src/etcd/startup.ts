@@ -1,7 +1,8 @@
 import { limits } from "../base/limits.ts";
 import { pause } from "../platform/clock.ts";
 import { catchUp } from "../replica/caller.ts";
-import { loading } from "../replica/errors.ts";
+import { loading, notStarted } from "../replica/errors.ts";
+import { type HeldClient, type HOLD, WaitList } from "../replica/hold.ts";
 import type { ServerContext } from "../server/context.ts";
 
 const pollIntervalMs = 10;
@@ -21,6 +22,8 @@ export class StartupGate {
   readonly #onOpen: () => void;
   /** The delayed tasks, oldest first, and since when each has waited, in monotonic ms. */
   readonly #waiting = new Map<Task, number>();
+  /** The requests on connections that were accepted before the gate closed. */
+  readonly #held: WaitList;
   #hasStarted: boolean;
   #isStopped = false;
 
@@ -28,7 +31,11 @@ export class StartupGate {
   constructor(server: Pick<ServerContext, "replica" | "clock" | "settings">, onOpen: () => void) {
     this.#server = server;
     this.#onOpen = onOpen;
-    this.#hasStarted = server.replica.persistence === undefined;
+    const { clock, settings, replica } = server;
+    this.#held = new WaitList(clock, "etcdStartup", (sinceMs) =>
+      clock.monotonicMs() - sinceMs < settings.writeTimeoutMs ? replica.stallTimeout?.(sinceMs) : notStarted,
+    );
+    this.#hasStarted = replica.persistence === undefined;
     if (!this.#hasStarted) void this.#awaitStart();
   }
 
@@ -42,6 +49,11 @@ export class StartupGate {
     else if (!this.#waiting.has(task)) this.#waiting.set(task, this.#server.clock.monotonicMs());
   }
 
+  /** Holds a request until the gate is open, or returns its error after a timeout. */
+  hold(client: HeldClient): typeof HOLD | string {
+    return this.#held.hold(client);
+  }
+
   /** Drops a delayed task, because its client has disconnected. */
   cancel(task: Task): void {
     this.#waiting.delete(task);
@@ -50,6 +62,7 @@ export class StartupGate {
   /** Runs the delayed tasks if the gate has opened, or they have timed out. Must be called periodically. */
   poll(): void {
     const { clock, settings } = this.#server;
+    if (this.isOpen) this.#held.release();
     for (const [task, sinceMs] of this.#waiting) {
       if (!this.isOpen && clock.monotonicMs() - sinceMs < settings.writeTimeoutMs) return;
       this.#waiting.delete(task);

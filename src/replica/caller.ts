@@ -5,7 +5,8 @@ import { commandOf } from "../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import { DONE, FULL, LATER, type Origin, type Replica, type Request, type Verdict } from "./contract.ts";
+import { DONE, LATER, type Origin, type Replica, type Request, type Verdict } from "./contract.ts";
+import { HOLD, Hold } from "./hold.ts";
 
 /**
  * The target of an internal command: the replication layer (`Replica`), or a wrapper that applies further
@@ -60,16 +61,12 @@ export class Call implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isGone = false;
   isWaiting = false;
-  /**
-   * Called when the target has capacity again after returning FULL (retry later). By default, resubmits the
-   * command.
-   */
-  onDrain: () => void = () => this.submit();
+  readonly hold: Hold = new Hold(() => this.onRetry());
+  /** Called when a held command may be submitted again, which it does by default. */
+  onRetry: () => void = () => this.submit();
   readonly #target: CallTarget;
   readonly #request: Request;
   readonly #onReply: (reply: Reply) => void;
-  /** Whether the last `submit` returned FULL and `drain` has not been called since. */
-  #awaitsDrain = false;
 
   /**
    * `onReply` is called within `submit` if the reply is immediate. The command may be submitted again after
@@ -92,7 +89,7 @@ export class Call implements Origin {
 
   submit(): Verdict {
     assert(!this.isWaiting, "a call is in flight at most once");
-    this.#awaitsDrain = false;
+    this.hold.cancel();
     const { unavailability } = this.#target;
     const error =
       unavailability?.everything ?? (this.#request.command.isWrite ? unavailability?.everyWrite : undefined);
@@ -102,8 +99,7 @@ export class Call implements Origin {
     }
     const verdict = this.#target.submit(this.#request);
     if (verdict === LATER) this.isWaiting = true;
-    else if (verdict === FULL) this.#awaitsDrain = true;
-    else this.answered();
+    else if (verdict !== HOLD) this.answered();
     return verdict;
   }
 
@@ -116,12 +112,6 @@ export class Call implements Origin {
     decoder.value = null;
     this.out.truncate(0);
     this.#onReply(reply);
-  }
-
-  drain(): void {
-    if (!this.#awaitsDrain) return;
-    this.#awaitsDrain = false;
-    this.onDrain();
   }
 
   perform(): void {}

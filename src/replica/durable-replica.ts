@@ -6,7 +6,6 @@ import {
   type Administration,
   type Count,
   DONE,
-  type HeldClient,
   type PauseStats,
   type Persistence,
   type ReadLeaseStats,
@@ -103,8 +102,8 @@ export class DurableReplica implements Replica {
     return this.member?.appliedIndex;
   }
 
-  timeoutOfHeld(client: HeldClient): string | undefined {
-    return this.member?.timeoutOfHeld(client);
+  stallTimeout(sinceMs: number): string | undefined {
+    return this.member?.stallTimeout(sinceMs);
   }
 
   get status(): NodeStatus | undefined {

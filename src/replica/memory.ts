@@ -14,7 +14,6 @@ import { Pauses } from "./consensus/pauses.ts";
 import {
   type Count,
   DONE,
-  FULL,
   LATER,
   type Origin,
   type Replica,
@@ -22,6 +21,7 @@ import {
   type Verdict,
 } from "./contract.ts";
 import { outOfMemory } from "./errors.ts";
+import { HOLD } from "./hold.ts";
 import { LongReads } from "./read/long-reads.ts";
 import { EngineStore } from "./store.ts";
 import { hasDeadline, sleepMsMax, Ticker, tickMs } from "./tick.ts";
@@ -69,11 +69,14 @@ export class MemoryReplica implements Replica {
       id: caller.member,
       engine,
       clock,
-      offer: (args, db, origin) => this.#offer(args, db, origin),
+      offer: (args, db, origin) => {
+        this.#executeSoon(args, db, origin);
+        return true;
+      },
       urgent: {
         submit: ({ command, args, origin }) => {
           // The departures are reported again before the next write.
-          if (this.#longWrite.isRunning) return FULL;
+          if (this.#longWrite.isRunning) return HOLD;
           engine.executor.execute(command, args, 0, origin.out);
           return DONE;
         },
@@ -86,7 +89,7 @@ export class MemoryReplica implements Replica {
   submit(request: Request): Verdict {
     const { command, args, db, origin } = request;
     this.#ticker.wake();
-    if (this.#longReads.has(origin)) return FULL;
+    if (this.#longReads.holds(origin)) return HOLD;
     if (this.#longWrite.isRunning) return this.#submitDuringLongWrite(request);
     if (!this.#isTimeFresh) this.#refreshTime();
     if (command.isLogged) this.waiting.departures.report();
@@ -138,10 +141,10 @@ export class MemoryReplica implements Replica {
    * Executes an internal command in a later event loop iteration, because another command may be executing
    * now.
    */
-  #offer(args: Arguments, db: number, origin: Origin): Verdict {
+  #executeSoon(args: Arguments, db: number, origin: Origin): void {
     this.#clock.nextTurn(() => {
       if (this.#longWrite.isRunning) {
-        this.#offer(args, db, origin);
+        this.#executeSoon(args, db, origin);
         return;
       }
       this.#refreshTime();
@@ -149,7 +152,6 @@ export class MemoryReplica implements Replica {
       this.#engine.executor.execute(commandOf(args), args, db, origin.out);
       if (this.#registerIfBlocked(origin) === DONE) origin.answered();
     });
-    return LATER;
   }
 
   /**
@@ -170,7 +172,7 @@ export class MemoryReplica implements Replica {
       // The read found an expired key, which cannot be removed until the write ends.
       out.truncate(before);
     }
-    return this.#longWrite.later(origin);
+    return this.#longWrite.held.add(origin);
   }
 
   /** Reports 0 replicas for WAIT, because there are no other members. */

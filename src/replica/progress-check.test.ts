@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newWriteQueue } from "../../test/support/replica/write-queue.ts";
 import { ProgressCheck, type ProgressCheckParts } from "./progress-check.ts";
-import { WriteQueue } from "./write/write-queue.ts";
 
 test("a leader that commits nothing is stalled, even if its last write completed after its last commit", () => {
   let nowMs = 0;
   const clock = { monotonicMs: () => nowMs } as ProgressCheckParts["clock"];
-  const queue = new WriteQueue(clock, () => {});
+  const queue = newWriteQueue(clock);
   const log = { stableIndex: 2, lastIndex: 2, probeDisk: async () => true };
   const check = new ProgressCheck({
     clock,

@@ -2,26 +2,23 @@ import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import type { Store } from "../replica/contract.ts";
+import { type HeldClient, WaitList } from "../replica/hold.ts";
 import { longTimer } from "./long-timer.ts";
 
 /** The CLIENT PAUSE mode: pause all commands, or only those that may write. */
 type PauseKind = "all" | "write";
 
-/** A client whose command is held. `drain` is called when it may try again. */
-export interface Waiter {
-  drain(): void;
-}
-
 /** CLIENT PAUSE: holds the commands of this node's clients for a while, for example before a planned failover. */
 export class Pause {
   readonly #clock: Clock;
-  readonly #held = new Set<Waiter>();
+  readonly #held: WaitList;
   #kind: PauseKind | undefined;
   #endMs = 0;
   #timer: Timer | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#held = new WaitList(clock, "pause");
   }
 
   /** Starts a pause. A running pause is never shortened, and never relaxed from "all" to "write". */
@@ -36,32 +33,19 @@ export class Pause {
     this.#timer?.cancel();
     this.#kind = undefined;
     this.#endMs = 0;
-    const held = [...this.#held];
-    this.#held.clear();
-    // Resume clients in the next event loop iteration: CLIENT UNPAUSE may run inside a transaction, and no
-    // other command may be submitted until that ends.
-    for (const client of held) this.#clock.nextTurn(() => client.drain());
+    this.#held.release();
   }
 
   get isOn(): boolean {
     return this.#kind !== undefined;
   }
 
-  /** Whether a command has to wait. If so, `client` is notified when the pause ends. */
-  holds(client: Waiter, mayWrite: boolean): boolean {
+  /** Whether a command has to wait. If so, it is held until the pause ends. */
+  holds(client: HeldClient, mayWrite: boolean): boolean {
     if (this.#kind === undefined) return false;
     if (this.#kind === "write" && !mayWrite) return false;
     this.#held.add(client);
     return true;
-  }
-
-  /** Whether a command of this client waits for the end of the pause. */
-  has(client: Waiter): boolean {
-    return this.#held.has(client);
-  }
-
-  forget(client: Waiter): void {
-    this.#held.delete(client);
   }
 
   #wait(): void {

@@ -4,6 +4,7 @@ import { TurnClock } from "../../test/support/server/turn-clock.ts";
 import { execCommand } from "../protocol/commands/table.ts";
 import type { Request, Unavailability } from "../replica/contract.ts";
 import { loading } from "../replica/errors.ts";
+import { Hold } from "../replica/hold.ts";
 import { Throttle } from "./throttle.ts";
 
 test("no trial run touches a state that is being loaded", () => {
@@ -14,7 +15,12 @@ test("no trial run touches a state that is being loaded", () => {
     finishesWithin: () => ++trials > 0,
   };
   const throttle = new Throttle(new TurnClock(), () => ({ store, unavailability }));
-  const client = { state: { id: 1, user: "default", remoteAddress: "127.0.0.1:1" }, drain() {} };
+  const client = {
+    state: { id: 1, user: "default", remoteAddress: "127.0.0.1:1" },
+    hold: new Hold(() => {}),
+    isGone: false,
+    isWaiting: false,
+  };
   const request = { command: execCommand } as Request;
   throttle.recordAbort(client);
   throttle.recordAbort(client);

@@ -1,13 +1,13 @@
 import { limits } from "../base/limits.ts";
-import type { Clock, Timer } from "../platform/clock.ts";
+import type { Clock } from "../platform/clock.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import { commandOf, execCommand } from "../protocol/commands/table.ts";
 import type { Replica, Request, Store } from "../replica/contract.ts";
+import { type HeldClient, WaitList } from "../replica/hold.ts";
 import type { ClientState } from "./connection/client-state.ts";
-import type { Waiter } from "./pause.ts";
 
 /** The parts of a connection that the throttle needs. */
-interface Client extends Waiter {
+interface Client extends HeldClient {
   readonly state: Pick<ClientState, "id" | "user" | "remoteAddress">;
 }
 
@@ -52,13 +52,14 @@ export class Throttle {
   readonly #clock: Clock;
   readonly #replica: () => Target;
   readonly #offenders = new Map<string, Offender>();
-  readonly #held = new Map<Waiter, Timer>();
+  readonly #held: WaitList;
   /** When the last delay ends; 0 if none is running. */
   #untilMs = 0;
 
   constructor(clock: Clock, replica: () => Target) {
     this.#clock = clock;
     this.#replica = replica;
+    this.#held = new WaitList(clock, "throttle");
   }
 
   /** Records that a script or transaction of this client was aborted for exceeding the time limit. */
@@ -87,28 +88,15 @@ export class Throttle {
     this.#untilMs = Math.max(this.#untilMs, offender.untilMs);
   }
 
-  /** Whether a request has to wait. If so, `client` is notified when it may try again. */
+  /** Whether a request has to wait. If so, it is held. */
   holds(client: Client, request: Request): boolean {
     return this.#untilMs > 0 && this.#holds(client, request);
-  }
-
-  /** Whether a request of this client is waiting. */
-  has(client: Waiter): boolean {
-    return this.#held.has(client);
-  }
-
-  forget(client: Waiter): void {
-    this.#held.get(client)?.cancel();
-    this.#held.delete(client);
   }
 
   /** Ends all delays, because the node stops. */
   end(): void {
     this.#offenders.clear();
-    for (const client of this.#held.keys()) {
-      this.forget(client);
-      this.#clock.nextTurn(() => client.drain());
-    }
+    this.#held.release();
   }
 
   #holds(client: Client, request: Request): boolean {
@@ -136,12 +124,8 @@ export class Throttle {
   }
 
   #hold(client: Client, forMs: number): true {
-    this.forget(client);
-    const retry = (): void => {
-      this.#held.delete(client);
-      client.drain();
-    };
-    this.#held.set(client, this.#clock.after(Math.ceil(forMs) + 1, retry));
+    this.#held.add(client);
+    this.#clock.after(Math.ceil(forMs) + 1, () => this.#held.release(client));
     return true;
   }
 }

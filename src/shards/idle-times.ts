@@ -4,8 +4,8 @@ import type { PeerReply } from "../peers/requests.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { commandNamed, execCommand } from "../protocol/commands/table.ts";
+import { type HeldClient, holdUntil } from "../replica/hold.ts";
 import type { ClientState, Transaction } from "../server/connection/client-state.ts";
-import type { Waiter } from "../server/pause.ts";
 import type { ShardParts } from "./parts.ts";
 
 /** The hash of a key is the same at all members of a shard. */
@@ -13,7 +13,9 @@ type KeyId = readonly [db: number, hash: number];
 
 interface Lookup {
   readonly keys: readonly KeyId[];
-  /** The monotonic time at which the members had replied; undefined until then. */
+  /** Resolves when the members have replied. */
+  readonly done: Promise<void>;
+  /** The monotonic time at which that happened; undefined until then. */
   doneMs?: number;
 }
 
@@ -28,7 +30,7 @@ const keysPerRequest = 4_096;
  */
 export class IdleTimes {
   readonly #parts: ShardParts;
-  readonly #lookups = new WeakMap<Waiter, Lookup>();
+  readonly #lookups = new WeakMap<HeldClient, Lookup>();
   readonly #queuedKeys = new WeakMap<Transaction, KeyId[]>();
   /** The members whose reply is overdue. They are not asked again until it arrives or fails. */
   readonly #overdue = new Set<string>();
@@ -36,9 +38,9 @@ export class IdleTimes {
   constructor(parts: ShardParts) {
     const { server, requests } = parts;
     this.#parts = parts;
-    server.admission.awaitsIdleTime = (waiter, state, command, args) => {
+    server.admission.awaitsIdleTime = (client, state, command, args) => {
       const keys = this.#keysOf(state, command, args);
-      return keys !== undefined && this.#holds(waiter, keys);
+      return keys !== undefined && this.#holds(client, keys);
     };
     server.replica.store.eviction.accesses.hasPeers = () => this.#otherMembers.length > 0;
     requests.onAction("last-read", ({ keys }) => this.#report(Array.isArray(keys) ? keys : []));
@@ -66,23 +68,27 @@ export class IdleTimes {
     return undefined;
   }
 
-  #holds(waiter: Waiter, keys: readonly KeyId[]): boolean {
+  #holds(client: HeldClient, keys: readonly KeyId[]): boolean {
     const { clock } = this.#parts.server;
-    const previous = this.#lookups.get(waiter);
+    const previous = this.#lookups.get(client);
     if (previous !== undefined && (previous.keys === keys || String(previous.keys) === String(keys))) {
-      if (previous.doneMs === undefined) return true;
-      this.#lookups.delete(waiter);
+      if (previous.doneMs === undefined) return this.#hold(client, previous);
+      this.#lookups.delete(client);
       if (clock.monotonicMs() - previous.doneMs < limits.idleTimeWaitMsMax) return false;
     }
     this.#merge([], this.#report([]));
     const members = this.#otherMembers;
     if (members.length === 0) return false;
-    const lookup: Lookup = { keys };
-    this.#lookups.set(waiter, lookup);
-    void Promise.all(members.map((id) => this.#collect(id, keys))).then(() => {
+    const done = Promise.all(members.map((id) => this.#collect(id, keys))).then(() => {
       lookup.doneMs = clock.monotonicMs();
-      waiter.drain();
     });
+    const lookup: Lookup = { keys, done };
+    this.#lookups.set(client, lookup);
+    return this.#hold(client, lookup);
+  }
+
+  #hold(client: HeldClient, { done }: Lookup): true {
+    holdUntil(this.#parts.server.clock, client, "idleTimes", done);
     return true;
   }
 

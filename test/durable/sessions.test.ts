@@ -17,9 +17,9 @@ import type { EntryKind } from "../../src/raft/types.ts";
 import { Applier } from "../../src/replica/apply/applier.ts";
 import { ApplyLoop } from "../../src/replica/apply/apply-loop.ts";
 import { ApplyProgress } from "../../src/replica/apply/progress.ts";
-import { WriteQueue } from "../../src/replica/write/write-queue.ts";
 import { entry, TestLog } from "../support/log/harness.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
+import { newWriteQueue } from "../support/replica/write-queue.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -172,7 +172,7 @@ test("a running node stops applying at the first entry of a later engine version
     log: log.wal,
     progress,
     skipped: [],
-    queue: new WriteQueue(systemClock, () => {}),
+    queue: newWriteQueue(systemClock),
     quorums: { isHeld: () => true, isBeyond: () => false },
     numbering: {
       find: () => undefined,

@@ -8,9 +8,11 @@ import type { EntryKind, LogIndex, Refusal } from "../../src/raft/types.ts";
 import { ClusterTime } from "../../src/replica/apply/cluster-time.ts";
 import type { Consensus } from "../../src/replica/consensus/consensus.ts";
 import type { Origin } from "../../src/replica/contract.ts";
+import { Hold } from "../../src/replica/hold.ts";
 import { Numbering, nodeSessionMs } from "../../src/replica/write/numbering.ts";
 import { Proposer } from "../../src/replica/write/proposer.ts";
-import { WriteQueue } from "../../src/replica/write/write-queue.ts";
+import type { WriteQueue } from "../../src/replica/write/write-queue.ts";
+import { newWriteQueue } from "../support/replica/write-queue.ts";
 
 /**
  * Proposing a batch processes decided entries, and so re-entered the proposal code before the outcome of the
@@ -65,7 +67,7 @@ test("a batch of an only voter is proposed once", () => {
 
 /** The proposals of a leader that has a session for numbering and no real log. */
 class Line {
-  readonly queue: WriteQueue = new WriteQueue(systemClock, () => {});
+  readonly queue: WriteQueue = newWriteQueue(systemClock);
   readonly proposer: Proposer;
 
   constructor(propose: (sequence: number) => LogIndex | Refusal, alone?: Pick<Consensus, "propose">) {
@@ -114,5 +116,5 @@ const nobody: Origin = {
   perform() {},
   answered() {},
   progressed() {},
-  drain() {},
+  hold: new Hold(() => {}),
 };

@@ -3,8 +3,9 @@ import { test } from "node:test";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { commandOf } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { DONE, FULL, type Origin, type Verdict } from "../../src/replica/contract.ts";
+import { DONE, type Origin, type Verdict } from "../../src/replica/contract.ts";
 import type { DurableMember } from "../../src/replica/durable-member.ts";
+import { HOLD, Hold } from "../../src/replica/hold.ts";
 import { ClusterRun, quickRaft } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
@@ -43,6 +44,7 @@ test("a write that is refused for lack of voters is answered after earlier comma
 /** Pipelines commands, each with its own W, and returns the replies in arrival order. */
 class Pipeline implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
+  readonly hold: Hold = new Hold(() => this.#submit());
   readonly isGone = false;
   readonly #durable: DurableMember;
   readonly #line: (() => Verdict)[] = [];
@@ -63,14 +65,14 @@ class Pipeline implements Origin {
     const request = { command: commandOf(args), args, db: 0, origin: this, ...reads, writeQuorum };
     this.#line.push(() => this.#durable.member.submit({ ...request, readMode: "linearizable" }));
     const reply = new Promise<string>((resolve) => this.#waiting.push(resolve));
-    this.drain();
+    this.#submit();
     return reply;
   }
 
-  drain(): void {
+  #submit(): void {
     while (this.#line.length > 0) {
       const verdict = this.#line[0]!();
-      if (verdict === FULL) return;
+      if (verdict === HOLD) return;
       this.#line.shift();
       if (verdict === DONE) this.#read();
       else this.#unsettled++;

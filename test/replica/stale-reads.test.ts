@@ -39,14 +39,16 @@ test("a read does not inherit the read index of a long read that was refused on 
   await writer!.call("SET", "x", "old");
 
   // Replaces the retry of KEYS with an error, as admission control does.
-  const submit = reader!.drain.bind(reader);
+  const { retry } = reader!.hold;
   const keys = reader!.call("KEYS", "*");
-  reader!.drain = () => {
-    reader!.out.error("NOPERM");
-    reader!.answered();
-  };
+  Object.assign(reader!.hold, {
+    retry() {
+      reader!.out.error("NOPERM");
+      reader!.answered();
+    },
+  });
   assert.equal(await keys, "-NOPERM\r\n");
-  reader!.drain = submit;
+  Object.assign(reader!.hold, { retry });
   await until(() => cluster.isAtRest);
 
   cluster.loses = ({ to }) => to === followerId;

@@ -34,7 +34,7 @@ async function sendDelayed(
   ...commands: (string | number)[][]
 ): Promise<void> {
   const delayed = (): number =>
-    [...server.clients.values()].filter((each) => server.throttle.has(each)).length;
+    [...server.clients.values()].filter(({ hold }) => hold.isWaitingFor("throttle")).length;
   const before = delayed();
   client.send(Buffer.concat(commands.map((words) => encodeRequest(words))));
   await until(() => delayed() > before);

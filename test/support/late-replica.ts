@@ -8,7 +8,6 @@ import {
   type Administration,
   type Count,
   DONE,
-  FULL,
   LATER,
   type Origin,
   type Persistence,
@@ -19,10 +18,11 @@ import {
   type Verdict,
   type WaitingCommands,
 } from "../../src/replica/contract.ts";
+import { HOLD, Hold, WaitList } from "../../src/replica/hold.ts";
 import type { Chance } from "./chance.ts";
 
 /**
- * How often, in percent, `LateReplica` rejects a request as FULL, and how often it replies synchronously when
+ * How often, in percent, `LateReplica` rejects a request as HOLD, and how often it replies synchronously when
  * it could.
  */
 export interface Lateness {
@@ -32,10 +32,10 @@ export interface Lateness {
 
 /**
  * A replica that imitates the timing of the log and consensus: it replies several event loop iterations
- * later, in batches, and sometimes reports FULL. A seed determines all of this. It holds its callers to the
+ * later, in batches, and sometimes reports HOLD. A seed determines all of this. It holds its callers to the
  * `Replica` contract:
  *
- * - An origin submits nothing between FULL and `drain`.
+ * - An origin submits nothing between HOLD and its release.
  * - The caller may reuse a request's bytes once `submit` returns, so they are copied here.
  */
 export class LateReplica implements Replica {
@@ -46,11 +46,13 @@ export class LateReplica implements Replica {
   readonly #lanes: Map<Origin, Lane> = new Map();
   /** The lane of each accepted command, in order of acceptance. It acts as the log that all origins share. */
   readonly #log: Lane[] = [];
+  readonly #held: WaitList;
   #isAwake = false;
 
   constructor(inner: Replica, clock: Clock, chance: Chance, lateness: Lateness) {
     this.#inner = inner;
     this.#clock = clock;
+    this.#held = new WaitList(clock, "longWrite");
     this.#chance = chance;
     this.#lateness = lateness;
   }
@@ -98,11 +100,11 @@ export class LateReplica implements Replica {
 
   submit(request: Request): Verdict {
     const lane = this.#laneOf(request.origin);
-    assert(!lane.isFull, "nothing of this origin is offered between FULL and drain");
+    assert(!lane.isFull, "nothing of this origin is offered between HOLD and its release");
     if (this.#chance.percent(this.#lateness.fullPercent)) {
       lane.isFull = true;
       this.#wake();
-      return FULL;
+      return this.#held.add(request.origin);
     }
     if (lane.isIdle && this.#chance.percent(this.#lateness.donePercent)) {
       return this.#apply(lane, { ...request, origin: lane });
@@ -133,7 +135,7 @@ export class LateReplica implements Replica {
     this.#clock.nextTurn(() => this.#turn());
   }
 
-  /** Executes some of the accepted commands, and lets some of the origins that got FULL resume. */
+  /** Executes some of the accepted commands, and lets some of the origins that got HOLD resume. */
   #turn(): void {
     if (this.#chance.percent(50)) this.#applySome();
     for (const lane of this.#lanes.values()) this.#finishTurn(lane);
@@ -151,7 +153,7 @@ export class LateReplica implements Replica {
       // A long read is still running in time slices, so the rest of the log waits for it.
       if (lane.isSlicing && !lane.isGone && !this.#inner.waiting.has(lane)) return;
       const verdict = this.#apply(lane, lane.taken[0]!);
-      if (verdict === FULL) return;
+      if (verdict === HOLD) return;
       this.#log.shift();
       lane.taken.shift();
       if (verdict === DONE) lane.origin.answered();
@@ -160,24 +162,27 @@ export class LateReplica implements Replica {
 
   #apply(lane: Lane, request: Request): Verdict {
     const verdict = this.#inner.submit(request);
-    assert(verdict !== FULL || lane.isGone, "full only where a long read was left behind by its origin");
+    assert(verdict !== HOLD || lane.isGone, "full only where a long read was left behind by its origin");
     lane.isSlicing = verdict === LATER;
     if (lane.isSlicing) this.#wake();
     return verdict;
   }
 
   /**
-   * Calls `drain` at a random time, which may be long before or long after the accepted commands get their
+   * Releases a held origin at a random time, which may be long before or long after the accepted commands get their
    * replies.
    */
   #finishTurn(lane: Lane): void {
-    if (lane.isFull && this.#chance.percent(30)) lane.drainOrigin();
+    if (!lane.isFull || !this.#chance.percent(30)) return;
+    lane.isFull = false;
+    this.#held.release(lane.origin);
   }
 }
 
 /** The queue of requests from one origin. It stands in for that origin towards the inner replica. */
 class Lane implements Origin {
   readonly origin: Origin;
+  readonly hold: Hold = new Hold(() => {});
   readonly taken: Request[] = [];
   isFull = false;
   isSlicing = false;
@@ -216,13 +221,6 @@ class Lane implements Origin {
 
   progressed(): void {
     this.origin.progressed();
-  }
-
-  drain(): void {}
-
-  drainOrigin(): void {
-    this.isFull = false;
-    this.origin.drain();
   }
 }
 

@@ -6,9 +6,9 @@ import { limits } from "../../base/limits.ts";
 import { Engine } from "../../engine/engine.ts";
 import type { Net } from "../../platform/net/net.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
-import { FULL, LATER } from "../../replica/contract.ts";
+import { LATER } from "../../replica/contract.ts";
+import { HOLD } from "../../replica/hold.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
-import { ADMIT, HOLD } from "../../server/admission.ts";
 import { StartupGate } from "../startup.ts";
 import { ConnectionMemory } from "./connection-memory.ts";
 import { RequestLane } from "./lane.ts";
@@ -55,25 +55,11 @@ test("retries of a delayed put cause no commands of the evictor", () => {
   const names: string[] = [];
   server.replica.submit = ({ command }) => {
     names.push(command.fullName);
-    return FULL;
+    return HOLD;
   };
   put(first, "x".repeat(50_000));
-  for (let i = 1; i < 1_000; i++) first.drain();
+  for (let i = 1; i < 1_000; i++) first.hold.retry();
   assert.deepEqual(names, Array(1_000).fill("etcd|put"));
-});
-
-test("each request is submitted once and intact when admission drains lanes", () => {
-  const { server, copies, first, second } = setUp();
-  server.admission.decide = () => HOLD;
-  put(first, "first");
-  put(second, "second");
-  server.admission.decide = () => {
-    first.drain();
-    second.drain();
-    return ADMIT;
-  };
-  first.drain();
-  assert.deepEqual(copies, ["second", "first"]);
 });
 
 test("a request that the replica does not copy stays intact until it is answered", () => {

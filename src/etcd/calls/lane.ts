@@ -7,9 +7,9 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import type { OutputPool } from "../../protocol/output-pool.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber } from "../../protocol/text-bytes.ts";
-import { FULL, LATER, type Origin, type ReadMode, type Request } from "../../replica/contract.ts";
-import { notStarted } from "../../replica/errors.ts";
-import { ADMIT, HOLD } from "../../server/admission.ts";
+import { LATER, type Origin, type ReadMode, type Request } from "../../replica/contract.ts";
+import { HOLD, Hold } from "../../replica/hold.ts";
+import { ADMIT } from "../../server/admission.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { StartupGate } from "../startup.ts";
 import type { ConnectionMemory } from "./connection-memory.ts";
@@ -46,11 +46,8 @@ class LaneWriter extends ReplyWriter {
 }
 
 /** The parts of the node that handle requests. */
-export type Store = Pick<
-  ServerContext,
-  "replica" | "admission" | "pause" | "clientMemory" | "parts" | "settings"
-> & {
-  readonly gate: Pick<StartupGate, "isOpen" | "whenOpen" | "cancel">;
+export type Store = Pick<ServerContext, "replica" | "admission" | "clientMemory" | "parts" | "settings"> & {
+  readonly gate: Pick<StartupGate, "isOpen" | "hold">;
 };
 
 /**
@@ -72,6 +69,7 @@ interface QueuedRequest {
  */
 export class RequestLane implements Origin {
   readonly out: ReplyWriter;
+  readonly hold: Hold = new Hold(() => this.#submitHeld());
   isGone = false;
   readonly #store: Store;
   readonly #memory: ConnectionMemory;
@@ -79,14 +77,6 @@ export class RequestLane implements Origin {
   readonly #inFlight = new Fifo<ReplyReceiver>();
   readonly #held = new Fifo<QueuedRequest>();
   #heldBytes = 0;
-  #isOffering = false;
-  /** Whether the queued requests are being refused, because the gate has stayed closed for the write timeout. */
-  #hasTimedOut = false;
-  readonly #onGateOpen = (hasTimedOut: boolean): void => {
-    this.#hasTimedOut = hasTimedOut;
-    this.drain();
-    this.#hasTimedOut = false;
-  };
   #isPaused = false;
   #isReadAborted = false;
   /** Whether the replica has asked for the first queued request to be submitted again. */
@@ -124,7 +114,7 @@ export class RequestLane implements Origin {
   /** Stops or resumes submitting requests. Meanwhile they are queued. */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
-    if (!isPaused) this.drain();
+    if (!isPaused && this.hold.list === undefined) this.#submitHeld();
   }
 
   get isWaiting(): boolean {
@@ -137,10 +127,7 @@ export class RequestLane implements Origin {
     if (receiver !== undefined) this.#deliver(receiver);
   }
 
-  drain(): void {
-    // Ignore a re-entrant call, which could submit the first queued request twice. If that request has to
-    // wait, it registers for another `drain`.
-    if (this.#isOffering) return;
+  #submitHeld(): void {
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
       const { command, body, receiver: replyReceiver } = held;
       replyReceiver.review?.();
@@ -152,6 +139,8 @@ export class RequestLane implements Origin {
       this.#heldBytes -= body.length + heldOverhead;
       this.#memory.subtract(body.length + heldOverhead);
     }
+    // Later requests have not waited with these, and etcd clients do not retry writes.
+    this.hold.failure = undefined;
   }
 
   /**
@@ -160,8 +149,7 @@ export class RequestLane implements Origin {
    */
   close(): void {
     this.isGone = true;
-    this.#store.pause.forget(this);
-    this.#store.gate.cancel(this.#onGateOpen);
+    this.hold.cancel();
     for (let receiver = this.#inFlight.shift(); receiver !== undefined; receiver = this.#inFlight.shift())
       receiver.refused(stopped);
     for (let held = this.#held.shift(); held !== undefined; held = this.#held.shift())
@@ -177,27 +165,20 @@ export class RequestLane implements Origin {
 
   progressed(): void {}
 
-  /**
-   * Tries to submit a request. Returns false if it has to wait for `drain`. Admission control may drain other
-   * lanes re-entrantly, so the shared `spareArgs` buffer is reserved for the duration of the call.
-   */
+  /** Tries to submit a request. Returns false if it has to wait. */
   #offer(command: Command, bytes: Buffer, from: number, to: number, receiver: ReplyReceiver): boolean {
     if (this.#isPaused) return false;
     const args = spareArgs ?? new Arguments();
     spareArgs = undefined;
-    this.#isOffering = true;
-    try {
-      encode(args, command, bytes, from, to);
-      return this.#admitAndSubmit(command, args, receiver);
-    } finally {
-      this.#isOffering = false;
-      spareArgs = args;
-    }
+    encode(args, command, bytes, from, to);
+    const isSubmitted = this.#admitAndSubmit(command, args, receiver);
+    spareArgs = args;
+    return isSubmitted;
   }
 
   #admitAndSubmit(command: Command, args: Arguments, receiver: ReplyReceiver): boolean {
     const { gate, admission } = this.#store;
-    const decision = gate.isOpen ? admission.decide(this, command, args) : this.#awaitGate();
+    const decision = gate.isOpen ? admission.decide(this, command, args) : gate.hold(this);
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;
       // If the replica is waiting for this read to be resubmitted, the error count tells it to stop waiting.
@@ -210,20 +191,11 @@ export class RequestLane implements Origin {
     this.request.db = this.#store.replica.store.etcdDatabase;
     const verdict = this.#store.replica.submit(this.request);
     this.#store.admission.submitted(this.request, verdict);
-    this.#isRetrying = verdict === FULL;
-    if (verdict === FULL) return false;
+    this.#isRetrying = verdict === HOLD;
+    if (verdict === HOLD) return false;
     if (verdict === LATER) this.#inFlight.push(receiver);
     else this.#deliver(receiver);
     return true;
-  }
-
-  /** Returns the error if the request has timed out. Its wait for the replica before the gate closed counts too. */
-  #awaitGate(): typeof HOLD | string {
-    const { gate, replica } = this.#store;
-    const error = this.#hasTimedOut ? notStarted : replica.timeoutOfHeld?.(this);
-    if (error === undefined) gate.whenOpen(this.#onGateOpen);
-    else gate.cancel(this.#onGateOpen);
-    return error ?? HOLD;
   }
 
   /** Passes the reply in `out` to its receiver. */

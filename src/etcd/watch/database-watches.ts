@@ -15,8 +15,8 @@ export class DatabaseWatches implements Watches {
 
   constructor(server: Server) {
     this.#server = server;
-    server.etcdDatabase.onChange(() => {
-      for (const watch of [...this.#open]) watch.review();
+    server.etcdDatabase.onChange((hasFailed) => {
+      for (const watch of [...this.#open]) watch.review(hasFailed);
     });
   }
 
@@ -38,7 +38,7 @@ export class DatabaseWatches implements Watches {
   watch(range: KeyRange, fromRevision: number, watcher: Watcher): Watch {
     const watch = new DatabaseWatch(this.#server, this.#open, range, fromRevision, watcher);
     this.#open.add(watch);
-    if (!this.#server.etcdDatabase.isPending) watch.review();
+    if (!this.#server.etcdDatabase.isPending) watch.review(false);
     return watch;
   }
 }
@@ -81,11 +81,11 @@ class DatabaseWatch implements Watch {
   }
 
   /** Starts the watch once the database is known. Ends it if the database has changed or cannot be selected. */
-  review(): void {
-    const { isPending, error } = this.#server.etcdDatabase;
+  review(hasSelectionFailed: boolean): void {
+    const { isPending } = this.#server.etcdDatabase;
     if (!this.#open.has(this)) return;
     if (this.#watch === undefined && !isPending) this.#start();
-    else if (this.#watch === undefined ? error !== "" : !this.#isCurrent) {
+    else if (this.#watch === undefined ? hasSelectionFailed : !this.#isCurrent) {
       this.close();
       this.#watcher.ended({ reason: "cut-off", next: this.#fromRevision });
     }

@@ -19,6 +19,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { Origin } from "../contract.ts";
+import { Hold } from "../hold.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
 import { type Batch, deferredReply } from "../write/batch.ts";
 import { decodeSessionEntry } from "../write/session-entry.ts";
@@ -484,10 +485,10 @@ const commandsPerClockCheck = 64;
 /** A placeholder origin for commands that no local client waits for. It ignores all replies. */
 export const noOrigin: Origin = {
   out: new ReplyWriter(),
+  hold: new Hold(() => {}),
   isGone: true,
   isWaiting: false,
   perform() {},
   answered() {},
   progressed() {},
-  drain() {},
 };

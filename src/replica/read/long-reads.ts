@@ -6,6 +6,7 @@ import type { State } from "../../engine/state/state.ts";
 import { activity } from "../../platform/activity.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
+import { WaitList } from "../hold.ts";
 
 /**
  * Runs time-sliced reads round-robin, for a few milliseconds per event loop iteration. A connection (origin)
@@ -19,16 +20,25 @@ export class LongReads {
   /** The bytes that each running read has allocated, and their sum. */
   readonly #allocated = new Map<Origin, number>();
   #allocatedBytes = 0;
+  readonly #held: WaitList;
   #isOpen = true;
 
   constructor(state: Pick<State, "partlyWritten" | "limits">, clock: Clock, beforeTurn: () => void) {
     this.#state = state;
     this.#clock = clock;
     this.#beforeTurn = beforeTurn;
+    this.#held = new WaitList(clock, "longRead");
   }
 
   has(origin: Origin): boolean {
     return this.#running.size > 0 && this.#running.has(origin);
+  }
+
+  /** Whether a read of this origin is running. If so, its next request is held until that is answered. */
+  holds(origin: Origin): boolean {
+    if (!this.has(origin)) return false;
+    this.#held.add(origin);
+    return true;
   }
 
   add(origin: Origin, slice: Slice): void {
@@ -77,6 +87,6 @@ export class LongReads {
       return;
     }
     origin.answered();
-    origin.drain();
+    this.#held.release(origin);
   }
 }

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newWriteQueue } from "../../../test/support/replica/write-queue.ts";
 import { systemClock } from "../../platform/clock.ts";
 import type { Batch } from "../write/batch.ts";
-import { WriteQueue } from "../write/write-queue.ts";
 import { ReadRounds } from "./read-rounds.ts";
 
 function sealed(): Batch {
-  return new WriteQueue(systemClock, () => {}).seal(0);
+  return newWriteQueue(systemClock).seal(0);
 }
 
 test("a batch of reads gets its read index from the response to its own request", () => {

@@ -4,6 +4,7 @@ import { ReplyError } from "../../protocol/reply.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { Call, type CallArgument, type CallTarget, encodeCall } from "../caller.ts";
 import type { Batch } from "../write/batch.ts";
+import type { WriteQueue } from "../write/write-queue.ts";
 
 export interface DeparturesParts {
   readonly id: NodeId;
@@ -12,7 +13,7 @@ export interface DeparturesParts {
   /** Accepts a write ahead of all later ones, even under backpressure. */
   readonly urgent: CallTarget;
   /** Absent on a node without a log. */
-  readonly queue?: { readonly open: Batch };
+  readonly queue?: Pick<WriteQueue, "open" | "held">;
 }
 
 /** Maximum number of waiters that one log entry removes. Removing this many takes some tens of milliseconds. */

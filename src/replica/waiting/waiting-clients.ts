@@ -6,7 +6,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { Call, type CallTarget } from "../caller.ts";
-import { FULL, type Origin, type Verdict, type WaitingCommands } from "../contract.ts";
+import { LATER, type Origin, type WaitingCommands } from "../contract.ts";
 import { unknownWait } from "../errors.ts";
 import type { Batch } from "../write/batch.ts";
 import { Confirmations } from "./confirmations.ts";
@@ -19,8 +19,8 @@ import { WaitPrefix } from "./wait-prefix.ts";
 export interface WaitingClientsParts extends DeparturesParts {
   /** Absent on a node without a log. */
   readonly consensus?: { readonly leads: boolean; readonly term: number };
-  /** Submits a command to the log, bypassing the checks of `Replica.submit`. */
-  readonly offer: (args: Arguments, db: number, origin: Origin) => Verdict;
+  /** Submits a command to the log, bypassing the checks of `Replica.submit`. Returns false under backpressure. */
+  readonly offer: (args: Arguments, db: number, origin: Origin) => boolean;
   /** Buffers replies that cannot be sent yet. Absent if every reply may be written immediately. */
   readonly kept?: KeptReplies;
 }
@@ -62,7 +62,10 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #leaving = new WeakMap<Origin, boolean>();
   /** Internal writes rejected with CLUSTERDOWN or NOREPLICAS. The next tick resubmits them. */
   readonly #retries: Call[] = [];
-  readonly #log: CallTarget = { submit: ({ args, db, origin }) => this.#parts.offer(args, db, origin) };
+  readonly #log: CallTarget = {
+    submit: ({ args, db, origin }) =>
+      this.#parts.offer(args, db, origin) ? LATER : this.#parts.queue!.held.add(origin),
+  };
   readonly #resubmissions = new Map<Origin, Resubmission>();
   /** Receives a reply that cannot be written to its client now. */
   readonly #out = new ReplyWriter();
@@ -362,7 +365,7 @@ export class WaitingClients implements Callers, WaitingCommands {
 
   #blockAgain(origin: Origin): void {
     const again = this.#resubmissions.get(origin);
-    if (again?.isConnected && this.#parts.offer(again.args, again.db, origin) !== FULL)
+    if (again?.isConnected && this.#parts.offer(again.args, again.db, origin))
       this.#resubmissions.delete(origin);
   }
 

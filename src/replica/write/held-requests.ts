@@ -1,98 +1,72 @@
 import type { Clock } from "../../platform/clock.ts";
 import { type CallTarget, catchUp } from "../caller.ts";
-import type { HeldClient, PauseStats, Request } from "../contract.ts";
+import type { Request } from "../contract.ts";
+import { notStarted } from "../errors.ts";
+import type { Hold } from "../hold.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface HeldRequestsParts {
   readonly clock: Clock;
   readonly queue: WriteQueue;
-  readonly pauses: Pick<PauseStats, "extend">;
   /** Returns the age at which a request times out. */
   readonly timeoutMs: () => number;
 }
 
-interface Held {
-  /** When the client was first and last held, in monotonic ms. */
+/** The read that tests whether the reads of a client that has been held since `sinceMs` can succeed. */
+interface Probe {
   readonly sinceMs: number;
-  lastMs: number;
-  /** The state of the read that tests whether this client's reads can succeed. */
-  probe?: "pending" | "passed" | "failed";
+  state: "pending" | "passed" | "failed";
 }
-
-/** The interval at which held clients submit their request again, to get its error once it has timed out. */
-const retryMs = 100;
-/** A client that submits nothing for this long has no further request waiting. */
-const forgetMs = 3 * retryMs;
 
 /**
  * Applies the write timeout to requests that have not been accepted yet. Backpressure lasts as long as this member
- * completes writes. A client stays timed out for the rest of its pipeline, which has waited just as long.
+ * completes writes. `sinceMs` is the monotonic time at which a client's pipeline was first held.
  */
 export class HeldRequests {
   readonly #parts: HeldRequestsParts;
-  readonly #clients = new Map<HeldClient, Held>();
-  #retriedMs = 0;
+  readonly #probes = new WeakMap<Hold, Probe>();
 
   constructor(parts: HeldRequestsParts) {
     this.#parts = parts;
   }
 
-  has(client: HeldClient): boolean {
-    return this.#clients.size > 0 && this.#clients.has(client);
-  }
-
-  /** Records that a client's request has to wait. Returns false if it has timed out. */
-  hold(client: HeldClient): boolean {
+  /** See `HoldTimeout`. */
+  timeout(sinceMs: number): string | undefined {
     const { clock, queue, timeoutMs } = this.#parts;
+    if (this.followsFailure(sinceMs)) return notStarted;
     const nowMs = clock.monotonicMs();
-    const held = this.#clients.get(client) ?? { sinceMs: nowMs, lastMs: nowMs };
-    held.lastMs = nowMs;
-    this.#clients.set(client, held);
-    if (this.followsFailure(client)) return false;
-    if (nowMs - Math.max(held.sinceMs, queue.writtenMs) < timeoutMs()) return true;
+    if (nowMs - Math.max(sinceMs, queue.writtenMs) < timeoutMs()) return undefined;
     queue.failedMs = nowMs;
-    return false;
+    return notStarted;
   }
 
   /** Whether the requests that a held client waited for have failed. Accepting its own would start a second timeout. */
-  followsFailure(client: HeldClient): boolean {
+  followsFailure(sinceMs: number): boolean {
     const { queue } = this.#parts;
-    return queue.isFailing && this.#clients.get(client)!.sinceMs < queue.failedMs;
+    return queue.isFailing && sinceMs < queue.failedMs;
   }
 
   /**
    * Whether a client that `followsFailure` may read again. Reads can work while writes do not, so this starts a
    * read with the same consistency, for which the client does not wait.
    */
-  mayRead({ origin, readMode, readQuorum, readLagMs }: Request, target: CallTarget): boolean {
-    const held = this.#clients.get(origin)!;
-    if (held.probe === undefined || held.probe === "failed") {
-      held.probe = "pending";
-      void catchUp(target, { readMode, readQuorum, readLagMs }).then((error) => {
-        held.probe = error === "" ? "passed" : "failed";
-      });
-    }
-    return held.probe === "passed";
+  mayRead({ origin: { hold }, readMode, readQuorum, readLagMs }: Request, target: CallTarget): boolean {
+    const { sinceMs } = hold;
+    const last = this.#probes.get(hold);
+    if (last?.sinceMs === sinceMs && last.state !== "failed") return last.state === "passed";
+    const probe: Probe = { sinceMs, state: "pending" };
+    this.#probes.set(hold, probe);
+    void catchUp(target, { readMode, readQuorum, readLagMs }).then((error) => {
+      probe.state = error === "" ? "passed" : "failed";
+    });
+    return false;
   }
 
   /** Called when a held client's request is accepted. Until a write completes, its pipeline keeps its deadline. */
-  accepted(client: HeldClient): void {
+  accepted(hold: Hold): void {
     const { queue } = this.#parts;
-    const held = this.#clients.get(client);
-    if (held === undefined || this.followsFailure(client)) return;
-    if (queue.writtenMs >= held.sinceMs || !queue.hasWrites) this.#clients.delete(client);
-    else queue.open.sinceMs = Math.min(queue.open.sinceMs, held.sinceMs);
-  }
-
-  tick(): void {
-    if (this.#clients.size === 0) return;
-    const nowMs = this.#parts.clock.monotonicMs();
-    if (nowMs - this.#retriedMs < retryMs) return;
-    this.#retriedMs = nowMs;
-    const forgetBeforeMs = nowMs - this.#parts.pauses.extend(forgetMs);
-    for (const [client, { lastMs }] of [...this.#clients]) {
-      if (client.isGone || (lastMs < forgetBeforeMs && !client.isWaiting)) this.#clients.delete(client);
-      else client.drain();
-    }
+    if (this.followsFailure(hold.sinceMs)) return;
+    if (queue.writtenMs >= hold.sinceMs || !queue.hasWrites) hold.restartTimeout();
+    else queue.open.sinceMs = Math.min(queue.open.sinceMs, hold.sinceMs);
   }
 }

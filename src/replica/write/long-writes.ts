@@ -7,8 +7,9 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { encodeCall } from "../caller.ts";
 import type { Condition } from "../condition.ts";
-import { FULL, LATER, type Origin, type Request, type Verdict } from "../contract.ts";
+import { LATER, type Origin, type Request, type Verdict } from "../contract.ts";
 import { outOfMemory, partLost } from "../errors.ts";
+import { Hold } from "../hold.ts";
 import { maxPagesOf } from "./batch.ts";
 import { limitScripts } from "./script-limits.ts";
 import { joinCommand, type Split } from "./split.ts";
@@ -43,15 +44,9 @@ export class LongWrites {
     this.#parts = parts;
   }
 
-  /**
-   * Whether a split write of this origin (client connection) is unfinished. If so, its next command must wait
-   * until `drain` is called.
-   */
-  refuses(origin: Origin): boolean {
-    if (this.#writes.size === 0) return false;
-    const write = this.#writes.get(origin);
-    if (write !== undefined) write.hasRefused = true;
-    return write !== undefined;
+  /** Whether a split write of this origin (client connection) is unfinished. */
+  has(origin: Origin): boolean {
+    return this.#writes.size > 0 && this.#writes.has(origin);
   }
 
   /** Returns a function that tells whether any of the writes that are unfinished now still is. */
@@ -69,6 +64,7 @@ export class LongWrites {
     const id = `${this.#parts.label}:${++this.#count}`;
     const onEnd = (): void => {
       this.#writes.delete(origin);
+      this.#parts.queue.held.release(origin);
       this.#startNext();
     };
     this.#writes.set(origin, new LongWrite(this.#parts, request, { ...split, id, quorum }, onEnd));
@@ -110,8 +106,7 @@ class LongWrite implements Origin {
   /** When the write was accepted, in monotonic ms. */
   readonly sinceMs: number;
   isStarted = false;
-  /** Whether the client has submitted another command meanwhile, and so needs `drain`. */
-  hasRefused = false;
+  readonly hold: Hold = new Hold(() => this.#continue());
   readonly #parts: LongWritesParts;
   readonly #command: Command;
   readonly #args: Arguments = new Arguments();
@@ -162,11 +157,11 @@ class LongWrite implements Origin {
 
   #offerPart(): boolean {
     const { queue } = this.#parts;
-    const { id, bytes, headroom, quorum } = this.#upload;
+    const { id, bytes, headroom } = this.#upload;
     if (this.#pending >= limits.partsInFlight) return false;
     // The current batch is half full, so leave the rest of it to other clients.
     if (queue.open.bytes > limits.batchBytesMax / 2) {
-      queue.later(this);
+      queue.held.add(this);
       return false;
     }
     const part = bytes.subarray(this.#sent, this.#sent + limits.partBytes);
@@ -176,7 +171,7 @@ class LongWrite implements Origin {
       partMemory,
     );
     // A part allocates no data pages, so it reserves none that other writes would have to wait for.
-    if (queue.addWrite(args, 0, this, quorum, 0) === FULL) return false;
+    if (!this.#offer(args, 0, this, 0)) return false;
     this.#pending++;
     this.#sent += part.length;
     queue.expect(bytes.length - this.#sent);
@@ -189,20 +184,24 @@ class LongWrite implements Origin {
     // Other writes have allocated pages since this one was admitted.
     if (!engine.executor.hasRoomFor(this.#command, this.#args, queue.pages)) {
       if (queue.isIdle) this.fail(outOfMemory);
-      else queue.later(this);
+      else queue.held.add(this);
       return;
     }
     limitScripts(engine, queue, { command: this.#command, args: this.#args, origin: this.#origin }, quorum);
     selectCounts(engine, queue, quorum);
     const join = joinCommand(id, this.#args, index);
     const pages = maxPagesOf(index === 0 ? this.#args : join);
-    if (queue.addWrite(join, this.#db, this.#origin, quorum, pages) === FULL) {
-      queue.later(this);
-      return;
-    }
+    if (!this.#offer(join, this.#db, this.#origin, pages)) return;
     this.#phase = "over";
     this.#onEnd();
-    if (this.hasRefused) this.#origin.drain();
+  }
+
+  /** Queues a command. If the queue has no capacity, returns false and continues later. */
+  #offer(args: Arguments, db: number, origin: Origin, pages: number): boolean {
+    const { queue } = this.#parts;
+    const isQueued = queue.offer(args, db, origin, this.#upload.quorum, pages);
+    if (!isQueued) queue.held.add(this);
+    return isQueued;
   }
 
   fail(error: string): void {
@@ -213,7 +212,6 @@ class LongWrite implements Origin {
     if (origin.isGone) return;
     origin.out.error(error);
     origin.answered();
-    if (this.hasRefused) origin.drain();
   }
 
   /**
@@ -221,10 +219,9 @@ class LongWrite implements Origin {
    * for applying entries) is too old for KVORUM ABORT, the parts expire instead.
    */
   #offerAbort(): void {
-    const { engine, queue, condition } = this.#parts;
-    const { id, quorum } = this.#upload;
+    const { engine, condition } = this.#parts;
     if (this.#sent > 0 && engine.rules.longCommands && !condition.hasFailed) {
-      if (queue.addWrite(encodeCall(["KVORUM", "ABORT", id]), 0, this, quorum, 0) === FULL) return;
+      if (!this.#offer(encodeCall(["KVORUM", "ABORT", this.#upload.id]), 0, this, 0)) return;
       this.#pending++;
     }
     this.#phase = "over";
@@ -241,7 +238,7 @@ class LongWrite implements Origin {
     this.#advance();
   }
 
-  drain(): void {
+  #continue(): void {
     if (this.#phase === "sending") this.#advance();
     else if (this.#phase === "aborting") this.#offerAbort();
   }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../sim/prng.ts";
 import { HandClock } from "../../../test/support/log/harness.ts";
+import { newWriteQueue } from "../../../test/support/replica/write-queue.ts";
 import { Engine } from "../../engine/engine.ts";
 import { writeBatchTime } from "../../engine/executor/batch.ts";
 import { entryKinds } from "../../log/entry.ts";
@@ -15,7 +16,7 @@ import type { Batch } from "./batch.ts";
 import { Numbering } from "./numbering.ts";
 import { Proposer } from "./proposer.ts";
 import { decodeSessionEntry } from "./session-entry.ts";
-import { WriteQueue } from "./write-queue.ts";
+import type { WriteQueue } from "./write-queue.ts";
 
 const session = 7;
 
@@ -24,7 +25,7 @@ class Node {
   readonly clock: HandClock = new HandClock();
   readonly sent: PeerMessage[] = [];
   readonly proposed: EntryKind[] = [];
-  readonly #line: WriteQueue = new WriteQueue(this.clock, () => {});
+  readonly #line: WriteQueue = newWriteQueue(this.clock);
   readonly #proposer: Proposer;
   /** The first batch in the queue of those that were never proposed. */
   #first: Batch | undefined;

@@ -4,7 +4,7 @@ import { copiesData, deliveryOptionsOf } from "../../engine/executor/write-memor
 import { rulesAt } from "../../engine/version.ts";
 import { noOrigin } from "../apply/applier.ts";
 import { encodeCall } from "../caller.ts";
-import { LATER, type Request } from "../contract.ts";
+import type { Request } from "../contract.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /**
@@ -39,16 +39,18 @@ export function limitScripts(
     });
   if (!hasScript && !dependsOnData) return;
   if (limitsPages && hasScript)
-    open.limitsScripts =
-      queue.addWrite(encodeCall(["KVORUM", "SCRIPTPAGES", pages]), 0, noOrigin, quorum, pages) === LATER;
+    open.limitsScripts = queue.offer(
+      encodeCall(["KVORUM", "SCRIPTPAGES", pages]),
+      0,
+      noOrigin,
+      quorum,
+      pages,
+    );
   if (!limitsGrowth) return;
   const [softBytes, hardBytes] = scriptMemory.allowance();
   const soft = growthLimit.totalBytes + Math.ceil(softBytes);
   const hard = growthLimit.totalBytes + Math.ceil(hardBytes);
   if (soft === open.growthLimits?.[0] && hard === open.growthLimits[1]) return;
-  if (
-    queue.addWrite(encodeCall(["KVORUM", "SCRIPTGROWTH", `${soft}`, `${hard}`]), 0, noOrigin, quorum, 0) ===
-    LATER
-  )
+  if (queue.offer(encodeCall(["KVORUM", "SCRIPTGROWTH", `${soft}`, `${hard}`]), 0, noOrigin, quorum, 0))
     open.growthLimits = [soft, hard];
 }

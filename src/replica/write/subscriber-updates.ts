@@ -7,7 +7,7 @@ import { commandOf } from "../../protocol/commands/table.ts";
 import { noOrigin } from "../apply/applier.ts";
 import type { ApplyProgress } from "../apply/progress.ts";
 import { Call, encodeCall } from "../caller.ts";
-import { LATER, type Request } from "../contract.ts";
+import type { Request } from "../contract.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface SubscriberUpdatesParts {
@@ -31,7 +31,7 @@ export class SubscriberUpdates {
     this.#parts = parts;
   }
 
-  /** Must be called before a write that may run a script is queued. Returns false if it must wait for `drain`. */
+  /** Must be called before a write that may run a script is queued. Returns false if it must be held. */
   precede({ command, args }: Request, quorum: number): boolean {
     const { engine, queue, id, progress } = this.#parts;
     const { members } = progress.placed.configuration;
@@ -62,14 +62,14 @@ export class SubscriberUpdates {
         live.settle(update);
         return false;
       }
-      const target = { submit: ({ origin }: Request) => queue.addUrgent(args, 0, origin, quorum) };
+      const target = { submit: ({ origin }: Request) => queue.addWrite(args, 0, origin, quorum) };
       new Call(target, args, {}, () => live.settle(update)).submit();
     }
     this.#isYielding = !live.isReplicated;
     if (this.#isYielding)
       clock.nextTurn(() => {
         this.#isYielding = false;
-        queue.drain();
+        queue.held.release();
       });
     return true;
   }
@@ -91,7 +91,7 @@ export class SubscriberUpdates {
 export function selectCounts({ subscribers, rules }: Engine, queue: WriteQueue, quorum: number): void {
   if (queue.open.selectsCounts || subscribers.live?.isEmpty !== false || !rules.subscribersInScripts) return;
   const args = encodeCall(["KVORUM", "SUBSCRIBERS", subscribers.ownNumber]);
-  queue.open.selectsCounts = queue.addWrite(args, 0, noOrigin, quorum, 0) === LATER;
+  queue.open.selectsCounts = queue.offer(args, 0, noOrigin, quorum, 0);
 }
 
 const pubsubNames = /publish|pubsub/i;

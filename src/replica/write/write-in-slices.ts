@@ -2,20 +2,23 @@ import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
 import type { Clock } from "../../platform/clock.ts";
-import { FULL, type Origin, type Verdict } from "../contract.ts";
+import type { Origin } from "../contract.ts";
+import { WaitList } from "../hold.ts";
 
 /**
  * Runs a long write on an in-memory node in small steps (slices), for a few milliseconds per event loop
  * iteration. Other writes wait until it is done.
  */
 export class WriteInSlices {
+  /** The clients whose requests wait until the write is done. */
+  readonly held: WaitList;
   readonly #clock: Clock;
   #origin: Origin | undefined;
-  readonly #waiting = new Set<Origin>();
   #onEnded: () => void = () => {};
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.held = new WaitList(clock, "longWrite");
   }
 
   get isRunning(): boolean {
@@ -47,12 +50,6 @@ export class WriteInSlices {
     return origin === this.#origin;
   }
 
-  /** Returns FULL (retry later), and calls the origin's `drain` when the write is done. */
-  later(origin: Origin): Verdict {
-    this.#waiting.add(origin);
-    return FULL;
-  }
-
   #continueSoon(slice: Slice): void {
     this.#clock.nextTurn(() => {
       const untilMs = this.#clock.monotonicMs() + limits.applyMsPerTurn;
@@ -67,11 +64,9 @@ export class WriteInSlices {
 
   #end(): void {
     const origin = this.#origin!;
-    const waiting = [...this.#waiting];
     this.#origin = undefined;
-    this.#waiting.clear();
     if (!origin.isGone) origin.answered();
-    for (const each of waiting) if (!each.isGone) each.drain();
+    this.held.release();
     this.#onEnded();
   }
 }

@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/log/harness.ts";
+import { newWriteQueue } from "../../../test/support/replica/write-queue.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { LATER, type Origin } from "../contract.ts";
-import { WriteQueue } from "./write-queue.ts";
+import { Hold } from "../hold.ts";
 
 class Caller implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
+  readonly hold: Hold = new Hold(() => {});
   readonly isGone = false;
   readonly isWaiting = true;
   answers = 0;
@@ -21,8 +23,6 @@ class Caller implements Origin {
 
   progressed(): void {}
 
-  drain(): void {}
-
   get said(): string {
     return this.out.buffer.toString("latin1", 0, this.out.length);
   }
@@ -33,7 +33,7 @@ function words(line: string): Arguments {
 }
 
 test("when all writes are aborted, held replies are delivered and writes without a reply are notified", () => {
-  const queue = new WriteQueue(new HandClock(), () => {});
+  const queue = newWriteQueue(new HandClock());
   const [half, none] = [new Caller(), new Caller()];
   for (const caller of [half, none]) {
     queue.open.addWrite(words("SET a 1"), 0, caller);
@@ -54,7 +54,7 @@ test("when all writes are aborted, held replies are delivered and writes without
 
 test("a write that joins a time-only entry does not time out early", () => {
   const clock = new HandClock();
-  const queue = new WriteQueue(clock, () => {});
+  const queue = newWriteQueue(clock);
   clock.move(60_000);
   queue.addTick();
   assert.equal(queue.addWrite(words("SET a 1"), 0, new Caller(), 0), LATER);
@@ -69,7 +69,7 @@ test("a write that joins a time-only entry does not time out early", () => {
 
 test("a read is told to retry if the batch that it shares with writes times out", () => {
   const clock = new HandClock();
-  const queue = new WriteQueue(clock, () => {});
+  const queue = newWriteQueue(clock);
   const [writer, reader] = [new Caller(), new Caller()];
   queue.addWrite(words("SET a 1"), 0, writer, 0);
   queue.addRead(words("GET b"), 0, reader, "linearizable", 0);

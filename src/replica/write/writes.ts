@@ -8,8 +8,9 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandNamed, mayWait } from "../../protocol/commands/table.ts";
 import type { Condition } from "../condition.ts";
-import { DONE, type Origin, type Request, type Verdict } from "../contract.ts";
+import { DONE, LATER, type Origin, type Request, type Verdict } from "../contract.ts";
 import { outOfMemory, tooFewReplicas } from "../errors.ts";
+import { HOLD, Hold } from "../hold.ts";
 import type { Quorums } from "../read/quorums.ts";
 import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts";
 import { versionForSize } from "./legacy-sizes.ts";
@@ -61,10 +62,11 @@ export class Writes {
    * Whether a large command of this origin (client connection) is being split across log entries, so that its
    * next command has to wait.
    */
-  refuses(origin: Origin): boolean {
-    return this.#longWrites.refuses(origin);
+  isSplitting(origin: Origin): boolean {
+    return this.#longWrites.has(origin);
   }
 
+  /** If this returns HOLD, the caller must add the origin to `WriteQueue.held`. */
   submit(request: Request): Verdict {
     const { command, args, db, origin, writeQuorum } = request;
     if (this.#condition.hasFailed) {
@@ -74,7 +76,7 @@ export class Writes {
     }
     if (!this.#engine.executor.hasRoomFor(command, args, this.#queue.pages)) {
       // In-flight writes may allocate less than they have reserved, so there may be enough memory after them.
-      if (!this.#queue.isIdle) return this.#queue.later(origin);
+      if (!this.#queue.isIdle) return HOLD;
       origin.out.error(outOfMemory);
       return DONE;
     }
@@ -83,7 +85,7 @@ export class Writes {
     if (this.#engine.version < engineVersionMax) {
       const refusal = this.#refusalWhileUpgrading(command, args);
       if (refusal !== "") {
-        if (refusal === undefined || origin.isWaiting) return this.#queue.later(origin);
+        if (refusal === undefined || origin.isWaiting) return HOLD;
         origin.out.error(refusal);
         return DONE;
       }
@@ -92,7 +94,7 @@ export class Writes {
       this.#quorums.wanted(writeQuorum) || (!command.isPlain && userChanges.has(command) ? 1 : 0);
     if (this.#quorums.isOutOfReach(wanted)) {
       // The error must not overtake the client's pending replies, so retry after they are sent.
-      if (origin.isWaiting) return this.#queue.later(origin);
+      if (origin.isWaiting) return HOLD;
       reached("too-few-voters");
       origin.out.error(tooFewReplicas(wanted, this.#quorums.reachableVoters));
       return DONE;
@@ -108,9 +110,8 @@ export class Writes {
     const signature = mayBeSlow && !isBlocking ? workSignatureOf(command, args) : undefined;
     // A delayed write must add nothing to the batch: sealing it retries the write, which would log entries in a loop.
     const isAccepted = this.#queue.accepts(wanted, signature);
-    if (split === undefined && !isAccepted) return this.#queue.later(origin);
-    if (signature !== undefined && !this.#subscriberUpdates.precede(request, wanted))
-      return this.#queue.later(origin);
+    if (split === undefined && !isAccepted) return HOLD;
+    if (signature !== undefined && !this.#subscriberUpdates.precede(request, wanted)) return HOLD;
     this.#waiting.departures.report();
     // The report may have begun the batch, with the default quorum.
     if (isAccepted && this.#queue.open.writes > 0) this.#queue.open.writeQuorum = wanted;
@@ -122,8 +123,9 @@ export class Writes {
       );
     if (mayBeSlow) limitScripts(this.#engine, this.#queue, request, wanted);
     if (signature !== undefined) selectCounts(this.#engine, this.#queue, wanted);
-    if (signature !== undefined) return this.#queue.addSlowWrite(logged, db, origin, wanted, signature);
-    return this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
+    if (!this.#queue.offer(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined)) return HOLD;
+    if (signature !== undefined) this.#queue.addWork(signature);
+    return LATER;
   }
 
   /** See `Replica.afterPendingWrites`. */
@@ -135,18 +137,16 @@ export class Writes {
     let last = queue.newestWrite;
     let awaitsParts = isSplitting();
     if (last === undefined && !awaitsParts) return false;
-    const waiter = {
-      isGone: false,
-      drain(): void {
-        if (awaitsParts) last = queue.newestWrite ?? last;
-        awaitsParts &&= isSplitting();
-        // A member that has stopped, as when it moves to a new shard, may never finish its split writes.
-        if (queue.failures !== failures) onEnd(false);
-        else if (awaitsParts || (last !== undefined && !last.isApplied && !last.isDone)) queue.later(waiter);
-        else onEnd(last === undefined || (last.isBegun && last.next === last.count));
-      },
+    const check = (): void => {
+      if (awaitsParts) last = queue.newestWrite ?? last;
+      awaitsParts &&= isSplitting();
+      // A member that has stopped, as when it moves to a new shard, may never finish its split writes.
+      if (queue.failures !== failures) onEnd(false);
+      else if (awaitsParts || (last !== undefined && !last.isApplied && !last.isDone)) queue.held.add(client);
+      else onEnd(last === undefined || (last.isBegun && last.next === last.count));
     };
-    queue.later(waiter);
+    const client = { hold: new Hold(check), isGone: false, isWaiting: false };
+    queue.held.add(client);
     return true;
   }
 
@@ -155,7 +155,7 @@ export class Writes {
     this.#longWrites.expire(beforeMs);
     if (!this.#versionGate.isAwaited) return;
     this.#versionGate.isAwaited = false;
-    this.#queue.drain();
+    this.#queue.held.release();
   }
 
   /**

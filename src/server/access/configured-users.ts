@@ -8,9 +8,9 @@ import type { Timer } from "../../platform/clock.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { type CallArgument, catchUp } from "../../replica/caller.ts";
+import { type HeldClient, WaitList } from "../../replica/hold.ts";
 import { type ConfiguredUser, loadAclFile, readAclFile } from "../../settings/acl-file.ts";
 import type { ServerContext } from "../context.ts";
-import type { Waiter } from "../pause.ts";
 import { errorOfReply } from "./user-store.ts";
 
 /** How long clients wait at startup for the configured users to be stored. */
@@ -40,7 +40,7 @@ export class ConfiguredUsers {
   #ownDefault: readonly ConfiguredUser[] | undefined;
   /** The scrypt hashes of a load that has not succeeded yet, so that a retry does not compute them again. */
   readonly #unstoredHashes = new Map<string, string>();
-  readonly #held = new Set<Waiter>();
+  readonly #held: WaitList;
   #holdTimer: Timer | undefined;
   /** The monotonic time of the next attempt to store the pending users; Infinity during an attempt. */
   #attemptAtMs = Number.NEGATIVE_INFINITY;
@@ -51,6 +51,7 @@ export class ConfiguredUsers {
 
   constructor(server: ServerContext) {
     this.#server = server;
+    this.#held = new WaitList(server.clock, "configuredUsers");
     this.#pending = server.settings.initial.users;
     this.isStarting = this.#pending !== undefined;
     const own = this.#pending?.find(({ name }) => name === defaultUser);
@@ -68,8 +69,8 @@ export class ConfiguredUsers {
     return this.#server.replica.store.users.find(defaultUser) === undefined ? this.#ownDefault : undefined;
   }
 
-  /** Whether a client has to wait for the configured users. If so, its `drain` is called later. */
-  holds(client: Waiter): boolean {
+  /** Whether a client has to wait for the configured users. If so, its request is held. */
+  holds(client: HeldClient): boolean {
     if (!this.isStarting || this.#isRecovering) return false;
     this.#held.add(client);
     this.tick();
@@ -265,8 +266,7 @@ export class ConfiguredUsers {
   #release(): void {
     this.isStarting = false;
     this.#holdTimer?.cancel();
-    for (const client of this.#held) client.drain();
-    this.#held.clear();
+    this.#held.release();
   }
 
   get #isRecovering(): boolean {

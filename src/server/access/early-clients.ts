@@ -1,8 +1,8 @@
 import type { Command } from "../../protocol/commands/definition.ts";
 import { type CallOptions, catchUp } from "../../replica/caller.ts";
+import { type HeldClient, type HOLD, WaitList } from "../../replica/hold.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
-import type { Waiter } from "../pause.ts";
 
 /** How a client was authenticated while the member's users may have been outdated. */
 export interface EarlyLogin {
@@ -14,8 +14,6 @@ export interface EarlyLogin {
   check?: Promise<void> | undefined;
 }
 
-/** After a failed wait, a client's commands fail for this long, so that a pipeline waits only once. */
-const failureMs = 50;
 const usersChanged = "CLUSTERDOWN the users have changed: this was not applied, try again";
 /** Commands that the server executes itself, and that need the leader. */
 const localWithLeader = /^(?:acl\|(?:setuser|deluser|load|save)|lock\|acquire)$/;
@@ -32,16 +30,21 @@ export class EarlyClients {
   #isCaughtUp: boolean;
   /** Whether any client may still have an `EarlyLogin`. */
   #hasLogins = true;
-  readonly #waiting = new Set<Waiter>();
-  /** The error with which a client's wait has ended, and until when it applies, in monotonic ms. */
-  readonly #failures = new WeakMap<Waiter, { readonly error: string; untilMs?: number }>();
-  #isReleasing = false;
-  /** The clients that wait until the users are loaded, and since when, in monotonic ms. */
-  readonly #awaitingLoad = new Map<Waiter & { readonly isGone?: boolean }, number>();
+  /** The clients that wait until the users are loaded. */
+  readonly #awaitingLoad: WaitList;
+  /** Like `#awaitingLoad`, but without a timeout, because client libraries do not repeat a subscription that has failed. */
+  readonly #subscribers: WaitList;
 
   constructor(server: ServerContext) {
+    const { clock, settings, replica } = server;
     this.#server = server;
-    this.#isCaughtUp = server.replica.persistence === undefined;
+    this.#subscribers = new WaitList(clock, "subscription");
+    this.#awaitingLoad = new WaitList(clock, "loading", (sinceMs) =>
+      clock.monotonicMs() - sinceMs < settings.writeTimeoutMs
+        ? undefined
+        : replica.unavailability?.everything,
+    );
+    this.#isCaughtUp = replica.persistence === undefined;
   }
 
   /** Whether this member has had the cluster's current users at some time since it started. */
@@ -87,54 +90,37 @@ export class EarlyClients {
     return login.check;
   }
 
-  /**
-   * Returns "" if a command may be executed, an error, or undefined if it must wait for `waiter.drain`. `client`
-   * is absent for an etcd request.
-   */
+  /** Returns "" if a command may be executed, an error, or HOLD. `client` is absent for an etcd request. */
   decide(
-    waiter: Waiter & { readonly request?: CallOptions },
+    origin: HeldClient & { readonly request?: CallOptions },
     command: Command,
     client: ClientContext | undefined,
-  ): string | undefined {
-    if (this.#isCaughtUp && !this.#isReleasing) return "";
+  ): typeof HOLD | string {
+    const error = origin.hold.errorOf("currentUsers");
+    if (error === usersChanged) return error;
+    if (this.#isCaughtUp) return "";
     this.#checkSoleVoter();
     if (this.lacksUsers && !client?.state.port.isPreauthenticated && reachesOthers.test(command.fullName))
-      return this.#awaitLoad(waiter, command);
-    const options = waiter.request ?? {};
-    if (this.#isLoading || !this.#needsCurrentUsers(command, options, client?.state)) return "";
-    const failure = this.#failures.get(waiter);
-    if (failure !== undefined) {
-      const nowMs = this.#server.clock.monotonicMs();
-      failure.untilMs ??= nowMs + failureMs;
-      if (this.#isReleasing || nowMs < failure.untilMs) return failure.error;
-    }
-    if (this.#isCaughtUp) return "";
-    if (!this.#waiting.has(waiter)) void this.#hold(waiter, options, client === undefined);
-    return undefined;
+      return (command.name.endsWith("subscribe") ? this.#subscribers : this.#awaitingLoad).hold(origin);
+    const options = origin.request ?? {};
+    if (this.#isCaughtUp || this.#isLoading || !this.#needsCurrentUsers(command, options, client?.state))
+      return "";
+    if (error !== undefined) return error;
+    const held = new WaitList(this.#server.clock, "currentUsers");
+    void this.#catchUp(held, options, client === undefined);
+    return held.add(origin);
   }
 
   /** Like `decide`, for a command of another shard, which stays available while this member's shard has no leader. */
-  decideForwarded(client: ClientContext & Waiter, command: Command): string | undefined {
+  decideForwarded(client: ClientContext & HeldClient, command: Command): typeof HOLD | string {
     const { replica, parts } = this.#server;
     if (this.#isCaughtUp || (replica.status?.leaderId === undefined && !parts.isJoining?.())) return "";
     return this.decide(client, command, client);
   }
 
-  /** A subscription has no timeout, because client libraries do not repeat one that has failed. */
-  #awaitLoad(waiter: Waiter, { name }: Command): string | undefined {
-    const { clock, settings, replica } = this.#server;
-    const sinceMs = this.#awaitingLoad.get(waiter) ?? clock.monotonicMs();
-    this.#awaitingLoad.set(waiter, sinceMs);
-    const isLate = clock.monotonicMs() - sinceMs >= settings.writeTimeoutMs;
-    return isLate && !name.endsWith("subscribe") ? replica.unavailability!.everything : undefined;
-  }
-
-  /** Retries the commands that wait for the load, and reviews the logins of idle clients. Call it periodically. */
+  /** Releases the commands that wait for the load, and reviews the logins of idle clients. Call it periodically. */
   tick(): void {
-    for (const waiter of this.#awaitingLoad.keys()) {
-      if (waiter.isGone || !this.#isLoading) this.#awaitingLoad.delete(waiter);
-      if (!waiter.isGone) waiter.drain();
-    }
+    if (!this.#isLoading) for (const list of [this.#awaitingLoad, this.#subscribers]) list.release();
     this.#reviewAll();
   }
 
@@ -162,20 +148,15 @@ export class EarlyClients {
     return command.flags.includes("admin") && state?.isLocal === false && !access.needsPassword;
   }
 
-  async #hold(waiter: Waiter, { readMode, readQuorum = 0 }: CallOptions, isEtcd: boolean): Promise<void> {
+  async #catchUp(held: WaitList, { readMode, readQuorum = 0 }: CallOptions, isEtcd: boolean): Promise<void> {
     const { access } = this.#server;
     const { users } = access;
-    this.#waiting.add(waiter);
-    this.#failures.delete(waiter);
     let error = await catchUp(this.#server.replica, readMode === "quorum" ? { readMode, readQuorum } : {});
     if (error === "") this.caughtUp();
     // An etcd request is authorized only once, when it arrives.
     if (error === "" && isEtcd && users !== access.users) error = usersChanged;
-    if (error !== "") this.#failures.set(waiter, { error });
-    this.#waiting.delete(waiter);
-    this.#isReleasing = true;
-    waiter.drain();
-    this.#isReleasing = false;
+    if (error === "") held.release();
+    else held.fail(error);
   }
 
   /** The only voter has applied its whole log when it stops loading. */

@@ -1,14 +1,16 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import type { HOLD } from "../../replica/hold.ts";
 
 /** The connection executes the command as it would without shards. */
 export const EXECUTE = 0;
-/** The command has to wait, and is decoded again later. */
-export const WAIT = 1;
 /** Routing has taken the command, and writes its reply. */
-export const TAKEN = 2;
-/** The result of routing. A string refuses the command and is the error reply. */
-export type RoutingVerdict = typeof EXECUTE | typeof WAIT | typeof TAKEN | string;
+export const TAKEN = 1;
+/**
+ * The result of routing. A string refuses the command and is the error reply. After HOLD, a connection that is
+ * in no `WaitList` waits for its outstanding replies.
+ */
+export type RoutingVerdict = typeof EXECUTE | typeof HOLD | typeof TAKEN | string;
 
 /** Decides which shard executes the commands of one connection. src/shards/routing implements this. */
 export interface Routing {

@@ -1,7 +1,8 @@
 import { assert } from "../../base/assert.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { Call, encodeCall } from "../../replica/caller.ts";
-import { FULL, LATER, type Replica } from "../../replica/contract.ts";
+import { LATER, type Replica } from "../../replica/contract.ts";
+import { HOLD } from "../../replica/hold.ts";
 
 /**
  * Submits the evictor's commands to the replica, and tracks how much memory the commands in flight will
@@ -63,12 +64,12 @@ export class EvictionQueue {
       this.#account(-1, comingBytes, goingBytes);
       this.#onProgress();
     });
-    call.onDrain = () => {
+    call.onRetry = () => {
       this.isFull = false;
       this.#onProgress();
     };
     const verdict = call.submit();
-    this.isFull = verdict === FULL;
+    this.isFull = verdict === HOLD;
     isInFlight = verdict === LATER;
     if (isInFlight) {
       if (this.outcome === "refused") this.outcome = "applied";

@@ -1,10 +1,9 @@
-import { emptied } from "../../base/emptied.ts";
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
+import { type HeldClient, type HOLD, WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { argumentsOf } from "../../watches/history-limit.ts";
-import type { Waiter } from "../pause.ts";
 import type { MemoryBudget } from "./budget.ts";
 import { EvictionQueue } from "./eviction-queue.ts";
 
@@ -52,7 +51,7 @@ export class Evictor {
   readonly #settings: MemorySettings;
   readonly #budget: Budget;
   readonly #queue: EvictionQueue;
-  #held = new Set<Waiter>();
+  readonly #held: WaitList;
   /** Bytes of writes that can still be admitted before memory use is recomputed. */
   #creditBytes = 0;
   /** Bytes that were admitted since the last `endRequest`. */
@@ -73,6 +72,7 @@ export class Evictor {
   constructor(replica: Replica, clock: Clock, settings: MemorySettings, budget: Budget) {
     this.#replica = replica;
     this.#clock = clock;
+    this.#held = new WaitList(clock, "eviction", (sinceMs) => replica.stallTimeout?.(sinceMs));
     this.#settings = settings;
     this.#budget = budget;
     this.#queue = new EvictionQueue(replica, () => this.#scheduleStep());
@@ -85,8 +85,7 @@ export class Evictor {
     this.#creditBytes = 0;
     this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
     this.#updateMemoryPressure();
-    // This can run while a log entry is being applied, when clients must not submit commands. So waiting
-    // clients are released in the next event loop iteration, and new writes wait until then too.
+    // New writes must not overtake the held ones.
     this.isBehind = this.#held.size > 0;
     if (this.isBehind) this.#clock.nextTurn(() => this.#release());
   }
@@ -181,9 +180,9 @@ export class Evictor {
     return this.isBehind;
   }
 
-  /** Makes a client wait until eviction has caught up, then calls its `drain`. */
-  hold(client: Waiter): void {
-    this.#held.add(client);
+  /** Holds a client's request until eviction has caught up, or returns its error after a timeout. */
+  hold(client: HeldClient): typeof HOLD | string {
+    return this.#held.hold(client);
   }
 
   /**
@@ -313,9 +312,7 @@ export class Evictor {
 
   #release(): void {
     this.isBehind = false;
-    const held = [...this.#held];
-    this.#held = emptied(this.#held);
-    for (const client of held) client.drain();
+    this.#held.release();
   }
 
   /**

@@ -1,13 +1,15 @@
 import { limits } from "../../base/limits.ts";
 import { requestGrowth } from "../../engine/executor/write-memory.ts";
+import type { Clock } from "../../platform/clock.ts";
 import type { Replica, Request, ScriptMemory } from "../../replica/contract.ts";
+import { WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
-import type { Waiter } from "../pause.ts";
 import { drainMarginShare, type MemoryBudget } from "./budget.ts";
 import type { Evictor } from "./evictor.ts";
 
 interface Parts {
   readonly replica: Replica;
+  readonly clock: Clock;
   readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
   readonly budget: Pick<MemoryBudget, "freeBytes" | "countedBytes" | "isExhausted">;
   readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
@@ -19,6 +21,11 @@ interface Parts {
  * pending ones are applied, and are then checked against the real memory use. An estimate never causes OOM.
  */
 export class Reservations implements ScriptMemory {
+  /**
+   * The clients whose writes wait for the pending ones. If those fail, these fail too, or each would add a write
+   * timeout to the wait of the next.
+   */
+  readonly held: WaitList;
   readonly #parts: Parts;
   /** The reservations since the last time at which no write was pending. */
   #reservedBytes = 0;
@@ -28,12 +35,10 @@ export class Reservations implements ScriptMemory {
   #counted: { readonly revision: number; readonly bytes: number } | undefined;
   #members = 1;
   #isWaiting = false;
-  readonly #held = new Set<Waiter>();
-  /** For how many more ticks `hasFailed` is true. */
-  #failedTicks = 0;
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.held = new WaitList(parts.clock, "pendingWrites");
   }
 
   /** Reserves memory for a write that the replica has accepted and answers later. */
@@ -79,19 +84,6 @@ export class Reservations implements ScriptMemory {
     return this.#reservedBytes > this.#shareBytes && this.#check();
   }
 
-  /**
-   * Whether the pending writes have just failed. The writes that waited for them must then fail too, or each
-   * would add a write timeout to the wait of the next.
-   */
-  get hasFailed(): boolean {
-    return this.#failedTicks > 0;
-  }
-
-  /** Calls the client's `drain` when the pending writes have ended. */
-  hold(client: Waiter): void {
-    this.#held.add(client);
-  }
-
   /** Called at the end of an event loop iteration, since the memory in use may have changed. */
   forgetShare(): void {
     this.#counted = undefined;
@@ -100,14 +92,13 @@ export class Reservations implements ScriptMemory {
 
   tick(): void {
     this.forgetShare();
-    if (this.#failedTicks > 0) this.#failedTicks--;
     if (this.#parts.settings.maxmemoryBytes > 0)
       this.#members = this.#parts.replica.status?.configuration.members.length || 1;
   }
 
   #check(): boolean {
     const { settings, budget, evictor, replica } = this.#parts;
-    if (this.#isWaiting || this.hasFailed) return true;
+    if (this.#isWaiting) return true;
     if (settings.maxmemoryBytes > 0) {
       const freeBytes = budget.freeBytes();
       const evicts = evictor.isOn || evictor.awaitsLeader;
@@ -126,13 +117,12 @@ export class Reservations implements ScriptMemory {
 
   #release(areApplied: boolean): void {
     this.#isWaiting = false;
-    if (areApplied) this.#reset();
-    else this.#failedTicks = 2;
-    const [first, ...others] = this.#held;
-    this.#held.clear();
-    // Rotate the clients, so that one with a long pipeline cannot take every turn.
-    for (const client of others) client.drain();
-    first?.drain();
+    if (!areApplied) {
+      this.held.fail(earlierWritesFailed);
+      return;
+    }
+    this.#reset();
+    this.held.release();
   }
 
   #reset(): void {
@@ -141,6 +131,9 @@ export class Reservations implements ScriptMemory {
     this.#parts.replica.store.growth.reset();
   }
 }
+
+const earlierWritesFailed =
+  "CLUSTERDOWN earlier writes could not be committed: this was not applied, try again";
 
 /** Lets the scripts in flight store a few large values even in a small cache. */
 const cacheMarginBytesMin = 32 * 2 ** 20;

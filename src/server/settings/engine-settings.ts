@@ -8,10 +8,10 @@ import { findCommand } from "../../protocol/commands/table.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
+import { type HeldClient, HOLD, WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { databaseAt } from "../commands/parsing.ts";
 import type { ClientState } from "../connection/client-state.ts";
-import type { Waiter } from "../pause.ts";
 
 interface Parts {
   readonly replica: Replica;
@@ -28,16 +28,21 @@ export class EngineSettings {
   readonly #parts: Parts;
   readonly #configuredDatabases: number;
   readonly #renames: string;
-  readonly #held = new Set<Waiter>();
+  readonly #held: WaitList;
   /** The members whose settings are being written. */
   readonly #inFlight = new Set<string>();
-  /** The error of a failed write, while the waiting commands are being released to receive it; otherwise "". */
+  /** The error of the last write of this member's settings; "" if there was none. */
   #error = "";
   /** The engine version that has rejected the write, during a rolling upgrade. */
   #rejectedVersion: number | undefined;
 
-  constructor(parts: Parts, { databases, etcdDatabase, renamedCommands }: Settings) {
+  constructor(parts: Parts, { databases, etcdDatabase, renamedCommands, writeTimeoutMs }: Settings) {
     this.#parts = parts;
+    this.#held = new WaitList(parts.clock, "engineSettings", (sinceMs) =>
+      parts.clock.monotonicMs() - sinceMs < writeTimeoutMs
+        ? undefined
+        : notStored + (this.#error && `: ${this.#error}`),
+    );
     this.#configuredDatabases = Math.max(databases, etcdDatabase + 1);
     this.#renames = renamedCommands;
   }
@@ -56,13 +61,13 @@ export class EngineSettings {
     return db < this.#parts.replica.store.settings.databases && !this.#isPending;
   }
 
-  /** Returns "" to admit a command, an error to refuse it, or undefined if it has to wait for `waiter.drain`. */
-  decide(waiter: Waiter, state: ClientState, command: Command, args: Arguments): string | undefined {
+  /** Returns "" to admit a command, an error to refuse it, or HOLD. */
+  decide(client: HeldClient, state: ClientState, command: Command, args: Arguments): typeof HOLD | string {
     const selected = command.insideMulti === "select" && databaseAt(args, 1, this.databases);
     const db = typeof selected === "number" ? selected : state.db;
     if (this.isSettled(db)) return "";
     // The write decides whether a database above the configured number remains.
-    if (db === selected && db >= this.#databases && this.#error === "") return this.#hold(waiter);
+    if (db === selected && db >= this.#databases && this.#hold(client) === HOLD) return HOLD;
     if (state.transaction === undefined && (command.group === "connection" || command.fullName === "info"))
       return "";
     const { replica } = this.#parts;
@@ -70,8 +75,7 @@ export class EngineSettings {
     if (db >= this.databases) return databaseOutOfRange;
     if (!this.#isPending)
       return `ERR database ${db} needs a newer release on all members: finish the upgrade`;
-    if (this.#error !== "") return this.#error;
-    return this.#hold(waiter);
+    return this.#hold(client);
   }
 
   /** Writes this member's settings unless they are stored. The leader also clears those of members that have left. */
@@ -90,9 +94,9 @@ export class EngineSettings {
     return Math.max(this.#configuredDatabases, isSharded ? limits.databases : 1);
   }
 
-  #hold(waiter: Waiter): undefined {
-    this.#held.add(waiter);
+  #hold(client: HeldClient): typeof HOLD | string {
     void this.#write(this.#parts.nodeId, this.#renames);
+    return this.#held.hold(client);
   }
 
   get #isPending(): boolean {
@@ -120,19 +124,14 @@ export class EngineSettings {
     }
     clock.nextTurn(() => {
       this.#inFlight.delete(id);
-      if (id === nodeId) this.#release(error);
+      if (id !== nodeId) return;
+      this.#error = error;
+      if (!this.#isPending) this.#held.release();
     });
   }
-
-  #release(error: string): void {
-    const held = [...this.#held];
-    this.#held.clear();
-    this.#error =
-      error && `CLUSTERDOWN this member has not stored its configuration yet, try again: ${error}`;
-    for (const waiter of held) waiter.drain();
-    this.#error = "";
-  }
 }
+
+const notStored = "CLUSTERDOWN this member has not stored its configuration yet, try again";
 
 /** Whether a command can name another database, or call commands by name. */
 function readsSettings(command: Command, args: Arguments): boolean {

@@ -9,8 +9,9 @@ import type { Net } from "../../platform/net/net.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { call, encodeCall } from "../../replica/caller.ts";
 import { LATER, type Request } from "../../replica/contract.ts";
+import { HOLD, Hold } from "../../replica/hold.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
-import { ADMIT, type Decision, HOLD } from "../admission.ts";
+import { ADMIT, type Decision } from "../admission.ts";
 import { EtcdDatabase } from "./etcd-database.ts";
 
 /** A member with `--etcd-database 15`, whose proposals wait until the test ends them. */
@@ -29,8 +30,9 @@ function startMember() {
   const send = (...words: readonly string[]): Decision[] => {
     const args = encodeCall(words);
     const decisions: Decision[] = [];
-    const waiter = { drain: () => void decisions.push(admission.decide(waiter, commandOf(args), args)) };
-    waiter.drain();
+    const decide = (): void => void decisions.push(admission.decide(client, commandOf(args), args));
+    const client = { hold: new Hold(decide), isGone: false, isWaiting: false };
+    decide();
     return decisions;
   };
   const endProposal = (error?: string): void => {

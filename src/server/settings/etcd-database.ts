@@ -5,7 +5,7 @@ import type { Logger } from "../../platform/logger.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { Call, encodeCall } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
-import type { Waiter } from "../pause.ts";
+import { WaitList } from "../../replica/hold.ts";
 
 export interface EtcdDatabaseParts {
   readonly replica: Replica;
@@ -27,11 +27,10 @@ export class EtcdDatabase {
    * database 0 would prevent that.
    */
   isPending: boolean;
-  /** The error of a failed proposal, while the waiting requests are being released to receive it; otherwise "". */
-  error = "";
+  /** The clients that wait until the proposal has succeeded or failed. */
+  readonly held: WaitList;
   readonly #parts: EtcdDatabaseParts;
-  readonly #listeners: (() => void)[] = [];
-  readonly #held = new Set<Waiter>();
+  readonly #listeners: ((hasFailed: boolean) => void)[] = [];
   #isProposing = false;
   /** The etcd database at the time of the last notification of the listeners. */
   #notified = 0;
@@ -40,6 +39,7 @@ export class EtcdDatabase {
   constructor(parts: EtcdDatabaseParts) {
     this.#parts = parts;
     this.isPending = parts.configured !== 0;
+    this.held = new WaitList(parts.clock, "etcdDatabase", (sinceMs) => parts.replica.stallTimeout?.(sinceMs));
   }
 
   /** Explains why the configured value is not in effect; undefined if it is, or may still be. */
@@ -53,13 +53,8 @@ export class EtcdDatabase {
     );
   }
 
-  /** Makes a client wait until the proposal has succeeded or failed, then calls its `drain`. */
-  hold(client: Waiter): void {
-    this.#held.add(client);
-  }
-
   /** Registers a listener for a change of the database, and for the success or failure of the proposal. */
-  onChange(listener: () => void): void {
+  onChange(listener: (hasFailed: boolean) => void): void {
     this.#listeners.push(listener);
   }
 
@@ -108,16 +103,14 @@ export class EtcdDatabase {
     this.#notify(isUpgrading && unavailability === undefined, error);
   }
 
-  /** Notifies in the next event loop iteration, since clients must not submit commands while an entry is applied. */
+  /** Notifies in the next event loop iteration, since listeners must not submit commands while an entry is applied. */
   #notify(endsWaiting: boolean, error: string): void {
     this.#parts.clock.nextTurn(() => {
-      const held = [...this.#held];
-      this.#held.clear();
       if (endsWaiting) this.isPending = false;
-      this.error = this.isPending ? error : "";
-      for (const client of held) client.drain();
-      for (const listener of this.#listeners) listener();
-      this.error = "";
+      const hasFailed = this.isPending && error !== "";
+      if (hasFailed) this.held.fail(error);
+      else this.held.release();
+      for (const listener of this.#listeners) listener(hasFailed);
     });
   }
 }

@@ -6,9 +6,10 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { isSummedByClients, maySpread } from "../../protocol/commands/sharding.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ownerOf } from "../../protocol/shard-map.ts";
-import { ADMIT, type Decision, HOLD } from "../../server/admission.ts";
+import { HOLD, holdUntil } from "../../replica/hold.ts";
+import { ADMIT, type Decision } from "../../server/admission.ts";
 import type { Connection } from "../../server/connection/connection.ts";
-import { EXECUTE, type Routing, type RoutingVerdict, TAKEN, WAIT } from "../../server/connection/routing.ts";
+import { EXECUTE, type Routing, type RoutingVerdict, TAKEN } from "../../server/connection/routing.ts";
 import { discardAsChanged } from "../../server/connection/transactions.ts";
 import type { ShardParts } from "../parts.ts";
 import { Forwarder } from "./forwarder.ts";
@@ -144,7 +145,7 @@ export class ClientRouter implements Routing {
     const { state } = this.#connection;
     // Admission control refuses the command, and must not reveal the layout first.
     if (server.mustAuthenticate(state) || server.replica.unavailability?.everything !== undefined)
-      return this.forwarding?.isBusy ? WAIT : EXECUTE;
+      return this.forwarding?.isBusy ? HOLD : EXECUTE;
     if (this.#isPlainAndForeign(command, place)) return this.#forward(command, args, place.span);
     const redirects = this.#redirects(place);
     if (this.#isRedirected && isShardChannelCommand(command)) {
@@ -153,7 +154,7 @@ export class ClientRouter implements Routing {
       if (refusal !== undefined) return this.#refuse(command, args, refusal);
     }
     const isQueued = state.transaction !== undefined && place.transaction === undefined;
-    if (!isQueued && this.#awaitsMessages(place)) return WAIT;
+    if (!isQueued && this.#awaitsMessages(place)) return HOLD;
     if (place.isAnywhere && !this.#repeats(place))
       return isQueued ? EXECUTE : this.#routeKeyless(command, args);
     // The gate resumes a command as soon as a merge has handed its slot over.
@@ -258,7 +259,7 @@ export class ClientRouter implements Routing {
   #direct(command: Command, args: Arguments): RoutingVerdict {
     const { transaction } = this.#connection.state;
     const isPrompt = transaction === undefined && this.#parts.server.isPrompt(command);
-    if (this.forwarding?.isBusy && !isPrompt) return WAIT;
+    if (this.forwarding?.isBusy && !isPrompt) return HOLD;
     return this.#parts.guests.admit(this.#connection, command, args);
   }
 
@@ -271,17 +272,15 @@ export class ClientRouter implements Routing {
   #submit(command: Command, args: Arguments, create: () => Job): RoutingVerdict {
     const forwarder = this.#forwarder();
     // The replica writes its replies directly, so they must all be written before the first forwarded one.
-    if (this.#connection.isWaiting && !forwarder.isBusy) return WAIT;
-    if (forwarder.isFull) forwarder.hold();
-    const decision = forwarder.isFull ? HOLD : this.#admit(command, args);
-    if (decision === HOLD) this.#connection.waitForDrain();
-    if (decision !== ADMIT) return decision === HOLD ? WAIT : decision;
+    if (this.#connection.isWaiting && !forwarder.isBusy) return HOLD;
+    const decision = forwarder.isFull ? forwarder.hold() : this.#admit(command, args);
+    if (decision !== ADMIT) return decision;
     const job = create();
     if (placement.scriptPublishes) job.executors = this.#barrier!.publishers;
-    if (job.isExclusive && this.#connection.isWaiting) return WAIT;
+    if (job.isExclusive && this.#connection.isWaiting) return HOLD;
     // A script publishes at its shard, so its messages would overtake those that wait here.
-    if (job.runsScript && forwarder.publishing > 0) return WAIT;
-    if (job.trackedKeys !== undefined && !this.#track(job, job.trackedKeys)) return WAIT;
+    if (job.runsScript && forwarder.publishing > 0) return HOLD;
+    if (job.trackedKeys !== undefined && !this.#track(job, job.trackedKeys)) return HOLD;
     const { tracker } = this.#connection.state;
     if (tracker?.awaitsAllFlushes && (command.fullName === "flushall" || command.fullName === "flushdb"))
       job.beforeReply = tracker.beginFlush();
@@ -301,20 +300,17 @@ export class ClientRouter implements Routing {
 
   /** Registers a read for CLIENT TRACKING. Returns false if it must wait until the changes of other shards arrive. */
   #track(job: Job, keys: readonly string[]): boolean {
-    const { tracking } = this.#parts.server;
+    const { tracking, clock } = this.#parts.server;
     const connection = this.#connection;
     const opening = tracking.feeds!.open();
     if (opening === undefined) job.trackedRead = tracking.beginForwarded(connection.state.tracker!, keys);
-    else {
-      connection.waitForDrain();
-      void opening.then(() => connection.drain());
-    }
+    else holdUntil(clock, connection, "tracking", opening);
     return opening === undefined;
   }
 
   /** As in Redis, a missing permission is reported before a redirection. */
-  #refuse(command: Command, args: Arguments, error: typeof WAIT | string): RoutingVerdict {
-    if (error === WAIT || this.#connection.isWaiting) return WAIT;
+  #refuse(command: Command, args: Arguments, error: typeof HOLD | string): RoutingVerdict {
+    if (error === HOLD || this.#connection.isWaiting) return HOLD;
     return this.#parts.server.admission.denialOf(this.#connection, command, args) || error;
   }
 
@@ -355,7 +351,7 @@ export class ClientRouter implements Routing {
   }
 
   #failWatch(): RoutingVerdict {
-    if (this.#connection.isWaiting) return WAIT;
+    if (this.#connection.isWaiting) return HOLD;
     discardAsChanged(this.#connection);
     return TAKEN;
   }

@@ -3,6 +3,7 @@ import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { pause } from "../../platform/clock.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
+import { type HOLD, WaitList } from "../../replica/hold.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import type { Forwarding } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
@@ -24,8 +25,6 @@ const retryMsMax = 100;
 const refreshMsMax = 400;
 /** A blocking command that a shard returns later than this is assumed to have been blocked there. */
 const refusalMsMax = 500;
-/** A held client's commands within this time after a failure have been waiting in the same pipeline. */
-const pipelineGapMs = 200;
 /** For how long a client shares no link after a retry, and after a large reply. More are likely to follow. */
 const exclusiveAfterRetryMs = 1_000;
 const exclusiveAfterLargeReplyMs = 30_000;
@@ -68,8 +67,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
   #retries = 0;
   /** When the last retry was sent, in monotonic ms. */
   #retriedMs = 0;
-  /** When the client's next command first had to wait, and when an earlier one last failed since then (or 0). */
-  #held: { readonly sinceMs: number; failedMs: number } | undefined;
+  readonly #held: WaitList;
   #hasLeft = false;
   #isUnblocking = false;
 
@@ -78,13 +76,14 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
     this.#links = links;
     this.#sharing = sharing;
     this.#connection = connection;
+    this.#held = new WaitList(parts.server.clock, "forwarding");
   }
 
   get isBusy(): boolean {
     return this.#jobs.size > 0;
   }
 
-  /** Whether the next command has to wait for `Connection.drain`. */
+  /** Whether the next command has to wait. */
   get isFull(): boolean {
     const isLarge = this.#requestBytes + this.#replyBytes >= limits.forwardedBytesMax;
     return this.#mustRetry || isLarge || this.#jobs.size >= limits.forwardedCommandsMax;
@@ -96,10 +95,9 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
     return bytes;
   }
 
-  /** Records that the client's next command waits because of `isFull`. That counts toward its timeout. */
-  hold(): void {
-    const nowMs = this.#parts.server.clock.monotonicMs();
-    this.#held ??= { sinceMs: nowMs, failedMs: 0 };
+  /** Holds the client's next command because of `isFull`. If an earlier one fails, that counts toward its timeout. */
+  hold(): typeof HOLD {
+    return this.#held.add(this.#connection);
   }
 
   add(job: Job): void {
@@ -223,9 +221,10 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
   }
 
   #enqueue(job: Job): void {
-    const nowMs = this.#parts.server.coarseMs;
-    if (this.#held !== undefined && nowMs - this.#held.failedMs > pipelineGapMs) this.#held = undefined;
-    job.startMs = this.#held?.sinceMs ?? nowMs;
+    const { hold } = this.#connection;
+    const followsFailure = hold.errorOf("forwarding") !== undefined;
+    job.startMs = followsFailure ? hold.sinceMs : this.#parts.server.coarseMs;
+    if (!followsFailure) hold.restartTimeout();
     this.#jobs.push(job);
     if (job.publishes) this.publishing++;
     this.#requestBytes += job.requestBytes;
@@ -292,13 +291,12 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
       this.#requestBytes -= job.requestBytes;
       this.#replyBytes -= job.reply.length;
       this.#retries = 0;
-      if (this.#held !== undefined && isUnavailable(job.reply))
-        this.#held.failedMs = this.#parts.server.coarseMs;
+      if (this.#held.size > 0 && isUnavailable(job.reply)) this.#held.fail(errorOf(job.reply));
       if (job.publishes) this.publishing--;
       const reply = job.complete(job.reply);
       if (!connection.isGone) this.#answer(job, job.mayBlock ? this.#redirected(job, reply) : reply);
     }
-    if (!this.isFull) connection.drain();
+    if (!this.isFull) this.#held.release();
   }
 
   #answer({ mayBlock, trackedRead, beforeReply }: Job, reply: Buffer): void {

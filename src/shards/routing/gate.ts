@@ -1,5 +1,4 @@
-import type { Connection } from "../../server/connection/connection.ts";
-import { WAIT } from "../../server/connection/routing.ts";
+import { type HeldClient, type HOLD, WaitList } from "../../replica/hold.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 
 const notServed =
@@ -15,15 +14,22 @@ export class Gate implements ShardTask {
   /** Until when this member refuses the commands of other members, in monotonic ms. See departure.ts. */
   departsUntilMs: number = Number.NEGATIVE_INFINITY;
   readonly #parts: ShardParts;
-  /** When each connection was first held. */
-  readonly #held = new Map<Connection, number>();
+  readonly #held: WaitList;
+  /** When the held connections were last released because the gate was open, in monotonic ms. */
+  #openedMs: number = Number.NEGATIVE_INFINITY;
   #frozenTicket = 0;
   /** Since when this member has known no leader; undefined if it knows one. */
   #leaderlessSinceMs: number | undefined;
 
   constructor(parts: ShardParts) {
     const { own } = parts;
+    const { clock, settings } = parts.server;
     this.#parts = parts;
+    this.#held = new WaitList(clock, "movingSlots", (sinceMs) =>
+      clock.monotonicMs() - Math.max(sinceMs, this.#openedMs) > settings.writeTimeoutMs
+        ? notServed
+        : undefined,
+    );
     own.state.listen(() => {
       const { split } = own.state.ownership;
       if (own.state.phase !== "frozen" || split!.ticket === this.#frozenTicket) return;
@@ -42,13 +48,8 @@ export class Gate implements ShardTask {
   }
 
   /** Holds a connection's command. After the write timeout it returns an error instead. */
-  hold(connection: Connection): typeof WAIT | string {
-    const { clock, settings } = this.#parts.server;
-    const sinceMs = this.#held.get(connection) ?? clock.monotonicMs();
-    this.#held.set(connection, sinceMs);
-    if (clock.monotonicMs() - sinceMs > settings.writeTimeoutMs) return notServed;
-    connection.waitForDrain();
-    return WAIT;
+  hold(client: HeldClient): typeof HOLD | string {
+    return this.#held.hold(client);
   }
 
   tick(): void {
@@ -58,9 +59,7 @@ export class Gate implements ShardTask {
     if (this.#held.size === 0) return;
     const { phase, ownership } = own.state;
     const isOpen = own.isCurrent && phase !== "frozen" && !own.state.isArriving(ownership.last + 1);
-    for (const connection of this.#held.keys()) {
-      if (isOpen || connection.isGone) this.#held.delete(connection);
-      connection.drain();
-    }
+    if (isOpen) this.#openedMs = server.clock.monotonicMs();
+    this.#held.release();
   }
 }

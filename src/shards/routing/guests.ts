@@ -5,20 +5,18 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { successorOf } from "../../protocol/shard-map.ts";
 import { catchUp } from "../../replica/caller.ts";
+import { WaitList } from "../../replica/hold.ts";
 import type { Connection } from "../../server/connection/connection.ts";
-import { EXECUTE, type RoutingVerdict, WAIT } from "../../server/connection/routing.ts";
-import type { ShardParts, ShardTask } from "../parts.ts";
+import { EXECUTE, type RoutingVerdict } from "../../server/connection/routing.ts";
+import type { ShardParts } from "../parts.ts";
 
-/** How long the failure to open a guest session is remembered, for the other commands of the same pipeline. */
-const refusalMs = 250;
 const retryMs = 10;
 
 /** Opens the sessions of other shards here, when a numbered write first needs one. */
-export class Guests implements ShardTask {
+export class Guests {
   readonly #parts: ShardParts;
   /** The sessions that are being opened, with the connections that wait for them. */
-  readonly #opening = new Map<number, Set<Connection>>();
-  readonly #refusals = new Map<number, { readonly error: string; readonly atMs: number }>();
+  readonly #opening = new Map<number, WaitList>();
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
@@ -32,17 +30,11 @@ export class Guests implements ShardTask {
     const id = Number(args.integer(2));
     const origin = Number.isSafeInteger(id) ? this.#originOf(id) : own.number;
     if (origin === own.number || server.replica.store.hasSession(id)) return EXECUTE;
-    const refusal = server.admission.denialOf(connection, command, args) || this.#refusals.get(id)?.error;
+    const refusal =
+      server.admission.denialOf(connection, command, args) || connection.hold.errorOf("guestSession", id);
     if (refusal !== undefined) return refusal;
-    if (!this.#opening.has(id)) void this.#openAndWake(id, origin);
-    this.#opening.get(id)!.add(connection);
-    connection.waitForDrain();
-    return WAIT;
-  }
-
-  tick(): void {
-    const { coarseMs } = this.#parts.server;
-    for (const [id, { atMs }] of this.#refusals) if (coarseMs - atMs > refusalMs) this.#refusals.delete(id);
+    if (!this.#opening.has(id)) void this.#openAndRelease(id, origin);
+    return this.#opening.get(id)!.add(connection);
   }
 
   /** Returns the shard that has opened a session, or has taken it over in a merge, as far as this shard's log says. */
@@ -52,17 +44,17 @@ export class Guests implements ShardTask {
     return opener === undefined ? number : successorOf(state.ownership.merged, opener);
   }
 
-  async #openAndWake(id: number, origin: number): Promise<void> {
-    const waiting = new Set<Connection>();
-    this.#opening.set(id, waiting);
+  async #openAndRelease(id: number, origin: number): Promise<void> {
+    const held = new WaitList(this.#parts.server.clock, "guestSession");
+    this.#opening.set(id, held);
     const error = await this.#open(id, origin).catch((failure: Error) =>
       failure instanceof KvorumError && failure.code === "BUSY"
         ? `BUSY ${failure.message}`
         : `CLUSTERDOWN session ${id} of shard ${origin} could not be opened in this shard (${failure.message}): this was not applied, try again`,
     );
-    if (error !== "") this.#refusals.set(id, { error, atMs: this.#parts.server.coarseMs });
     this.#opening.delete(id);
-    for (const connection of waiting) connection.drain();
+    if (error === "") held.release();
+    else held.fail(error, id);
   }
 
   /** Resolves with "" if the session is open here, and with NOSESSION if it never will be. */

@@ -4,11 +4,12 @@ import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { HOLD } from "../../replica/hold.ts";
 import { unblockLocal, unblockWaiting } from "../../server/commands/client/client.ts";
 import { Transaction } from "../../server/connection/client-state.ts";
 import type { Connection, Port } from "../../server/connection/connection.ts";
 import { dispatch, refreshFastPath } from "../../server/connection/dispatch.ts";
-import { EXECUTE, type Routing, type RoutingVerdict, WAIT } from "../../server/connection/routing.ts";
+import { EXECUTE, type Routing, type RoutingVerdict } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Gate } from "./gate.ts";
 import type { Guests } from "./guests.ts";
@@ -250,7 +251,7 @@ class LinkPort implements Port, Routing {
       this.#busySlots = new Set();
       this.#ticket = ticket;
     } else if (ticket !== this.#ticket || slot === undefined || this.#busySlots?.has(slot) !== false)
-      return WAIT;
+      return HOLD;
     if (slot === undefined) this.#busySlots = undefined;
     else this.#busySlots?.add(slot);
     return EXECUTE;
@@ -308,7 +309,7 @@ class LinkPort implements Port, Routing {
     const isOwn = own.number === shard;
     const { split } = own.state.ownership;
     const isAboutToServe = isOwn ? own.state.phase === "awaitingRelease" : split?.shard === shard;
-    if (isAboutToServe && this.#gate.hold(connection) === WAIT) return false;
+    if (isAboutToServe && this.#gate.hold(connection) === HOLD) return false;
     this.#freezes = this.#gate.freezes;
     this.#shard = shard;
     const { out, state, probe } = connection;

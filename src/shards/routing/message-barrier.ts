@@ -1,5 +1,6 @@
 import { ownerOf } from "../../protocol/shard-map.ts";
 import { Receipts } from "../../pubsub/receipts.ts";
+import { holdUntil } from "../../replica/hold.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import type { ShardParts } from "../parts.ts";
 import { forEachCommand, type Placement } from "./placement.ts";
@@ -18,7 +19,7 @@ export class MessageBarrier {
   readonly #connection: Connection;
   /** The shard in which the client has published since the last wait. */
   #shard: number | undefined;
-  #isWaiting = false;
+  #delivery: Promise<void> | undefined;
 
   constructor(parts: BarrierParts, connection: Connection) {
     this.#parts = parts;
@@ -34,8 +35,8 @@ export class MessageBarrier {
       return true;
     }
     if (this.#connection.isWaiting) return false;
-    this.#connection.waitForDrain();
-    if (!this.#isWaiting) void this.#awaitDelivery();
+    this.#delivery ??= this.#awaitDelivery();
+    holdUntil(this.#parts.server.clock, this.#connection, "messageOrder", this.#delivery);
     return false;
   }
 
@@ -56,13 +57,11 @@ export class MessageBarrier {
   }
 
   async #awaitDelivery(): Promise<void> {
-    this.#isWaiting = true;
     if (this.#shard === this.#parts.own.number) this.publishers.add("");
     await Promise.all([...this.publishers].map((peer) => this.#whenDeliveredFrom(peer)));
     this.publishers.clear();
     this.#shard = undefined;
-    this.#isWaiting = false;
-    this.#connection.drain();
+    this.#delivery = undefined;
   }
 
   #whenDeliveredFrom(peer: string): Promise<void> {

@@ -2,8 +2,8 @@ import { crossSlot } from "../../engine/executor/slot-check.ts";
 import type { SlotSpan } from "../../protocol/commands/slot-span.ts";
 import { ownerOf, type ShardInfo } from "../../protocol/shard-map.ts";
 import { catchUp } from "../../replica/caller.ts";
+import { type HOLD, holdUntil } from "../../replica/hold.ts";
 import type { Connection } from "../../server/connection/connection.ts";
-import { WAIT } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
 import { movedForCluster } from "./redirection.ts";
 
@@ -22,7 +22,8 @@ const retryMs = 20;
 export class Redirector {
   readonly #parts: ShardParts;
   readonly #connection: Connection;
-  #status: "confirming" | "confirmed" | "timedOut" = "confirmed";
+  #status: "confirmed" | "timedOut" = "confirmed";
+  #confirming: Promise<void> | undefined;
   /** The number of the client's bytes that had arrived when `#status` was decided. It holds for all commands in them. */
   #receivedBytes = -1;
 
@@ -35,7 +36,7 @@ export class Redirector {
    * Applies the rules of Redis Cluster to the slots of a command. Returns the error, if any. A numbered write may
    * use several slots, because it may be the retry of one that was applied before the first split.
    */
-  refusalOf({ min, max, isEmpty }: SlotSpan, isNumbered: boolean = false): typeof WAIT | string | undefined {
+  refusalOf({ min, max, isEmpty }: SlotSpan, isNumbered: boolean = false): typeof HOLD | string | undefined {
     const { isSharded, ownership } = this.#parts.own.state;
     if (isEmpty || !isSharded) return undefined;
     if (min !== max && !isNumbered) return crossSlot;
@@ -43,17 +44,18 @@ export class Redirector {
     return min > ownership.last ? this.#redirectUp(min) : undefined;
   }
 
-  #redirectUp(slot: number): typeof WAIT | string {
-    if (this.#receivedBytes === this.#connection.state.receivedBytes) {
+  #redirectUp(slot: number): typeof HOLD | string {
+    if (this.#confirming === undefined && this.#receivedBytes === this.#connection.state.receivedBytes) {
       if (this.#status === "timedOut") return ownerUnknown;
       if (this.#status === "confirmed" && !this.#isArriving(slot)) return movedForCluster(this.#parts, slot);
     }
-    this.#connection.waitForDrain();
-    if (this.#status !== "confirming") void this.#confirm(slot);
-    return WAIT;
+    this.#confirming ??= this.#confirm(slot).finally(() => {
+      this.#confirming = undefined;
+    });
+    return holdUntil(this.#parts.server.clock, this.#connection, "slotOwner", this.#confirming);
   }
 
-  /** Resumes the connection once the owner of a slot is confirmed, or after the write timeout. */
+  /** Resolves once the owner of a slot is confirmed, or after the write timeout. */
   async #confirm(slot: number): Promise<void> {
     const { clock, settings, replica } = this.#parts.server;
     const connection = this.#connection;
@@ -66,7 +68,6 @@ export class Redirector {
       wake();
     };
     const isConfirmed = (): boolean => isInformed && !this.#isArriving(slot);
-    this.#status = "confirming";
     void catchUp(replica).then((error) => onAnswer(error === ""));
     while (!isConfirmed() && clock.monotonicMs() < endMs && !connection.isGone) {
       if (!isInformed) void this.#askOwner(slot).then(onAnswer);
@@ -77,7 +78,6 @@ export class Redirector {
     }
     this.#status = isConfirmed() ? "confirmed" : "timedOut";
     this.#receivedBytes = connection.state.receivedBytes;
-    connection.drain();
   }
 
   /** Exchanges maps with the shard that is believed to own a slot. Resolves with false if it is unreachable. */

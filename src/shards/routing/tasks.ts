@@ -29,5 +29,5 @@ export function routingTasks(parts: ShardParts): ShardTask[] {
   parts.server.createRouting = (connection) => new ClientRouter(shared, connection);
   addDeparture(parts, gate);
   serveMessageBarriers(parts);
-  return [gate, guests, numbering, links];
+  return [gate, numbering, links];
 }

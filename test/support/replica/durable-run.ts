@@ -13,7 +13,6 @@ import { commandOf } from "../../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import {
   DONE,
-  FULL,
   type Origin,
   type ReadMode,
   type Replica,
@@ -21,6 +20,7 @@ import {
 } from "../../../src/replica/contract.ts";
 import { DurableMember } from "../../../src/replica/durable-member.ts";
 import type { DurableOptions } from "../../../src/replica/durable-options.ts";
+import { HOLD, Hold } from "../../../src/replica/hold.ts";
 
 export interface RunOptions extends Partial<DurableOptions> {
   readonly retention?: RetentionSettings;
@@ -95,6 +95,7 @@ export interface Answering {
 /** Sends commands to a member, as a connection would. */
 export class TestClient implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
+  readonly hold: Hold = new Hold(() => this.#submit());
   isGone = false;
   isWaiting = false;
   /** The selected database. The next fields are the client's consistency settings. */
@@ -132,14 +133,14 @@ export class TestClient implements Origin {
     };
     return new Promise((resolve) => {
       this.#resolve = resolve;
-      this.drain();
+      this.#submit();
     });
   }
 
-  drain(): void {
+  #submit(): void {
     if (this.#request === undefined) return;
     const verdict = this.#answering.member.submit(this.#request);
-    if (verdict === FULL) return;
+    if (verdict === HOLD) return;
     this.#request = undefined;
     if (verdict === DONE) this.#answer();
     else this.isWaiting = true;
