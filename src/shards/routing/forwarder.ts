@@ -267,7 +267,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
       job instanceof SingleJob &&
       job.isShareable &&
       job.shard !== own.number &&
-      this.#held === undefined &&
+      this.#connection.hold.errorOf("forwarding") === undefined &&
       this.#jobs.size <= limits.sharedCommandsMax &&
       server.coarseMs > this.#exclusiveUntilMs
     );
