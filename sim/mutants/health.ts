@@ -79,8 +79,8 @@ export const health: readonly Mutant[] = [
     rule: rules.timeout,
     ...underStalls,
     file: "replica/apply/apply-loop.js",
-    right: "this.#answerFailed();",
-    wrong: "",
+    right: "this.#parts.queue.answer(this.#isHeld);",
+    wrong: "if (!this.isBehind) this.#parts.queue.answer(this.#isHeld);",
   },
   {
     name: "forwarded-forever",

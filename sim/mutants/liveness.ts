@@ -53,7 +53,7 @@ export const liveness: readonly Mutant[] = [
     rule: "A delayed write adds nothing to the batch.",
     foundBy: ["simulator"],
     file: "replica/write/writes.js",
-    right: "split === undefined && !isAccepted",
-    wrong: "split === undefined && !isAccepted && !this.#waiting.departures.report()",
+    right: "!this.#queue.accepts(wanted, signature)",
+    wrong: "!this.#queue.accepts(wanted, signature) && !this.#waiting.departures.report()",
   },
 ];

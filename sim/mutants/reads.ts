@@ -1,5 +1,8 @@
 import type { Mutant } from "./mutant.ts";
 
+const inOrder =
+  "The commands of a connection take effect in the order sent (docs/concepts/consistency.md, Reads).";
+
 /** Bugs in linearizable reads and in read and write quorums. */
 export const reads: readonly Mutant[] = [
   {
@@ -48,9 +51,9 @@ export const reads: readonly Mutant[] = [
     rule: "A read waits until its index is applied (thesis 6.4).",
     point: 11,
     foundBy: ["simulator"],
-    file: "replica/apply/apply-loop.js",
-    right: "readIndex > this.#progress.applied.index",
-    wrong: "readIndex === Number.POSITIVE_INFINITY",
+    file: "replica/read/read-group.js",
+    right: "this.readIndex > appliedIndex",
+    wrong: "this.readIndex === Number.POSITIVE_INFINITY",
   },
   {
     name: "linearizable-reads-stale",
@@ -59,8 +62,8 @@ export const reads: readonly Mutant[] = [
     point: 11,
     foundBy: ["simulator"],
     file: "replica/read/reads.js",
-    right: "if (origin.isWaiting || !(isCurrent || isStale))",
-    wrong: "if (origin.isWaiting)",
+    right: "const isCurrent = this.isAtOnce ||",
+    wrong: "const isCurrent = true ||",
   },
   {
     name: "quorum-read-of-one",
@@ -68,7 +71,7 @@ export const reads: readonly Mutant[] = [
     rule: "A quorum read needs replies from R voters in one round (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/quorum-rounds.js",
-    right: "this.#replies.size >= Math.max(batch.readQuorum, majority)",
+    right: "this.#replies.size >= Math.max(group.quorum, majority)",
     wrong: "this.#replies.size >= 1",
   },
   {
@@ -160,5 +163,51 @@ export const reads: readonly Mutant[] = [
     file: "raft/read-index.js",
     right: "if (!this.#inRound.has(from, request))",
     wrong: "if (true)",
+  },
+  {
+    name: "read-sees-later-write",
+    bug: "A connection's queued reads stay in the read queue when its next write is accepted, which can be applied first.",
+    rule: inOrder,
+    foundBy: ["simulator"],
+    file: "replica/write/writes.js",
+    right: "this.#reads.moveToBatch(origin);",
+    wrong: "",
+  },
+  {
+    name: "read-misses-earlier-write",
+    bug: "A queued read does not wait for the batch with its connection's earlier write.",
+    rule: inOrder,
+    foundBy: ["simulator"],
+    file: "replica/read/read-queue.js",
+    right: "this.#parts.writes.lastBatchOf(origin)",
+    wrong: "undefined",
+  },
+  {
+    name: "read-confirmed-by-earlier-batch",
+    bug: "A read relies on the commit of a batch that was proposed before it arrived.",
+    rule: "Only a batch that is proposed after a read has arrived can replace its read index (src/replica/README.md, Reads).",
+    foundBy: ["simulator"],
+    file: "replica/read/read-queue.js",
+    right: "group.seal(timeMs, writes.open)",
+    wrong: "group.seal(timeMs, writes.oldest ?? writes.open)",
+  },
+  {
+    name: "read-returns-expired-key",
+    bug: "A queued read does not wait for the removal of the expired key that it reads.",
+    rule: "No client sees an expired key (src/replica/README.md, Reads).",
+    foundBy: ["simulator"],
+    file: "replica/read/read-queue.js",
+    right: "return isLinearizable(mode) && engine.now < timeMs",
+    wrong: "return false && engine.now < timeMs",
+  },
+  {
+    name: "read-sees-half-a-write",
+    bug: "A queued read is executed between two slices of a write to its keys.",
+    rule: "A write is atomic, even if it is applied in slices (docs/concepts/long-commands.md).",
+    foundBy: ["simulator"],
+    run: { applications: 3 },
+    file: "replica/read/read-queue.js",
+    right: "if (waitsForLongWrite(engine, command, db))",
+    wrong: "if (false)",
   },
 ];

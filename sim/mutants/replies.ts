@@ -10,10 +10,19 @@ const inCommands = {
 export const replies: readonly Mutant[] = [
   {
     name: "long-read-answered-twice",
-    bug: "Another member's entry completes a sliced read, which its own batch then executes again.",
+    bug: "A queued read that continues in slices is reported as answered after its first slice too.",
     ...inCommands,
-    file: "replica/apply/apply-loop.js",
-    right: "next?.isReadOnly && next.isBegun",
-    wrong: "false",
+    file: "replica/read/read-queue.js",
+    right: "this.#parts.longReads.add(origin, rest);",
+    wrong: "{ this.#parts.longReads.add(origin, rest); origin.answered(); }",
+  },
+  {
+    name: "error-overtakes-reply",
+    bug: "A read that has timed out gets its error while an earlier write of its connection is unanswered.",
+    rule: inCommands.rule,
+    foundBy: ["simulator"],
+    file: "replica/read/read-queue.js",
+    right: "line.after?.isDone === false",
+    wrong: "line.after?.isDone === false && line.first.group.error === undefined",
   },
 ];

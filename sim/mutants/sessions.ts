@@ -76,8 +76,8 @@ export const sessions: readonly Mutant[] = [
     rule: "The commands of a connection take effect in the order sent (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/reads.js",
-    right: "if (origin.isWaiting || !(isCurrent || isStale))",
-    wrong: "if (!(isCurrent || isStale))",
+    right: "isCurrent && !origin.isWaiting &&",
+    wrong: "isCurrent &&",
   },
   {
     name: "cluster-time-of-wall-clock",

@@ -281,7 +281,16 @@ export const points = {
       is: "the node's own session expired, so its writes have no known outcome",
     },
     "committed-read-from-disk": { of: [7], is: "entries to apply are read from disk" },
+  },
+  "replica/read/read-group.ts": {
     "read-waits-for-entries": { of: [11], is: "the entry that a read must see is not applied here yet" },
+  },
+  "replica/read/read-queue.ts": {
+    "reads-join-a-write": {
+      of: [11],
+      is: "queued reads move into the batch of their connection's next write",
+    },
+    "deadline-passed": { of: [18], is: "a read waits for the entry that removes an expired key" },
   },
   "replica/write/write-queue.ts": {
     "under-replicated": {
@@ -297,7 +306,6 @@ export const points = {
       of: [24, "partition"],
       is: "a forwarded batch needs unreachable voters, so it is logged without its commands",
     },
-    "deadline-passed": { of: [18], is: "the leader proposes an entry that expires keys" },
   },
   "replica/write/writes.ts": {
     "too-few-voters": { of: ["partition"], is: "a write needs more voters than are reachable" },

@@ -1,7 +1,7 @@
 import { defaultUser } from "../engine/state/users/users.ts";
 import { finishesWithin, poll } from "../platform/retry.ts";
 import { ReplyError } from "../protocol/reply.ts";
-import { call } from "../replica/caller.ts";
+import { call, catchUp } from "../replica/caller.ts";
 import type { ServerContext } from "../server/context.ts";
 
 const retryMs = 500;
@@ -68,7 +68,7 @@ export class DefaultUser {
 
   /** Stores a hash of `requirepass` for nodes that join, or are restored, without that setting. */
   async recordRequirepass(): Promise<void> {
-    if ((await this.#untilDone(["dbsize"], () => {})) !== "") return;
+    if ((await this.#untilCaughtUp()) !== "") return;
     const { early, requirepass } = this.#server.access;
     early.caughtUp();
     await requirepass.inherited.record();
@@ -78,9 +78,7 @@ export class DefaultUser {
   async checkRequirepass(source: string): Promise<void> {
     const { access, settings, parts } = this.#server;
     if (settings.requirepass === "") return;
-    // DBSIZE is a linearizable read: afterwards, this member has applied every ACL change committed before it
-    // started.
-    if ((await this.#untilDone(["dbsize"], () => {})) !== "" || !access.isDefaultChanged) return;
+    if ((await this.#untilCaughtUp()) !== "" || !access.isDefaultChanged) return;
     const { isOn, needsNoPassword, passwords } = access.users.get(defaultUser)!.rules;
     const matches = (await access.passwords.find(Buffer.from(settings.requirepass), passwords)) !== undefined;
     if (isOn && matches) return;
@@ -89,6 +87,14 @@ export class DefaultUser {
     else if (needsNoPassword) reason = "needs NO password";
     parts.logger.error(
       `requirepass (${source}) has no effect: the user default was changed with ACL and ${reason}; change it with ACL SETUSER, or restart one member with --reset-default-user`,
+    );
+  }
+
+  /** Resolves with "" once this member has every ACL change that was committed before, or with undefined if it stops. */
+  #untilCaughtUp(): Promise<string | undefined> {
+    const { replica, clock } = this.#server;
+    return poll(clock, { backoff: { minMs: retryMs }, isWanted: () => !this.#isStopping() }, async () =>
+      (await catchUp(replica)) === "" && !this.#isStopping() ? "" : undefined,
     );
   }
 

@@ -5,7 +5,15 @@ import { commandOf } from "../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import { DONE, LATER, type Origin, type Replica, type Request, type Verdict } from "./contract.ts";
+import {
+  DONE,
+  LATER,
+  type Origin,
+  type ReadOptions,
+  type Replica,
+  type Request,
+  type Verdict,
+} from "./contract.ts";
 import { HOLD, Hold } from "./hold.ts";
 
 /**
@@ -38,13 +46,15 @@ export function call(
 }
 
 /**
- * Waits until this member has applied every write that any member acknowledged before the call, using a
- * linearizable read. Resolves with "" on success, or with that read's error message.
+ * Waits until this member has applied every write that any member acknowledged before the call. Resolves with "" on
+ * success, or with the error that a read would get.
  */
-export async function catchUp(target: CallTarget, options: CallOptions = {}): Promise<string> {
-  // DBSIZE has no key, so it causes no keymiss event. Outside database 0, it is never time-sliced.
-  const reply = await call(target, ["DBSIZE"], { ...options, db: 1 });
-  return reply instanceof ReplyError ? reply.message : "";
+export function catchUp(
+  replica: Pick<Replica, "barrier">,
+  { readMode = "linearizable", readQuorum = 0, readLagMs = 0 }: Partial<ReadOptions> = {},
+): Promise<string> {
+  if (replica.barrier === undefined) return Promise.resolve("");
+  return new Promise((resolve) => replica.barrier!({ readMode, readQuorum, readLagMs }, resolve));
 }
 
 export function encodeCall(args: readonly CallArgument[]): Arguments {

@@ -9,6 +9,7 @@ import {
   type PauseStats,
   type Persistence,
   type ReadLeaseStats,
+  type ReadOptions,
   type Replica,
   type Request,
   type Stall,
@@ -72,6 +73,11 @@ export class DurableReplica implements Replica {
     if (this.member !== undefined) return this.member.submit(request);
     request.origin.out.error(this.unavailability!.everything!);
     return DONE;
+  }
+
+  barrier(options: ReadOptions, done: (error: string) => void): void {
+    if (this.member === undefined) done(this.unavailability!.everything!);
+    else this.member.barrier(options, done);
   }
 
   afterPendingWrites(onEnd: (areApplied: boolean) => void): boolean {

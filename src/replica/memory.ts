@@ -1,7 +1,6 @@
 import { limits } from "../base/limits.ts";
 import { waitsForLongWrite } from "../engine/commands/long-reads.ts";
 import type { Engine } from "../engine/engine.ts";
-import { applyTransaction } from "../engine/executor/apply-transaction.ts";
 import type { Caller } from "../engine/state/waiters/waiters.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -21,6 +20,7 @@ import {
   type Verdict,
 } from "./contract.ts";
 import { outOfMemory } from "./errors.ts";
+import { executeRead, executeWrite } from "./execute.ts";
 import { HOLD } from "./hold.ts";
 import { LongReads } from "./read/long-reads.ts";
 import { EngineStore } from "./store.ts";
@@ -63,7 +63,7 @@ export class MemoryReplica implements Replica {
     engine.waiters.presence.begin(caller.term);
     this.#time = new ClusterTime(clock, engine, true);
     this.pauses = new Pauses({ clock, toleranceMs: 5 * tickMs, commandMsMax: () => commandMsMaxOf(engine) });
-    this.#longReads = new LongReads(engine, clock, () => this.#refreshTime());
+    this.#longReads = new LongReads(engine, clock, { beforeTurn: () => this.#refreshTime() });
     this.#longWrite = new WriteInSlices(clock);
     this.waiting = new WaitingClients({
       id: caller.member,
@@ -99,21 +99,19 @@ export class MemoryReplica implements Replica {
     }
     if (!command.isPlain) this.#engine.budget.limitScriptPages(this.#engine.executor.scriptPagesMax);
     if (mayWait(command, args)) return this.#submitWaiting(request);
-    if (command.route === "read" || command.route === "write") {
-      const slice = this.#engine.executor.execute(command, args, db, origin.out);
-      if (slice === undefined) return DONE;
-      if (command.isLogged) {
-        // The first time slice runs in the next event loop iteration, but the write has already looked up its
-        // keys, so their records must not move.
-        this.#engine.isWritingInSlices = true;
-        this.#longWrite.begin(origin, slice);
-      } else this.#longReads.add(origin, slice);
-      return LATER;
-    }
-    if (command.isLogged)
-      applyTransaction(this.#engine.executor, args, origin.out, (c, a) => origin.perform(c, a));
-    else origin.perform(command, args);
-    return DONE;
+    const { executor } = this.#engine;
+    // The engine's time is current, so no read finds a key that still has to be removed.
+    const slice = command.isLogged
+      ? executeWrite(executor, command, args, db, origin, origin.out)
+      : executeRead(executor, command, args, db, origin, this.#engine.now);
+    if (typeof slice !== "function") return DONE;
+    if (command.isLogged) {
+      // The first time slice runs in the next event loop iteration, but the write has already looked up its
+      // keys, so their records must not move.
+      this.#engine.isWritingInSlices = true;
+      this.#longWrite.begin(origin, slice);
+    } else this.#longReads.add(origin, slice);
+    return LATER;
   }
 
   prefetch(db: number, bytes: Buffer, at: number, end: number): number {
@@ -161,16 +159,13 @@ export class MemoryReplica implements Replica {
   #submitDuringLongWrite({ command, args, db, origin }: Request): Verdict {
     const mustWait = this.#longWrite.isOf(origin) || waitsForLongWrite(this.#engine, command, db);
     if (command.route === "read" && !mayWait(command, args) && !mustWait) {
-      const { out } = origin;
-      const before = out.length;
-      const rest = this.#engine.executor.read(command, args, db, out, this.#time.estimate());
+      // An expired key that the read finds cannot be removed until the write ends.
+      const rest = executeRead(this.#engine.executor, command, args, db, origin, this.#time.estimate());
       if (rest === true) return DONE;
       if (rest !== false) {
         this.#longReads.add(origin, rest);
         return LATER;
       }
-      // The read found an expired key, which cannot be removed until the write ends.
-      out.truncate(before);
     }
     return this.#longWrite.held.add(origin);
   }

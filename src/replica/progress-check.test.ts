@@ -12,6 +12,7 @@ test("a leader that commits nothing is stalled, even if its last write completed
     clock,
     queue,
     log,
+    reads: { oldestMs: Number.POSITIVE_INFINITY },
     condition: {},
     consensus: { term: 1, leads: true, leaderId: "n1", commitIndex: 1, otherVoters: [], status: () => log },
     progress: { applied: { index: 1 } },

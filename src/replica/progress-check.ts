@@ -9,6 +9,7 @@ import type { Consensus } from "./consensus/consensus.ts";
 import type { Stall } from "./contract.ts";
 import { noRound } from "./members/holders.ts";
 import type { Quorums } from "./read/quorums.ts";
+import type { ReadQueue } from "./read/read-queue.ts";
 import type { Numbering } from "./write/numbering.ts";
 import type { WriteQueue } from "./write/write-queue.ts";
 
@@ -21,6 +22,7 @@ export interface ProgressCheckParts {
   readonly consensus: Consensus;
   readonly progress: ApplyProgress;
   readonly queue: WriteQueue;
+  readonly reads: Pick<ReadQueue, "oldestMs">;
   readonly quorums: Quorums;
   readonly numbering: Pick<Numbering, "isIdle">;
 }
@@ -178,9 +180,9 @@ export class ProgressCheck {
   }
 
   #isWorking(sinceMs: number): boolean {
-    const { queue, progress } = this.#parts;
+    const { queue, reads, progress } = this.#parts;
     if (queue.writtenMs > sinceMs) return true;
-    if (queue.isFailing || queue.isHeld || queue.oldestMs < sinceMs) return false;
+    if (queue.isFailing || queue.isHeld || Math.min(queue.oldestMs, reads.oldestMs) < sinceMs) return false;
     if (this.#diskProbeMs !== undefined || this.#hasDiskProbeFailed) return false;
     return progress.applied.index >= (this.#probe?.index ?? Number.POSITIVE_INFINITY);
   }

@@ -90,7 +90,7 @@ class Line {
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
       ownEntries: { prepareAppend() {} },
-      host: { readsSealed() {}, proposed() {} },
+      host: { turnSoon() {}, endTurn() {} },
     });
     this.proposer.numbering.opened(7, "n1:i:1");
   }

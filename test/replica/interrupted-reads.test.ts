@@ -21,8 +21,8 @@ test("a member that stops applying entries completes the reply that it has begun
     return slice;
   };
   const count = 2 * limits.elementsAtOnce;
-  // The list does not exist yet when the read is queued, so it is not known to be long.
-  void node.client().call("RPUSH", "list", ...Array.from({ length: count }, () => "x"));
+  // The list does not exist yet when the read joins the batch, so it is not known to be long.
+  void reader.call("RPUSH", "list", ...Array.from({ length: count }, () => "x"));
   const reply = await reader.call("LRANGE", "list", "0", "-1");
   assert.ok(reply === `*${count}\r\n${"$1\r\nx\r\n".repeat(count)}`, reply.slice(-150));
 });

@@ -1,8 +1,7 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
-import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
 import type { MortalClock } from "../support/replica/durable-run.ts";
-import { until } from "../support/until.ts";
 
 test("after a wall clock jump, a bounded stale read is answered only after other members were asked", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
@@ -28,32 +27,4 @@ test("after a wall clock jump, a bounded stale read is answered only after other
   cluster.loses = ({ from, to }) => from === follower || to === follower;
   assert.equal(await client.call("GET", "a"), "$1\r\n1\r\n");
   await cluster.close();
-});
-
-test("a read does not inherit the read index of a long read that was refused on its retry", async (t) => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], {}, patientRaft);
-  t.after(() => cluster.close());
-  const leaderId = await cluster.leader();
-  const followerId = leaderId === "n1" ? "n2" : "n1";
-  const [writer, reader] = [leaderId, followerId].map((id) => cluster.nodes.get(id)!.client());
-  await writer!.call("SET", "x", "old");
-
-  // Replaces the retry of KEYS with an error, as admission control does.
-  const { retry } = reader!.hold;
-  const keys = reader!.call("KEYS", "*");
-  Object.assign(reader!.hold, {
-    retry() {
-      reader!.out.error("NOPERM");
-      reader!.answered();
-    },
-  });
-  assert.equal(await keys, "-NOPERM\r\n");
-  Object.assign(reader!.hold, { retry });
-  await until(() => cluster.isAtRest);
-
-  cluster.loses = ({ to }) => to === followerId;
-  await writer!.call("SET", "x", "new");
-  const read = reader!.call("GET", "x");
-  cluster.loses = () => false;
-  assert.equal(await read, "$3\r\nnew\r\n");
 });

@@ -68,7 +68,7 @@ const ports: Readonly<Record<string, (server: Server) => Client>> = {
 function start(reason: HoldReason, port: string) {
   const clock = new TurnClock();
   const engine = new Engine([1, 2]);
-  const server = makeServer({ replica: new MemoryReplica(engine, clock), clock, net: {} as Net }, {});
+  const server = makeServer({ replica: new MemoryReplica(engine, clock), clock, net: {} as Net }, { inlineProtocol: "text" });
   const timeout = (sinceMs: number) =>
     clock.monotonicMs() - sinceMs < timeoutMs ? undefined : "CLUSTERDOWN too late, try again";
   const list =

@@ -10,7 +10,7 @@ import { commandsById } from "./index.ts";
  * Whether a read will run in time slices because it visits all keys, or because it needs the ordered key
  * index and that is not fully built yet.
  */
-export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number): boolean {
+function readsAllKeys({ keyspaces }: State, { id }: Command, db: number): boolean {
   const known = commandsById[id];
   if (known?.needsOrder === true) return keyspaces[db]!.order?.isComplete !== true;
   return known?.isLong === true;
@@ -25,6 +25,14 @@ export function waitsForLongWrite({ partlyWritten }: State, command: Command, db
     command.group === "scripting" ||
     command.fullName.startsWith("etcd|")
   );
+}
+
+/**
+ * Whether a read could return an expired key without `Executor.read` noticing, so that it must wait until all expired
+ * keys are removed. Later time slices see only the time of the last entry, and the engine does not execute WATCH.
+ */
+export function mayMissExpiry(state: State, command: Command, args: Arguments, db: number): boolean {
+  return command.route !== "read" || isLongRead(state, command, args, db);
 }
 
 /**

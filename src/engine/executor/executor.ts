@@ -72,7 +72,6 @@ export class Executor implements NestedExecutor {
       return undefined;
     }
     this.#context.revision = state.revision + 1;
-    this.#context.metOverdue = false;
     x.maySlice = true;
     const { misses } = out;
     this.#run(command, args, db, out);
@@ -87,8 +86,8 @@ export class Executor implements NestedExecutor {
   /**
    * Executes a read at `estimate`, the estimated current cluster time (the clock of log entry timestamps),
    * which may be ahead of the last log entry. Returns false if it found a key that has expired according to
-   * the estimate but not the log. The caller then discards the reply and retries after an entry with that
-   * time is applied. A long read returns a slice function, as in `execute`; its slices see the time of the
+   * the estimate but not the log. It then leaves no reply and no statistics, and the caller retries after an entry
+   * with that time is applied. A long read returns a slice function, as in `execute`; its slices see the time of the
    * last entry.
    */
   read(command: Command, args: Arguments, db: number, out: ReplyWriter, estimate: number): boolean | Slice {
@@ -96,15 +95,20 @@ export class Executor implements NestedExecutor {
     const context = this.#context;
     if (this.state.shard.isActive && this.refusesSlots(command, args, db, out)) return true;
     if (estimate > context.now) context.estimate = estimate;
-    context.metOverdue = false;
     x.maySlice = true;
-    const { misses } = out;
+    const { length, hits, misses } = out;
     this.#run(command, args, db, out);
     assert(!x.changed, "a read changes nothing");
-    if (this.state.changes.onMiss !== undefined && out.misses > misses && !context.metOverdue)
+    const isOverdue: boolean = context.metOverdue;
+    if (this.state.changes.onMiss !== undefined && out.misses > misses && !isOverdue)
       this.#reportMisses(false);
     context.estimate = context.now;
-    return context.metOverdue ? false : (x.slice ?? true);
+    context.metOverdue = false;
+    if (!isOverdue) return x.slice ?? true;
+    out.truncate(length);
+    out.hits = hits;
+    out.misses = misses;
+    return false;
   }
 
   /** Replies with an error, and returns true, if this shard does not serve the keys of a command or transaction. */
@@ -420,12 +424,12 @@ export class Executor implements NestedExecutor {
     this.state.shard.usage.observe(command, args, db);
     out.begins(command, args);
     handler(x);
-    // The read found an expired key and will be retried (see `read`), so cancel the remaining slices.
-    if (this.#context.metOverdue && x.slice !== undefined) {
-      x.slice(true);
+    if (this.#context.metOverdue) {
+      // The read found an expired key and will be retried (see `read`), so cancel the remaining slices.
+      x.slice?.(true);
       x.slice = undefined;
-    }
-    if (x.slice === undefined) out.ends(command, args);
+      out.cancels();
+    } else if (x.slice === undefined) out.ends(command, args);
     else x.slice = out.continuesInSlices(command, args, x.slice);
   }
 

@@ -79,8 +79,6 @@ export class RequestLane implements Origin {
   #heldBytes = 0;
   #isPaused = false;
   #isReadAborted = false;
-  /** Whether the replica has asked for the first queued request to be submitted again. */
-  #isRetrying = false;
 
   constructor(store: Store, readMode: ReadMode, pool: OutputPool, memory: ConnectionMemory) {
     this.#store = store;
@@ -131,9 +129,7 @@ export class RequestLane implements Origin {
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
       const { command, body, receiver: replyReceiver } = held;
       replyReceiver.review?.();
-      // Resubmit even a canceled read if the replica asked for its retry. The replica may have confirmed a
-      // read index for it, which would be too old for a later read.
-      const isWanted = replyReceiver.isOver !== true || (this.#isRetrying && !command.isWrite);
+      const isWanted = replyReceiver.isOver !== true;
       if (isWanted && !this.#offer(command, body, 0, body.length, replyReceiver)) return;
       this.#held.shift();
       this.#heldBytes -= body.length + heldOverhead;
@@ -181,8 +177,6 @@ export class RequestLane implements Origin {
     const decision = gate.isOpen ? admission.decide(this, command, args) : gate.hold(this);
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;
-      // If the replica is waiting for this read to be resubmitted, the error count tells it to stop waiting.
-      this.out.errors++;
       receiver.refused(etcdError(decision));
       return true;
     }
@@ -191,7 +185,6 @@ export class RequestLane implements Origin {
     this.request.db = this.#store.replica.store.etcdDatabase;
     const verdict = this.#store.replica.submit(this.request);
     this.#store.admission.submitted(this.request, verdict);
-    this.#isRetrying = verdict === HOLD;
     if (verdict === HOLD) return false;
     if (verdict === LATER) this.#inFlight.push(receiver);
     else this.#deliver(receiver);

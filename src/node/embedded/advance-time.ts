@@ -37,7 +37,13 @@ async function submit(run: NodeRun, ms: number): Promise<boolean> {
  */
 export async function applySentCommands(runs: readonly NodeRun[]): Promise<void> {
   for (let i = 0; i < deliveryTurns; i++) await yieldToEventLoop(systemClock);
-  await Promise.all(runs.filter(({ isRunning }) => isRunning).map(({ node }) => catchUp(node.replica)));
+  const replicas = runs.filter(({ isRunning }) => isRunning).map(({ node }) => node.replica);
+  await Promise.all(
+    replicas.map(
+      (replica) => new Promise((resolve) => replica.afterPendingWrites?.(resolve) || resolve(true)),
+    ),
+  );
+  await Promise.all(replicas.map((replica) => catchUp(replica)));
 }
 
 /** Enough event loop iterations for a client to open a connection, complete its handshake and send a command. */

@@ -2,7 +2,6 @@ import { limits } from "../../base/limits.ts";
 import { isQuick } from "../../engine/commands/index.ts";
 import { stepsPerMs } from "../../engine/costs.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { applyTransaction } from "../../engine/executor/apply-transaction.ts";
 import { BatchReader } from "../../engine/executor/batch.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
 import { takeJoinedCommand } from "../../engine/executor/joined-write.ts";
@@ -12,19 +11,30 @@ import { decodeEngineVersion } from "../../engine/version.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { Arguments } from "../../protocol/arguments.ts";
+import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { asRead, commandOf } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { Origin } from "../contract.ts";
+import { executeReadBeforeExpiry, executeWrite, isPerformedByOrigin } from "../execute.ts";
 import { Hold } from "../hold.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
 import { type Batch, deferredReply } from "../write/batch.ts";
 import { decodeSessionEntry } from "../write/session-entry.ts";
 import { ApplyError } from "./apply-error.ts";
 import { decodeWallAhead } from "./wall-time-entry.ts";
+
+/** A command that needs several time slices. No other command is applied until it is done. */
+interface SlicedCommand {
+  readonly slice: Slice;
+  /** Receives the reply. */
+  readonly out: ReplyWriter;
+  /** Whether it is a read, which is not in the log. */
+  readonly isRead: boolean;
+  /** The reply so far, if the replies of its batch are buffered. */
+  readonly parts: Buffer[];
+}
 
 /**
  * Applies committed entries to the engine, in order. Replies are written only for entries that this node
@@ -44,17 +54,9 @@ export class Applier {
   readonly #dropped = new ReplyWriter();
   /** When the current time slice ends, in monotonic ms. */
   #untilMs = 0;
-  /**
-   * The continuation of a command that needs several time slices. No other command is applied until it is
-   * done.
-   */
-  #continuation: Slice | undefined;
-  /** Receives the reply of the command in `#continuation`. */
-  #continuationOut: ReplyWriter = this.#dropped;
-  /** The partial reply of the command in `#continuation`, if the replies of its batch are buffered. */
-  #continuationReply: Buffer[] = [];
-  /** Whether the command in `#continuation` is a read, which is not in the log. */
-  #isContinuationRead = false;
+  #sliced: SlicedCommand | undefined;
+  /** The arguments of a read that is executed between the writes. */
+  readonly #readArgs = new Arguments();
   /** 1-based position of the current write in its entry. */
   #position = 0;
   readonly #skipped: readonly SkippedCommand[];
@@ -82,8 +84,7 @@ export class Applier {
 
   /** Drops the partly applied command, because a snapshot replaces the state. */
   forget(): void {
-    this.#continuation = undefined;
-    this.#continuationReply = [];
+    this.#sliced = undefined;
   }
 
   /** Begins a time slice of limits.applyMsPerTurn. Returns its start, in monotonic ms. */
@@ -102,9 +103,8 @@ export class Applier {
     return this.#clock.monotonicMs() >= this.#untilMs;
   }
 
-  /** Returns a batch entry's session ID (0 if it has none) and its sequence number in that session. */
-  numberOf({ payload }: Entry): { readonly session: number; readonly sequence: number } {
-    this.#reader.begin(payload);
+  /** The session ID (0 if there is none) and the sequence number of the batch that `admit` was last called for. */
+  get number(): { readonly session: number; readonly sequence: number } {
     return this.#reader;
   }
 
@@ -118,7 +118,9 @@ export class Applier {
     if (kind === entryKinds.session) outsideCommands(() => this.#openSession(entry));
     if (kind === entryKinds.engineVersion) this.#engine.raiseVersion(decodeEngineVersion(payload));
     if (kind === entryKinds.wallTime) outsideCommands(() => this.#correctWallTime(entry));
-    if (kind === entryKinds.commands || kind === entryKinds.time) this.applyBatchEntry(entry);
+    if ((kind !== entryKinds.commands && kind !== entryKinds.time) || this.admit(entry) !== "apply") return;
+    this.#untilMs = Number.POSITIVE_INFINITY;
+    this.resume();
   }
 
   /**
@@ -132,32 +134,31 @@ export class Applier {
     return true;
   }
 
-  /** Continues the current entry in a new time slice. Returns whether it is fully applied. */
-  resume(): boolean {
+  /**
+   * Applies the commands of the admitted entry until the time slice ends. Returns whether the entry is done or
+   * interrupted. If it is this node's, the origins of `receiver` get the replies, unless they have had an error since.
+   */
+  resume(receiver?: Batch): boolean {
     const reader = this.#reader;
-    if (!this.#runContinuation()) return false;
-    for (let item = 1; this.#readNext() && !this.#interruptIfDue(); item++) {
-      this.#writeWithoutClient(reader.command, reader.args, reader.db);
-      if (!this.#runContinuation() || this.#isTurnOverAfter(item, reader.command)) return false;
+    if (this.#sliced !== undefined && !this.#finishCommand(receiver, this.#sliced.out)) return false;
+    for (let count = 1; ; count++) {
+      const batch = receiver?.isDone === false && receiver.next < receiver.count ? receiver : undefined;
+      const origin = batch === undefined ? noOrigin : batch.origins[batch.next]!;
+      const out = origin.isGone ? this.#dropped : origin.out;
+      const before = out.length;
+      let command: Command | undefined;
+      if (batch?.isRead(batch.next)) command = this.#read(batch, origin);
+      // The writes of a refused batch are not in its entry.
+      else if (batch?.refusal !== undefined) out.error(batch.refusal);
+      else if (!this.#readNext() || this.#interruptIfDue()) break;
+      else command = this.#write(origin, out);
+      if (!this.#finishCommand(batch, out, before)) return false;
+      const isCheckDue = count % commandsPerClockCheck === 0 || (command !== undefined && !isQuick(command));
+      const hasNext = reader.hasNext || (batch !== undefined && batch.next < batch.count);
+      if (isCheckDue && hasNext && this.isTurnOver) return false;
     }
     this.#carryOver();
     return true;
-  }
-
-  /**
-   * Applies a whole batch and discards its replies, provided that its sequence number is the next one in its
-   * session. Returns the result of the sequence number check.
-   */
-  applyBatchEntry(entry: Entry): Admission {
-    const admission = this.admit(entry);
-    const reader = this.#reader;
-    while (admission === "apply" && this.#readNext() && !this.#interruptIfDue()) {
-      this.#writeWithoutClient(reader.command, reader.args, reader.db);
-      while (this.#continuation !== undefined && !this.#runSlice(this.#continuation));
-      this.#continuation = undefined;
-    }
-    if (admission === "apply") this.#carryOver();
-    return admission;
   }
 
   /**
@@ -179,47 +180,16 @@ export class Applier {
     return this.#engine.sessions.admit(session, sequence);
   }
 
-  /**
-   * Applies a batch of this node's clients and writes its replies, from its next item until the time slice
-   * ends. Returns whether the batch is done or interrupted. Clients that already got a disk failure error get
-   * no second reply.
-   */
-  applyBatch(batch: Batch): boolean {
-    if (!batch.isBegun && !batch.isReadOnly && !batch.isAdmitted)
-      this.#begin(batch.payload, batch.term, batch.writes === 0);
-    if (!batch.isBegun && batch.tracedMs > 0) batch.committedMs = this.#clock.monotonicMs();
-    batch.isBegun = true;
-    while (batch.next < batch.count) {
-      const item = batch.next;
-      // The writes of a refused batch are not in its entry, so other members cannot interrupt it.
-      if (this.#stepsLeft < 0 && !batch.isRead(item) && batch.refusal === undefined && this.#interruptIfDue())
-        break;
-      const origin = batch.isDone ? noOrigin : batch.origins[item]!;
-      const isTurnOver = this.#applyItem(batch, item, origin);
-      if (this.#continuation !== undefined) return false;
-      batch.next++;
-      const isAnswered = !this.#registerIfBlocked(batch.isDone ? undefined : origin, batch);
-      if (!isAnswered && batch.replies !== undefined) batch.replies[item] = deferredReply;
-      if (isAnswered && !origin.isGone && batch.replies === undefined) origin.answered();
-      if (isTurnOver && batch.next < batch.count) return false;
-    }
-    if (batch.isAdmitted) this.#carryOver();
-    this.#reader.args.release();
-    return true;
-  }
-
-  /** Completes the time-sliced read of `batch` without yielding, if one is running. */
-  completeRead(batch: Batch): void {
-    if (this.#continuation === undefined || !this.#isContinuationRead) return;
+  /** Completes the time-sliced read of `receiver` without yielding, if one is running. */
+  completeRead(receiver: Batch): void {
+    if (this.#sliced?.isRead !== true) return;
     this.#untilMs = Number.POSITIVE_INFINITY;
-    this.#finishItem(batch);
-    const origin = batch.origins[batch.next++]!;
-    if (!origin.isGone && batch.replies === undefined) origin.answered();
+    this.#finishCommand(receiver, this.#sliced.out);
   }
 
   /** Called before a write. Ends the entry, and returns true, if it has used up its steps. */
   #interruptIfDue(): boolean {
-    if (this.#stepsLeft >= 0 || this.#continuation !== undefined) return false;
+    if (this.#stepsLeft >= 0) return false;
     const { sessions, budget, rules } = this.#engine;
     const { session, sequence } = this.#reader;
     this.isInterrupted =
@@ -261,7 +231,7 @@ export class Applier {
     if (reader.attempt !== attempt) return false;
     while (this.#position < position && this.#readNext()) {
       if (!entrySettings.includes(reader.command.fullName)) this.#position++;
-      else this.#writeWithoutClient(reader.command, reader.args, reader.db);
+      else this.#write(noOrigin, this.#dropped);
     }
     this.#engine.budget.pageStepsLeft = pageStepsLeft;
     this.#engine.scriptTime.burstTime = burstTime;
@@ -303,55 +273,49 @@ export class Applier {
     presence.revision = this.#engine.revision;
   }
 
-  /** Applies or continues one item of a batch. Returns whether the time slice has ended. */
-  #applyItem(batch: Batch, item: number, origin: Origin): boolean {
-    if (this.#continuation !== undefined) return this.#finishItem(batch);
-    const isRead = batch.isRead(item);
-    const bytes = isRead ? batch.reads : batch.payload;
-    const offset = batch.offsetOf(item);
-    const { args } = this.#reader;
-    readWholeCommand(bytes, offset + 1, args);
-    if (!isRead) this.#reader.prefetch(this.#engine.keyspaces[bytes[offset]!]!);
-    const command = isRead ? asRead(commandOf(args), args) : commandOf(args);
-    // A read-only command in the log, such as the EVAL_RO that stores its script, must run on every member.
-    if (isRead && command.route === "read" && origin.isGone) {
-      batch.replies?.push(none);
-      return false;
-    }
-    const out = origin.isGone ? this.#dropped : origin.out;
-    const before = out.length;
-    if (!isRead && batch.refusal !== undefined) out.error(batch.refusal);
-    else if (isRead) this.#read(command, args, bytes[offset]!, out, origin, batch);
-    else this.#write(command, args, bytes[offset]!, out, origin);
-    if (this.#continuation !== undefined) return this.#finishItem(batch, before);
-    if (batch.replies !== undefined) batch.replies.push(out.cut(before));
-    return this.#isTurnOverAfter(item, command);
-  }
-
   /**
-   * Continues a time-sliced command of `batch`. `before` is the offset in the output buffer at which its new
-   * reply bytes start. Returns whether the time slice has ended.
+   * Continues the current command until the time slice ends, and returns false if that is not enough. Otherwise hands
+   * its reply, whose new bytes start at offset `before` of `out`, to the next item of `receiver`.
    */
-  #finishItem(batch: Batch, before: number = this.#continuationOut.length): boolean {
-    const out = this.#continuationOut;
-    out.willBeCut = batch.replies !== undefined || batch.isDone;
-    const isDone = this.#runContinuation();
-    if (out.willBeCut) this.#continuationReply.push(out.cut(before));
-    out.willBeCut = false;
-    if (isDone) {
-      const reply = Buffer.concat(this.#continuationReply.splice(0));
-      batch.replies?.push(reply);
+  #finishCommand(receiver: Batch | undefined, out: ReplyWriter, before: number = out.length): boolean {
+    const batch = receiver?.isDone === false ? receiver : undefined;
+    const isBuffered = batch?.replies === "buffered";
+    const sliced = this.#sliced;
+    if (sliced !== undefined) {
+      // An origin that has had an error since the command began must not get its reply too.
+      out.willBeCut = isBuffered || batch === undefined;
+      const isDone = this.#runSlices(sliced);
+      if (out.willBeCut) sliced.parts.push(out.cut(before));
+      out.willBeCut = false;
+      if (!isDone) return false;
+      this.#sliced = undefined;
     }
-    return this.isTurnOver;
+    const origin = batch?.origins[batch.next++];
+    const reply = isBuffered
+      ? sliced === undefined
+        ? out.cut(before)
+        : Buffer.concat(sliced.parts)
+      : undefined;
+    const isBlocked = this.#registerIfBlocked(origin, batch);
+    if (reply !== undefined) batch!.buffered.push(isBlocked ? deferredReply : reply);
+    else if (!isBlocked && origin?.isGone === false) origin.answered();
+    return true;
   }
 
-  /** Continues the command in `#continuation` until the time slice ends. Returns whether it is done. */
-  #runContinuation(): boolean {
-    while (this.#continuation !== undefined) {
-      if (this.#runSlice(this.#continuation)) this.#continuation = undefined;
-      else if (this.isTurnOver) return false;
+  /** Continues a time-sliced command until the time slice ends. Returns whether it is done. */
+  #runSlices({ slice, isRead }: SlicedCommand): boolean {
+    const { executor } = this.#engine;
+    try {
+      do {
+        executor.costlySteps = 0;
+        const isDone = slice();
+        if (!isRead) this.#stepsLeft -= executor.costlySteps;
+        if (isDone) return true;
+      } while (!this.isTurnOver);
+      return false;
+    } catch (error) {
+      throw isRead ? error : this.#commandFailed(error);
     }
-    return true;
   }
 
   /** Reads the next command of the entry. Returns false after the last one. */
@@ -365,32 +329,15 @@ export class Applier {
     }
   }
 
-  /** Executes the next slice of a time-sliced command. Returns whether the command is done. */
-  #runSlice(rest: Slice): boolean {
-    const { executor } = this.#engine;
-    executor.costlySteps = 0;
-    try {
-      const isDone = rest();
-      if (!this.#isContinuationRead) this.#stepsLeft -= executor.costlySteps;
-      return isDone;
-    } catch (error) {
-      throw this.#isContinuationRead ? error : this.#commandFailed(error);
-    }
-  }
-
   #commandFailed(error: unknown): ApplyError {
     return new ApplyError(error, this.#position, loggedName(this.#reader.args));
-  }
-
-  #isTurnOverAfter(item: number, command: Command): boolean {
-    return ((item & (commandsPerClockCheck - 1)) === 0 || !isQuick(command)) && this.isTurnOver;
   }
 
   /**
    * If the command that was just applied has blocked (such as BLPOP), registers its client as waiting and
    * returns true. Its reply then comes later. A blocking command whose slots were refused has no reply yet either.
    */
-  #registerIfBlocked(origin: Origin | undefined, batch?: Batch): boolean {
+  #registerIfBlocked(origin: Origin | undefined, batch: Batch | undefined): boolean {
     const { waiters } = this.#engine;
     const { refusal } = waiters;
     if (refusal !== undefined) {
@@ -404,36 +351,24 @@ export class Applier {
     return true;
   }
 
-  /**
-   * Applies a write that no client waits for, unless the operator excluded it with `kvorum skip`. Excluded
-   * commands predate the last restart and have no clients, so no other method needs to check for them.
-   */
-  #writeWithoutClient(command: Command, args: Arguments, db: number): void {
-    if (this.#skippedHere.length > 0 && this.#skippedHere.includes(this.#position + 1)) {
-      this.#position++;
-      takeJoinedCommand(this.#engine.longArguments, command, args);
-      skipCommand(this.#engine, args);
-      return;
-    }
-    this.#write(command, args, db, this.#dropped, noOrigin);
-    this.#registerIfBlocked(undefined);
-  }
-
-  #write(logged: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin): void {
-    this.#position++;
+  /** Applies the command that the reader is at, unless the operator has excluded it with `kvorum skip`. Returns it. */
+  #write(origin: Origin, out: ReplyWriter): Command {
+    const { command: logged, args, db } = this.#reader;
+    const { executor, longArguments } = this.#engine;
     const before = out.length;
-    const { executor } = this.#engine;
+    this.#position++;
     executor.costlySteps = 0;
     try {
-      const command = takeJoinedCommand(this.#engine.longArguments, logged, args);
-      if (command.route === "transaction") {
-        applyTransaction(executor, args, out, (c, a) => origin.perform(c, a));
-      } else {
-        this.#continuation = executor.execute(command, args, db, out);
-        this.#continuationOut = out;
-        this.#isContinuationRead = false;
+      const command = takeJoinedCommand(longArguments, logged, args);
+      // Excluded commands predate the last restart, so no client waits for them.
+      if (this.#skippedHere.length > 0 && this.#skippedHere.includes(this.#position))
+        skipCommand(this.#engine, args);
+      else {
+        const slice = executeWrite(executor, command, args, db, origin, out);
+        if (slice !== undefined) this.#sliced = { slice, out, isRead: false, parts: [] };
+        this.#stepsLeft -= executor.costlySteps;
       }
-      this.#stepsLeft -= executor.costlySteps;
+      return logged;
     } catch (error) {
       // The client gets an error instead of a partial reply.
       out.truncate(before);
@@ -442,26 +377,18 @@ export class Applier {
   }
 
   /**
-   * Executes a queued read as of the time when its batch was sealed (closed to new commands), so that TTLs
-   * and idle times advance even without writes. That time is capped just before the next key expiry, so the
-   * read never finds an expired key. A time-sliced read delays the entries after it.
+   * Executes the next item of a batch, which is a read, at the time when the batch was sealed. Returns its command.
+   * If it turns out to need time slices, it delays the entries after it.
    */
-  #read(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin, batch: Batch): void {
-    if (command.route === "local" || command.route === "transaction") {
-      origin.perform(command, args);
-      return;
+  #read(batch: Batch, origin: Origin): Command {
+    const args = this.#readArgs;
+    const db = batch.readAt(batch.next, args);
+    const command = asRead(commandOf(args), args);
+    if (!origin.isGone || isPerformedByOrigin(command)) {
+      const slice = executeReadBeforeExpiry(this.#engine, command, args, db, origin, batch.sealedAtMs);
+      if (slice !== true) this.#sliced = { slice, out: origin.out, isRead: true, parts: [] };
     }
-    const rest = this.#engine.executor.read(
-      command,
-      args,
-      db,
-      out,
-      this.#engine.quietTimeUpTo(batch.sealedAtMs),
-    );
-    if (typeof rest !== "function") return;
-    this.#continuation = rest;
-    this.#isContinuationRead = true;
-    this.#continuationOut = out;
+    return command;
   }
 }
 
@@ -476,8 +403,6 @@ function outsideCommands(step: () => void): void {
 
 /** The idempotent commands whose effect lasts until the end of their log entry. */
 const entrySettings: readonly string[] = ["kvorum|scriptgrowth", "kvorum|subscribers"];
-
-const none: Buffer = Buffer.alloc(0);
 
 /** Number of fast commands between two checks of the clock. */
 const commandsPerClockCheck = 64;

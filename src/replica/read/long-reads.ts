@@ -8,6 +8,13 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
 import { WaitList } from "../hold.ts";
 
+export interface LongReadsListener {
+  /** Called before each time slice. */
+  beforeTurn?(): void;
+  /** Called after the last time slice of a read. */
+  onAnswered?(): void;
+}
+
 /**
  * Runs time-sliced reads round-robin, for a few milliseconds per event loop iteration. A connection (origin)
  * can submit no other command while its read is running. All of them pause while a write is partly applied.
@@ -15,7 +22,7 @@ import { WaitList } from "../hold.ts";
 export class LongReads {
   readonly #state: Pick<State, "partlyWritten" | "limits">;
   readonly #clock: Clock;
-  readonly #beforeTurn: () => void;
+  readonly #listener: LongReadsListener;
   readonly #running = new Map<Origin, Slice>();
   /** The bytes that each running read has allocated, and their sum. */
   readonly #allocated = new Map<Origin, number>();
@@ -23,10 +30,10 @@ export class LongReads {
   readonly #held: WaitList;
   #isOpen = true;
 
-  constructor(state: Pick<State, "partlyWritten" | "limits">, clock: Clock, beforeTurn: () => void) {
+  constructor(state: Pick<State, "partlyWritten" | "limits">, clock: Clock, listener: LongReadsListener) {
     this.#state = state;
     this.#clock = clock;
-    this.#beforeTurn = beforeTurn;
+    this.#listener = listener;
     this.#held = new WaitList(clock, "longRead");
   }
 
@@ -70,7 +77,7 @@ export class LongReads {
       return;
     }
     const [origin, slice] = first;
-    this.#beforeTurn();
+    this.#listener.beforeTurn?.();
     const untilMs = this.#clock.monotonicMs() + limits.readMsPerTurn;
     const bytesBefore = allocations.bytes;
     const isAborted = origin.isGone || origin.abortsRead?.() === true;
@@ -81,6 +88,7 @@ export class LongReads {
     if (isDone || this.#allocatedBytes < this.#state.limits.workingBytesMax / 4) this.#running.delete(origin);
     if (!isDone) this.#running.set(origin, slice);
     if (this.#running.size > 0) this.#continueSoon();
+    if (isDone) this.#listener.onAnswered?.();
     if (origin.isGone) return;
     if (!isDone) {
       origin.progressed();

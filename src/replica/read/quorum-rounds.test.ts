@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { PeerMessage } from "../../peers/message.ts";
 import { Batch, Slab } from "../write/batch.ts";
 import { type OwnState, QuorumRounds } from "./quorum-rounds.ts";
+import { ReadGroup } from "./read-group.ts";
 
 const usual: OwnState = {
   id: "n2",
@@ -17,7 +18,7 @@ const usual: OwnState = {
 interface Scene {
   own: OwnState;
   readonly rounds: QuorumRounds;
-  readonly batch: Batch;
+  readonly group: ReadGroup;
   readonly sent: PeerMessage[];
 }
 
@@ -28,8 +29,11 @@ function asked(own: OwnState): Scene {
     () => scene.own,
     (message) => sent.push(message),
   );
-  const scene: Scene = { own, rounds, sent, batch: new Batch(new Slab()) };
-  rounds.want(scene.batch);
+  const group = new ReadGroup({ mode: "quorum", quorum: 0, isCurrent: false }, 0);
+  group.pending = 1;
+  group.seal(0, new Batch(new Slab()));
+  const scene: Scene = { own, rounds, sent, group };
+  rounds.want(scene.group);
   rounds.begin(false);
   return scene;
 }
@@ -53,11 +57,11 @@ function answer(from: string, configurationIndex: number, lastIndex: number, rou
  * ends do not show what has been acknowledged.
  */
 test("a voter whose log has a newer membership than is committed here does not count for a quorum read", () => {
-  const { rounds, batch } = asked(usual);
+  const { rounds, group } = asked(usual);
   assert.equal(rounds.answered(answer("n3", 12, 12)), false);
-  assert.equal(batch.readIndex, Number.POSITIVE_INFINITY);
+  assert.equal(group.readIndex, Number.POSITIVE_INFINITY);
   assert.equal(rounds.answered(answer("n1", 1, 11)), true);
-  assert.equal(batch.readIndex, 11);
+  assert.equal(group.readIndex, 11);
 });
 
 /**
@@ -67,10 +71,10 @@ test("a voter whose log has a newer membership than is committed here does not c
  */
 test("while this node's log has a newer membership, no response counts, and the node reports it to others", () => {
   const scene = asked({ ...usual, knownConfigurationIndex: 12, lastIndex: 12 });
-  const { rounds, batch, sent } = scene;
+  const { rounds, group, sent } = scene;
   assert.equal(rounds.answered(answer("n1", 0, 0)), false);
   assert.equal(rounds.answered(answer("n3", 1, 9)), false);
-  assert.equal(batch.readIndex, Number.POSITIVE_INFINITY);
+  assert.equal(group.readIndex, Number.POSITIVE_INFINITY);
   rounds.requested({ type: "logEndRequest", from: "n1", to: "n2", boot: 3, round: 7 });
   assert.deepEqual(sent.at(-1), {
     type: "logEnd",
@@ -85,14 +89,14 @@ test("while this node's log has a newer membership, no response counts, and the 
   scene.own = { ...usual, configurationIndex: 12, knownConfigurationIndex: 12, lastIndex: 12 };
   rounds.begin(false);
   assert.equal(rounds.answered(answer("n3", 12, 12, 2)), true);
-  assert.equal(batch.readIndex, 12);
+  assert.equal(group.readIndex, 12);
 });
 
 test("a newer membership that reaches this node's log during a round invalidates the round", () => {
   const scene = asked(usual);
   scene.own = { ...usual, knownConfigurationIndex: 12, lastIndex: 12 };
   assert.equal(scene.rounds.answered(answer("n1", 0, 0)), false);
-  assert.equal(scene.batch.readIndex, Number.POSITIVE_INFINITY);
+  assert.equal(scene.group.readIndex, Number.POSITIVE_INFINITY);
 });
 
 test("responses to a round that began under another membership are ignored", () => {
@@ -101,5 +105,5 @@ test("responses to a round that began under another membership are ignored", () 
   assert.equal(scene.rounds.answered(answer("n3", 12, 12)), false);
   scene.rounds.begin(false);
   assert.equal(scene.rounds.answered(answer("n3", 12, 13, 2)), true);
-  assert.equal(scene.batch.readIndex, 13);
+  assert.equal(scene.group.readIndex, 13);
 });

@@ -1,7 +1,7 @@
 import { reached } from "../../base/reached.ts";
 import type { LogEnd, LogEndRequest, PeerMessage } from "../../peers/message.ts";
 import type { LogIndex, NodeId } from "../../raft/types.ts";
-import type { Batch } from "../write/batch.ts";
+import type { ReadGroup } from "./read-group.ts";
 
 /** This node's identity, log position and view of the configuration. */
 export interface OwnState {
@@ -35,22 +35,22 @@ export interface OwnState {
 export class QuorumRounds {
   readonly #own: () => OwnState;
   readonly #send: (message: PeerMessage) => void;
-  readonly #reads = new Set<Batch>();
+  readonly #reads = new Set<ReadGroup>();
   #round = 0;
   /** Index of the configuration whose voters were asked. */
   #configurationIndex: LogIndex = 0;
   #replies = new Map<NodeId, { lastIndex: LogIndex; heldIndex: LogIndex }>();
-  /** The read batches that wait for the current round. */
-  #roundReads: Batch[] = [];
+  /** The groups of reads that wait for the current round. */
+  #roundReads: ReadGroup[] = [];
 
   constructor(own: () => OwnState, send: (message: PeerMessage) => void) {
     this.#own = own;
     this.#send = send;
   }
 
-  /** Makes `batch` wait for a round with `batch.readQuorum` voters. */
-  want(batch: Batch): void {
-    this.#reads.add(batch);
+  /** Makes `group` wait for a round with `group.quorum` voters. */
+  want(group: ReadGroup): void {
+    this.#reads.add(group);
   }
 
   /**
@@ -58,7 +58,7 @@ export class QuorumRounds {
    * quorum. Unanswered reads from earlier rounds join it.
    */
   begin(isWriteWaiting: boolean): void {
-    for (const batch of this.#reads) if (batch.isDone) this.#reads.delete(batch);
+    for (const group of this.#reads) if (!group.needsIndex) this.#reads.delete(group);
     if (this.#reads.size === 0 && !isWriteWaiting) return;
     const { id, boot, voters, lastIndex, heldIndex, configurationIndex, knownConfigurationIndex } =
       this.#own();
@@ -113,10 +113,10 @@ export class QuorumRounds {
     for (const { lastIndex } of this.#replies.values()) highest = Math.max(highest, lastIndex);
     const majority = Math.floor(this.#own().voters.length / 2) + 1;
     const complete = this.#roundReads.filter(
-      (batch) => this.#replies.size >= Math.max(batch.readQuorum, majority),
+      (group) => this.#replies.size >= Math.max(group.quorum, majority),
     );
-    for (const batch of complete) batch.readIndex = Math.min(batch.readIndex, highest);
-    this.#roundReads = this.#roundReads.filter((batch) => !complete.includes(batch));
+    for (const group of complete) group.readIndex = Math.min(group.readIndex, highest);
+    this.#roundReads = this.#roundReads.filter((group) => !complete.includes(group));
     return complete.length > 0;
   }
 }

@@ -3,9 +3,9 @@ import type { Configuration } from "../../raft/configuration.ts";
 import type { LogIndex, NodeId, ReadToken } from "../../raft/types.ts";
 import type { ApplyProgress } from "../apply/progress.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import { type Batch, isLinearizable } from "../write/batch.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
 import { type OwnState, QuorumRounds } from "./quorum-rounds.ts";
+import { isLinearizable, type ReadGroup } from "./read-group.ts";
 import { ReadRounds } from "./read-rounds.ts";
 
 export interface QuorumsParts {
@@ -13,7 +13,7 @@ export interface QuorumsParts {
   readonly boot: number;
   /** The configured number of voters that must hold a write (W); 0 means a majority. */
   readonly writeQuorum: number;
-  readonly queue: WriteQueue;
+  readonly queue: Pick<WriteQueue, "awaitsQuorum">;
   readonly consensus: Consensus;
   readonly progress: ApplyProgress;
 }
@@ -22,7 +22,7 @@ export interface QuorumsParts {
 const roundTicks = 3;
 
 /**
- * Determines when enough voters have stored a write batch (write quorum, W) or replied for a read batch (read
+ * Determines when enough voters have stored a write batch (write quorum, W) or replied for a group of reads (read
  * quorum, R).
  */
 export class Quorums {
@@ -38,12 +38,11 @@ export class Quorums {
     this.#rounds = new QuorumRounds(() => this.#ownState(), send);
   }
 
-  /** Requests the read index of a read-only batch. */
-  ask(batch: Batch): void {
-    if (isLinearizable(batch.readMode)) this.#reads.begin(batch);
-    else if (batch.readMode === "stale") batch.readIndex = 0;
+  /** Requests the read index of a group of reads. */
+  ask(group: ReadGroup): void {
+    if (isLinearizable(group.mode)) this.#reads.begin(group);
     else {
-      this.#rounds.want(batch);
+      this.#rounds.want(group);
       this.#rounds.begin(false);
       this.#ticksToRound = roundTicks;
     }
@@ -73,7 +72,7 @@ export class Quorums {
     this.#reads.repeat();
     if (--this.#ticksToRound > 0) return false;
     this.#ticksToRound = roundTicks;
-    const isHolding = this.#parts.queue.oldest?.isApplied === true || keepsReplies;
+    const isHolding = this.#parts.queue.awaitsQuorum || keepsReplies;
     this.#rounds.begin(isHolding && !this.#parts.consensus.leads);
     return isHolding;
   }

@@ -1,15 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newWriteQueue } from "../../../test/support/replica/write-queue.ts";
-import { systemClock } from "../../platform/clock.ts";
-import type { Batch } from "../write/batch.ts";
+import { Batch, Slab } from "../write/batch.ts";
+import { ReadGroup } from "./read-group.ts";
 import { ReadRounds } from "./read-rounds.ts";
 
-function sealed(): Batch {
-  return newWriteQueue(systemClock).seal(0);
+function sealed(): ReadGroup {
+  const group = new ReadGroup({ mode: "linearizable", quorum: 0, isCurrent: false }, 0);
+  group.pending = 1;
+  group.seal(0, new Batch(new Slab()));
+  return group;
 }
 
-test("a batch of reads gets its read index from the response to its own request", () => {
+test("a group of reads gets its read index from the response to its own request", () => {
   const asked: number[] = [];
   const rounds = new ReadRounds((token) => asked.push(token));
   const [first, second] = [sealed(), sealed()];
@@ -27,26 +29,26 @@ test("a batch of reads gets its read index from the response to its own request"
 test("a failed request is retried with a new token, and a late response to the first one is ignored", () => {
   const asked: number[] = [];
   const rounds = new ReadRounds((token) => asked.push(token));
-  const batch = sealed();
-  rounds.begin(batch);
+  const group = sealed();
+  rounds.begin(group);
   rounds.failed(1);
   assert.deepEqual(asked, [1]);
   rounds.repeat();
   rounds.repeat();
   assert.deepEqual(asked, [1, 2]);
   rounds.confirmed(1, 3);
-  assert.equal(batch.readIndex, Number.POSITIVE_INFINITY);
+  assert.equal(group.readIndex, Number.POSITIVE_INFINITY);
   rounds.confirmed(2, 5);
-  assert.equal(batch.readIndex, 5);
+  assert.equal(group.readIndex, 5);
 });
 
-test("a failed request is not retried for a batch that was answered meanwhile", () => {
+test("a failed request is not retried for a group that was answered meanwhile", () => {
   const asked: number[] = [];
   const rounds = new ReadRounds((token) => asked.push(token));
-  const batch = sealed();
-  rounds.begin(batch);
+  const group = sealed();
+  rounds.begin(group);
   rounds.failed(1);
-  batch.error = "CLUSTERDOWN";
+  group.error = "CLUSTERDOWN";
   rounds.repeat();
   assert.deepEqual(asked, [1]);
 });
@@ -57,11 +59,11 @@ test("a request that fails while it is being sent waits for its retry like any o
     asked.push(token);
     if (token < 3) rounds.failed(token);
   });
-  const batch = sealed();
-  rounds.begin(batch);
+  const group = sealed();
+  rounds.begin(group);
   rounds.repeat();
   assert.deepEqual(asked, [1, 2]);
   rounds.repeat();
   rounds.confirmed(3, 4);
-  assert.equal(batch.readIndex, 4);
+  assert.equal(group.readIndex, 4);
 });

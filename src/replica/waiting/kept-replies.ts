@@ -92,6 +92,6 @@ export function reportRefusal(origin: Origin, error: string): void {
 }
 
 /** Whether the commands before the blocked one have been answered. */
-function areEarlierRepliesSent({ replies, isDone }: Batch): boolean {
-  return replies === undefined || isDone;
+function areEarlierRepliesSent({ replies }: Batch): boolean {
+  return replies !== "buffered";
 }

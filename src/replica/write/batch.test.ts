@@ -41,9 +41,6 @@ test("numbers of any length are prefixed to the writes without touching another 
   all.forEach((batch, i) => {
     const { session, sequence } = numbers[i]!;
     assert.deepEqual(said(batch.payload), { session, sequence, timeMs: 0, db: 3, value: String(i) });
-    const place = batch.offsetOf(0);
-    assert.equal(batch.payload[place], 3);
-    assert.equal(batch.payload.toString("latin1", place + 1, place + 5), "*3\r\n");
   });
 });
 
@@ -63,26 +60,22 @@ test("bytes already in a log stay unchanged when the batch is proposed again", (
   batch!.number(7, 1);
   const first = batch!.takePayload();
   writeBatchTime(first, 1_000);
-  batch!.isLogged = true;
+  batch!.proposed();
   const logged = Buffer.from(first);
   writeBatchTime(batch!.takePayload(), 2_000);
   assert.deepEqual(first, logged);
 });
 
-test("read-only batches take no space from the entries between them", () => {
-  const slab = new Slab();
-  const get = encodeArguments(["GET", "key"].map((word) => Buffer.from(word)));
-  const set = encodeArguments(["SET", "key", "1"].map((word) => Buffer.from(word)));
-  const payloads = [0, 1].map(() => {
-    for (let i = 0; i < 50_000; i++) {
-      const reads = new Batch(slab);
-      reads.addRead(get, 0, noOrigin, "linearizable", 0);
-      reads.seal();
-    }
-    const batch = new Batch(slab);
-    batch.addWrite(set, 0, noOrigin);
-    batch.seal();
-    return batch.payload;
-  });
-  assert.ok(payloads[0]!.buffer === payloads[1]!.buffer, "one slab for both");
+test("a batch allows only the transitions of its two states", () => {
+  const [batch] = batches(1);
+  assert.throws(() => batch!.beginApplying(1), /after its proposal/);
+  batch!.proposed();
+  assert.throws(() => batch!.number(7, 1), /before it is proposed/);
+  assert.throws(() => batch!.end("sent"), /only an applied batch/);
+  batch!.end("failed");
+  assert.throws(() => batch!.end("failed"), /answered once/);
+  batch!.beginApplying(1);
+  assert.throws(() => batch!.endApplying("interrupted"), /only a numbered batch/);
+  batch!.endApplying("applied");
+  assert.throws(() => batch!.beginApplying(2), /applied once/);
 });

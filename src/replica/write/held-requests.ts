@@ -1,6 +1,5 @@
 import type { Clock } from "../../platform/clock.ts";
-import { type CallTarget, catchUp } from "../caller.ts";
-import type { Request } from "../contract.ts";
+import type { Replica, Request } from "../contract.ts";
 import { notStarted } from "../errors.ts";
 import type { Hold } from "../hold.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -12,7 +11,7 @@ export interface HeldRequestsParts {
   readonly timeoutMs: () => number;
 }
 
-/** The read that tests whether the reads of a client that has been held since `sinceMs` can succeed. */
+/** The barrier that tests whether the reads of a client that has been held since `sinceMs` can succeed. */
 interface Probe {
   readonly sinceMs: number;
   state: "pending" | "passed" | "failed";
@@ -48,15 +47,15 @@ export class HeldRequests {
 
   /**
    * Whether a client that `followsFailure` may read again. Reads can work while writes do not, so this starts a
-   * read with the same consistency, for which the client does not wait.
+   * barrier with the same consistency, for which the client does not wait.
    */
-  mayRead({ origin: { hold }, readMode, readQuorum, readLagMs }: Request, target: CallTarget): boolean {
-    const { sinceMs } = hold;
+  mayRead(request: Request, reads: Required<Pick<Replica, "barrier">>): boolean {
+    const { hold } = request.origin;
     const last = this.#probes.get(hold);
-    if (last?.sinceMs === sinceMs && last.state !== "failed") return last.state === "passed";
-    const probe: Probe = { sinceMs, state: "pending" };
+    if (last?.sinceMs === hold.sinceMs && last.state !== "failed") return last.state === "passed";
+    const probe: Probe = { sinceMs: hold.sinceMs, state: "pending" };
     this.#probes.set(hold, probe);
-    void catchUp(target, { readMode, readQuorum, readLagMs }).then((error) => {
+    reads.barrier(request, (error) => {
       probe.state = error === "" ? "passed" : "failed";
     });
     return false;

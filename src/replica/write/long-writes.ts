@@ -11,15 +11,15 @@ import { LATER, type Origin, type Request, type Verdict } from "../contract.ts";
 import { outOfMemory, partLost } from "../errors.ts";
 import { Hold } from "../hold.ts";
 import { maxPagesOf } from "./batch.ts";
-import { limitScripts } from "./script-limits.ts";
+import type { EntryPrefix } from "./entry-prefix.ts";
 import { joinCommand, type Split } from "./split.ts";
-import { selectCounts } from "./subscriber-updates.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface LongWritesParts {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly queue: WriteQueue;
+  readonly entryPrefix: EntryPrefix;
   readonly condition: Condition;
   /** Identifies this node and process. It prefixes the IDs of split writes to make them unique. */
   readonly label: string;
@@ -179,7 +179,7 @@ class LongWrite implements Origin {
   }
 
   #offerCommand(): void {
-    const { engine, queue } = this.#parts;
+    const { engine, queue, entryPrefix } = this.#parts;
     const { id, index, quorum } = this.#upload;
     // Other writes have allocated pages since this one was admitted.
     if (!engine.executor.hasRoomFor(this.#command, this.#args, queue.pages)) {
@@ -187,8 +187,7 @@ class LongWrite implements Origin {
       else queue.held.add(this);
       return;
     }
-    limitScripts(engine, queue, { command: this.#command, args: this.#args, origin: this.#origin }, quorum);
-    selectCounts(engine, queue, quorum);
+    entryPrefix.addSettings({ command: this.#command, args: this.#args, origin: this.#origin }, quorum, true);
     const join = joinCommand(id, this.#args, index);
     const pages = maxPagesOf(index === 0 ? this.#args : join);
     if (!this.#offer(join, this.#db, this.#origin, pages)) return;

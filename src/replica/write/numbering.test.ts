@@ -15,6 +15,7 @@ function interrupted(leads: boolean) {
   numbering.opened(session, "n1");
   numbering.begin(first);
   numbering.begin(second);
+  Object.assign(first, { entry: "interrupted" });
   numbering.interrupted(first, 1);
   numbering.repeatInterrupted(leads);
   const nextAfter = (ms: number): Batch | undefined => {

@@ -167,7 +167,7 @@ export class Numbering {
 
   /** Records that a copy of this batch was out of order. The leader may lack any earlier one, so all are sent again. */
   rejected(batch: Batch): void {
-    if (this.#inFlight[0]?.isInterrupted) {
+    if (this.#inFlight[0]?.entry === "interrupted") {
       this.#lastSkipped = Math.max(this.#lastSkipped, batch.sequence);
       return;
     }
@@ -179,8 +179,6 @@ export class Numbering {
 
   /** Records that the oldest batch was interrupted. Members skip the logged copies of all later ones. */
   interrupted(batch: Batch, nextAttempt: number): void {
-    batch.isInterrupted = true;
-    batch.isAdmitted = false;
     batch.setAttempt(nextAttempt);
     this.#repeatAtMs = Number.NEGATIVE_INFINITY;
   }
@@ -188,7 +186,8 @@ export class Numbering {
   /** Marks an interrupted or skipped batch and all later ones to be sent again, if that is due. */
   repeatInterrupted(leads: boolean): void {
     const first = this.#inFlight[0];
-    if (first === undefined || !(first.isInterrupted || first.sequence <= this.#lastSkipped)) return;
+    if (first === undefined || !(first.entry === "interrupted" || first.sequence <= this.#lastSkipped))
+      return;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#repeatAtMs) return;
     this.#repeatAtMs = leads ? Number.POSITIVE_INFINITY : nowMs + repeatMs;

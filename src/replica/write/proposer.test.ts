@@ -73,7 +73,7 @@ class Node {
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
       ownEntries: { prepareAppend() {} },
-      host: { readsSealed() {}, proposed() {} },
+      host: { turnSoon() {}, endTurn() {} },
     });
   }
 

@@ -37,15 +37,15 @@ test("when all writes are aborted, held replies are delivered and writes without
   const [half, none] = [new Caller(), new Caller()];
   for (const caller of [half, none]) {
     queue.open.addWrite(words("SET a 1"), 0, caller);
-    queue.open.addRead(words("GET a"), 0, caller, "stale", 0);
+    queue.open.addRead(words("GET a"), 0, caller);
     queue.seal(0);
   }
   // Partly applied, with its replies waiting for more voters; the writes after that are aborted.
   const [first, second] = queue.sealed;
-  first!.replies = [Buffer.from("+OK\r\n")];
+  first!.bufferReplies();
+  first!.buffered.push(Buffer.from("+OK\r\n"));
   first!.next = 1;
-  second!.replies = [];
-  second!.isApplied = true;
+  second!.bufferReplies();
   queue.failAll("UNKNOWN_OUTCOME", "CLUSTERDOWN");
   assert.equal(half.said, "+OK\r\n-CLUSTERDOWN\r\n");
   assert.equal(none.said, "-CLUSTERDOWN\r\n".repeat(2));
@@ -70,14 +70,12 @@ test("a write that joins a time-only entry does not time out early", () => {
 test("a read is told to retry if the batch that it shares with writes times out", () => {
   const clock = new HandClock();
   const queue = newWriteQueue(clock);
-  const [writer, reader] = [new Caller(), new Caller()];
-  queue.addWrite(words("SET a 1"), 0, writer, 0);
-  queue.addRead(words("GET b"), 0, reader, "linearizable", 0);
-  const batch = queue.seal(0);
-  batch.index = 1;
+  const caller = new Caller();
+  queue.addWrite(words("SET a 1"), 0, caller, 0);
+  queue.addRead(words("GET b"), 0, caller);
+  queue.seal(0).proposed();
   clock.move(5_001);
   queue.expire(5_000, false);
-  queue.fail(batch.error!);
-  assert.match(writer.said, /^-UNKNOWN_OUTCOME/);
-  assert.match(reader.said, /^-CLUSTERDOWN .* nothing was read/);
+  queue.answer(() => true);
+  assert.match(caller.said, /^-UNKNOWN_OUTCOME .*\r\n-CLUSTERDOWN .* nothing was read/);
 });

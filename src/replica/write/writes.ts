@@ -12,18 +12,20 @@ import { DONE, LATER, type Origin, type Request, type Verdict } from "../contrac
 import { outOfMemory, tooFewReplicas } from "../errors.ts";
 import { HOLD, Hold } from "../hold.ts";
 import type { Quorums } from "../read/quorums.ts";
+import type { ReadQueue } from "../read/read-queue.ts";
 import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts";
+import { EntryPrefix } from "./entry-prefix.ts";
 import { versionForSize } from "./legacy-sizes.ts";
 import { LongWrites } from "./long-writes.ts";
 import { workSignatureOf } from "./pending-work.ts";
 import { Prefixer } from "./prefixer.ts";
-import { limitScripts } from "./script-limits.ts";
 import { splitOf } from "./split.ts";
-import { SubscriberUpdates, type SubscriberUpdatesParts, selectCounts } from "./subscriber-updates.ts";
+import type { SubscriberUpdatesParts } from "./subscriber-updates.ts";
 import type { VersionGate } from "./version-gate.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface WritesParts extends SubscriberUpdatesParts {
+  readonly reads: Pick<ReadQueue, "has" | "hasLongRead" | "moveToBatch">;
   readonly quorums: Quorums;
   readonly condition: Condition;
   readonly waiting: WaitingClients;
@@ -44,7 +46,8 @@ export class Writes {
   readonly #waiting: WaitingClients;
   readonly #versionGate: VersionGate;
   readonly #longWrites: LongWrites;
-  readonly #subscriberUpdates: SubscriberUpdates;
+  readonly #reads: WritesParts["reads"];
+  readonly #entryPrefix: EntryPrefix;
   readonly #prefixer = new Prefixer();
 
   constructor(parts: WritesParts) {
@@ -54,8 +57,9 @@ export class Writes {
     this.#condition = parts.condition;
     this.#waiting = parts.waiting;
     this.#versionGate = parts.versionGate;
-    this.#longWrites = new LongWrites(parts);
-    this.#subscriberUpdates = new SubscriberUpdates(parts);
+    this.#reads = parts.reads;
+    this.#entryPrefix = new EntryPrefix(parts, parts.waiting.departures);
+    this.#longWrites = new LongWrites({ ...parts, entryPrefix: this.#entryPrefix });
   }
 
   /**
@@ -76,7 +80,7 @@ export class Writes {
     }
     if (!this.#engine.executor.hasRoomFor(command, args, this.#queue.pages)) {
       // In-flight writes may allocate less than they have reserved, so there may be enough memory after them.
-      if (!this.#queue.isIdle) return HOLD;
+      if (!this.#queue.isIdle || origin.isWaiting) return HOLD;
       origin.out.error(outOfMemory);
       return DONE;
     }
@@ -109,21 +113,21 @@ export class Writes {
     // A connection has only one blocking command in flight.
     const signature = mayBeSlow && !isBlocking ? workSignatureOf(command, args) : undefined;
     // A delayed write must add nothing to the batch: sealing it retries the write, which would log entries in a loop.
-    const isAccepted = this.#queue.accepts(wanted, signature);
-    if (split === undefined && !isAccepted) return HOLD;
-    if (signature !== undefined && !this.#subscriberUpdates.precede(request, wanted)) return HOLD;
-    this.#waiting.departures.report();
-    // The report may have begun the batch, with the default quorum.
-    if (isAccepted && this.#queue.open.writes > 0) this.#queue.open.writeQuorum = wanted;
+    if (split === undefined && !this.#queue.accepts(wanted, signature)) return HOLD;
+    // Queued reads move into the batch of the write, unless they would delay that entry or the write needs several.
+    if (split === undefined ? this.#reads.hasLongRead(origin) : this.#reads.has(origin)) return HOLD;
+    if (!this.#entryPrefix.addChanges(request, wanted, signature !== undefined)) return HOLD;
     if (split !== undefined)
       return this.#longWrites.submit(
         { ...request, command: isBlocking ? command : outer, args: logged },
         split,
         wanted,
       );
-    if (mayBeSlow) limitScripts(this.#engine, this.#queue, request, wanted);
-    if (signature !== undefined) selectCounts(this.#engine, this.#queue, wanted);
-    if (!this.#queue.offer(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined)) return HOLD;
+    if (mayBeSlow) this.#entryPrefix.addSettings(request, wanted, signature !== undefined);
+    // The prefix may have filled the batch, and may then be incomplete.
+    if (!this.#queue.accepts(wanted)) return HOLD;
+    this.#reads.moveToBatch(origin);
+    this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
     if (signature !== undefined) this.#queue.addWork(signature);
     return LATER;
   }
@@ -142,8 +146,9 @@ export class Writes {
       awaitsParts &&= isSplitting();
       // A member that has stopped, as when it moves to a new shard, may never finish its split writes.
       if (queue.failures !== failures) onEnd(false);
-      else if (awaitsParts || (last !== undefined && !last.isApplied && !last.isDone)) queue.held.add(client);
-      else onEnd(last === undefined || (last.isBegun && last.next === last.count));
+      else if (awaitsParts || (last !== undefined && last.entry !== "applied" && !last.isDone))
+        queue.held.add(client);
+      else onEnd(last === undefined || last.next === last.count);
     };
     const client = { hold: new Hold(check), isGone: false, isWaiting: false };
     queue.held.add(client);

@@ -187,6 +187,12 @@ export class ClientReplies extends ReplyWriter {
     if (this.#held.length > 0) this.#release();
   }
 
+  override cancels(): void {
+    this.#depth--;
+    this.#script = undefined;
+    if (this.#mutesAccesses) this.#muteAccesses(false);
+  }
+
   #completeReply(): void {
     this.hasUnclaimedReply = this.#depth === 0 && !this.#isInTransaction;
   }

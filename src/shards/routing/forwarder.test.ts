@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { slotsMoving } from "../../engine/executor/slot-check.ts";
 import { encodeCall } from "../../replica/caller.ts";
+import { Hold } from "../../replica/hold.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import type { ShardParts } from "../parts.ts";
 import { Forwarder } from "./forwarder.ts";
@@ -35,7 +36,7 @@ async function failureMsOf(line: string): Promise<number | undefined> {
     lease: (_shard, _startMs, take) => take(link),
     release: ignore,
   };
-  const connection = { isGone: true, drain: ignore, state: {} } as unknown as Connection;
+  const connection = { isGone: true, hold: new Hold(ignore), state: {} } as unknown as Connection;
   const job = new BlockingJob({ min: 0, max: 0 }, encodeCall(line.split(" ")).copy(), clock);
   new Forwarder(parts, links as Links, {} as Sharing, connection).add(job);
   while (job.reply === undefined && nowMs < 60_000) {

@@ -72,7 +72,7 @@ export class DurableRun {
     return run;
   }
 
-  /** Creates a client that sends one command at a time. */
+  /** Creates a client of this member. */
   client(): TestClient {
     return new TestClient(this.durable);
   }
@@ -92,20 +92,20 @@ export interface Answering {
   readonly member: Pick<Replica, "submit">;
 }
 
-/** Sends commands to a member, as a connection would. */
+/** Sends commands to a member, as a connection would. Calls that are not awaited form a pipeline. */
 export class TestClient implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly hold: Hold = new Hold(() => this.#submit());
   isGone = false;
-  isWaiting = false;
   /** The selected database. The next fields are the client's consistency settings. */
   db = 0;
   readMode: ReadMode = "linearizable";
   readLagMs = 0;
   writeQuorum = 0;
   readonly #answering: Answering;
-  #request: Request | undefined;
-  #resolve: (reply: string) => void = () => {};
+  readonly #unsubmitted: Request[] = [];
+  /** The callbacks of all unanswered commands, in order. */
+  readonly #resolvers: ((reply: string) => void)[] = [];
 
   constructor(answering: Answering) {
     this.#answering = answering;
@@ -125,31 +125,34 @@ export class TestClient implements Origin {
     const args = encodeArguments(words.map((word) => Buffer.from(word as string)));
     const command = commandOf(args);
     const { db, readMode, readLagMs, writeQuorum } = this;
-    this.#request = {
+    this.#unsubmitted.push({
       command,
       args,
       origin: this,
       ...{ db, readMode, readQuorum: 0, readLagMs, writeQuorum },
-    };
+    });
     return new Promise((resolve) => {
-      this.#resolve = resolve;
-      this.#submit();
+      this.#resolvers.push(resolve);
+      if (this.#unsubmitted.length === 1) this.#submit();
     });
   }
 
   #submit(): void {
-    if (this.#request === undefined) return;
-    const verdict = this.#answering.member.submit(this.#request);
-    if (verdict === HOLD) return;
-    this.#request = undefined;
-    if (verdict === DONE) this.#answer();
-    else this.isWaiting = true;
+    while (this.#unsubmitted.length > 0) {
+      const verdict = this.#answering.member.submit(this.#unsubmitted[0]!);
+      if (verdict === HOLD) return;
+      this.#unsubmitted.shift();
+      if (verdict === DONE) this.#answer();
+    }
+  }
+
+  get isWaiting(): boolean {
+    return this.#resolvers.length > this.#unsubmitted.length;
   }
 
   progressed(): void {}
 
   answered(): void {
-    this.isWaiting = false;
     this.#answer();
   }
 
@@ -160,7 +163,7 @@ export class TestClient implements Origin {
   #answer(): void {
     const reply = this.out.buffer.toString("latin1", 0, this.out.length);
     this.out.truncate(0);
-    this.#resolve(reply);
+    this.#resolvers.shift()!(reply);
   }
 }
 

@@ -1,0 +1,292 @@
+import { limits } from "../../base/limits.ts";
+import { reached } from "../../base/reached.ts";
+import { isQuick } from "../../engine/commands/index.ts";
+import { mayMissExpiry, waitsForLongWrite } from "../../engine/commands/long-reads.ts";
+import type { Engine } from "../../engine/engine.ts";
+import type { Clock } from "../../platform/clock.ts";
+import { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import type { ClusterTime } from "../apply/cluster-time.ts";
+import type { ApplyProgress } from "../apply/progress.ts";
+import type { Origin, Request } from "../contract.ts";
+import { tooFewAnswers } from "../errors.ts";
+import { executeRead, executeReadBeforeExpiry, isPerformedByOrigin } from "../execute.ts";
+import type { Batch } from "../write/batch.ts";
+import type { WriteQueue } from "../write/write-queue.ts";
+import type { LongReads } from "./long-reads.ts";
+import { type Consistency, isLinearizable, ReadGroup } from "./read-group.ts";
+
+export interface ReadQueueHost {
+  /** Asks for a call of `seal` and `run` at the end of this event loop iteration. */
+  turnSoon(): void;
+  /** Obtains the read index of a sealed group. */
+  needsIndex(group: ReadGroup): void;
+  /** Called when a read waits for a log entry with the current time, which removes expired keys. */
+  needsTime(): void;
+}
+
+export interface ReadQueueParts {
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly time: ClusterTime;
+  readonly progress: ApplyProgress;
+  readonly writes: WriteQueue;
+  readonly longReads: LongReads;
+  /** Maximum total size of the reads. */
+  readonly bytesMax: number;
+  readonly host: ReadQueueHost;
+}
+
+interface QueuedRead {
+  readonly group: ReadGroup;
+  readonly command: Command;
+  /** The position of the request in `group.requests`. */
+  readonly offset: number;
+  next: QueuedRead | undefined;
+}
+
+/** The queued reads of one origin, in order. */
+interface Line {
+  first: QueuedRead;
+  last: QueuedRead;
+  /** The batch with the origin's last earlier command, if that was not answered when the first read arrived. */
+  readonly after: Batch | undefined;
+  hasLongRead: boolean;
+  /** The time of the last applied entry when the first read found an expired key; -1 if it has not. */
+  overdueAtMs: number;
+}
+
+/**
+ * The reads that cannot be answered immediately. They need no log entry, and wait for no write of another origin.
+ *
+ * The unanswered commands of an origin are always some in the write queue, followed by some here. A read waits until
+ * the former are answered, and a later write takes the reads with it into its batch (`moveToBatch`). So each origin's
+ * commands are executed and answered in order, although neither queue knows the order of the other.
+ */
+export class ReadQueue {
+  readonly #parts: ReadQueueParts;
+  readonly #lines = new Map<Origin, Line>();
+  /** The groups with unanswered reads, oldest first, and those of them that are not sealed. */
+  #groups: ReadGroup[] = [];
+  #open: ReadGroup[] = [];
+  #bytes = 0;
+  readonly #args = new Arguments();
+
+  constructor(parts: ReadQueueParts) {
+    this.#parts = parts;
+  }
+
+  get isIdle(): boolean {
+    return this.#groups.length === 0;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes > this.#parts.bytesMax;
+  }
+
+  /** When the oldest unanswered read arrived, in monotonic ms; Infinity if there is none. */
+  get oldestMs(): number {
+    return this.#groups[0]?.sinceMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  has(origin: Origin): boolean {
+    return this.#lines.size > 0 && this.#lines.has(origin);
+  }
+
+  /** Whether an origin has a read that would delay the log entries after it if it moved into a batch. */
+  hasLongRead(origin: Origin): boolean {
+    return this.#lines.size > 0 && this.#lines.get(origin)?.hasLongRead === true;
+  }
+
+  /** Queues a read. `isLong` predicts that it will run in time slices. */
+  add({ command, args, db, origin }: Request, consistency: Consistency, isLong: boolean): void {
+    const group = this.#join(consistency);
+    const read = { group, command, offset: group.requests.add(args, db), next: undefined };
+    this.#bytes += group.requests.length - read.offset;
+    const line = this.#lines.get(origin);
+    if (line === undefined) {
+      const after = this.#parts.writes.lastBatchOf(origin);
+      this.#lines.set(origin, { first: read, last: read, after, hasLongRead: isLong, overdueAtMs: -1 });
+      return;
+    }
+    line.last.next = read;
+    line.last = read;
+    line.hasLongRead ||= isLong;
+  }
+
+  /** Calls `done` once the state is as recent as a read with this consistency needs it: with "", or with an error. */
+  barrier(consistency: Consistency, done: (error: string) => void): void {
+    this.#join(consistency).barriers.push(done);
+  }
+
+  /** Moves an origin's reads to the open batch of the write queue, to which its next write is about to be added. */
+  moveToBatch(origin: Origin): void {
+    if (!this.has(origin)) return;
+    reached("reads-join-a-write");
+    const { writes } = this.#parts;
+    const { first } = this.#lines.get(origin)!;
+    this.#lines.delete(origin);
+    for (let read: QueuedRead | undefined = first; read !== undefined; read = read.next) {
+      writes.addRead(this.#args, read.group.requests.read(read.offset, this.#args), origin);
+      read.group.pending--;
+    }
+    this.#args.release();
+    writes.open.sinceMs = Math.min(writes.open.sinceMs, first.group.sinceMs);
+  }
+
+  /** Closes the groups of this event loop iteration, and requests their read indexes. */
+  seal(): void {
+    const open = this.#open;
+    if (open.length === 0) return;
+    const { time, writes, host } = this.#parts;
+    const timeMs = time.estimate();
+    this.#open = [];
+    for (const group of open) group.seal(timeMs, writes.open);
+    for (const group of open) if (group.needsIndex && !group.isCurrent) host.needsIndex(group);
+  }
+
+  /** Answers the reads that are ready, for at most `sliceMs`. */
+  run(sliceMs: number = limits.applyMsPerTurn): void {
+    if (this.#groups.length === 0) return;
+    const { clock, host } = this.#parts;
+    let isAnyReady = false;
+    for (const group of this.#groups) if (this.#advance(group)) isAnyReady = true;
+    if (isAnyReady && !this.#answerLines(clock.monotonicMs() + sliceMs)) host.turnSoon();
+    this.#args.release();
+    this.#groups = this.#groups.filter((group) => {
+      const isNeeded = group.pending > 0 || this.#open.includes(group);
+      if (!isNeeded) this.#bytes -= group.requests.length;
+      return isNeeded;
+    });
+  }
+
+  /** Times out the reads that arrived before `beforeMs`. With `isLeaderless`, also those that need a leader. */
+  expire(beforeMs: number, isLeaderless: boolean): void {
+    for (const group of this.#groups)
+      if (group.sinceMs <= beforeMs || (isLeaderless && group.needsLeader)) group.timeOut();
+  }
+
+  /** Answers all reads with an error. A time-sliced read that has begun is completed first. */
+  failAll(error: string): void {
+    this.#open = [];
+    for (const group of this.#groups) group.abandon(error);
+    this.run(Number.POSITIVE_INFINITY);
+  }
+
+  #join(wanted: Consistency): ReadGroup {
+    const { clock, host } = this.#parts;
+    let group = this.#open.find(
+      ({ mode, quorum, isCurrent }) =>
+        mode === wanted.mode && quorum === wanted.quorum && isCurrent === wanted.isCurrent,
+    );
+    if (group === undefined) {
+      group = new ReadGroup(wanted, clock.monotonicMs());
+      this.#open.push(group);
+      this.#groups.push(group);
+      host.turnSoon();
+    }
+    group.pending++;
+    return group;
+  }
+
+  /** Confirms a group if possible, and ends its barriers. Returns whether its reads may be answered. */
+  #advance(group: ReadGroup): boolean {
+    const { progress } = this.#parts;
+    // A lease proves that the data is recent only as long as no clock has stopped.
+    if (group.confirm(progress.applied.index) && !group.isCurrent && group.mode !== "lease")
+      progress.freshMs = Math.max(progress.freshMs, group.sinceMs);
+    if (group.barriers.length > 0) {
+      const isPassed = group.isConfirmed && !this.#isOverdue(group);
+      if (group.isConfirmed && !isPassed) this.#awaitExpiry(group);
+      if (isPassed || group.error !== undefined) {
+        group.pending -= group.barriers.length;
+        for (const done of group.barriers.splice(0)) done(isPassed ? "" : this.#errorOf(group));
+      }
+    }
+    return group.isConfirmed || group.error !== undefined;
+  }
+
+  /** Returns false if the time slice has ended first. */
+  #answerLines(untilMs: number): boolean {
+    const { clock, longReads } = this.#parts;
+    const lines = this.#lines;
+    let count = 0;
+    for (const [origin, line] of lines) {
+      if (line.after?.isDone === false) continue;
+      // An origin can submit a write as soon as it is answered, which takes its other reads away.
+      while (lines.get(origin) === line && !longReads.has(origin)) {
+        const { command } = line.first;
+        if (!this.#answerFirst(origin, line)) break;
+        if ((++count % readsPerClockCheck !== 0 && isQuick(command)) || clock.monotonicMs() < untilMs)
+          continue;
+        // Origins take turns, or one long pipeline would use every time slice.
+        if (lines.get(origin) === line && lines.delete(origin)) lines.set(origin, line);
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Answers or starts the first read of a line. Returns false if it has to wait. */
+  #answerFirst(origin: Origin, line: Line): boolean {
+    const { group, command, next } = line.first;
+    const isWanted = !origin.isGone || isPerformedByOrigin(command);
+    const rest = isWanted ? group.isConfirmed && this.#execute(origin, line) : true;
+    if (rest === false && group.error === undefined) return false;
+    group.pending--;
+    line.overdueAtMs = -1;
+    if (next === undefined) this.#lines.delete(origin);
+    else line.first = next;
+    if (typeof rest === "function") this.#parts.longReads.add(origin, rest);
+    else if (!origin.isGone) {
+      if (!rest) origin.out.error(this.#errorOf(group));
+      origin.answered();
+    }
+    return true;
+  }
+
+  /** Executes the first read of a line unless it has to wait. The result is that of `executeRead`. */
+  #execute(origin: Origin, line: Line): ReturnType<typeof executeRead> {
+    const { engine } = this.#parts;
+    const { group, command, offset } = line.first;
+    const isOverdue = this.#isOverdue(group);
+    if (isOverdue && line.overdueAtMs === engine.now) return false;
+    const args = this.#args;
+    const db = group.requests.read(offset, args);
+    if (waitsForLongWrite(engine, command, db)) return false;
+    if (!isOverdue) return executeReadBeforeExpiry(engine, command, args, db, origin, group.timeMs);
+    // The keys of an expired lease have no TTL of their own, and a shard that suspends expiry ignores those of its keys.
+    const isUnnoticed =
+      engine.leases.earliest <= group.timeMs ||
+      engine.shard.suspendsExpiry ||
+      mayMissExpiry(engine, command, args, db);
+    const rest = !isUnnoticed && executeRead(engine.executor, command, args, db, origin, group.timeMs);
+    if (rest !== false) return rest;
+    line.overdueAtMs = engine.now;
+    this.#awaitExpiry(group);
+    return false;
+  }
+
+  /** Whether something had expired when a group was sealed, and no applied entry has that time yet. */
+  #isOverdue({ mode, timeMs }: ReadGroup): boolean {
+    const { engine } = this.#parts;
+    return isLinearizable(mode) && engine.now < timeMs && engine.isDue(timeMs);
+  }
+
+  #awaitExpiry(group: ReadGroup): void {
+    reached("deadline-passed");
+    if (!group.awaitsExpiry) this.#parts.host.needsTime();
+    group.awaitsExpiry = true;
+  }
+
+  /** Returns the error of a failed group, and records the failure for this member's readiness. */
+  #errorOf({ error }: ReadGroup): string {
+    const { writes, clock } = this.#parts;
+    // A quorum that one client has chosen says nothing about other clients.
+    if (error !== tooFewAnswers) writes.failedMs = clock.monotonicMs();
+    return error!;
+  }
+}
+
+/** Number of fast reads between two checks of the clock. */
+const readsPerClockCheck = 64;

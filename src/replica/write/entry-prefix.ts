@@ -1,0 +1,45 @@
+import type { Engine } from "../../engine/engine.ts";
+import type { Request } from "../contract.ts";
+import type { Departures } from "../waiting/departures.ts";
+import { limitScripts } from "./script-limits.ts";
+import { SubscriberUpdates, type SubscriberUpdatesParts, selectCounts } from "./subscriber-updates.ts";
+import type { WriteQueue } from "./write-queue.ts";
+
+/** Adds the internal commands on which the result of a client's write depends to the open batch, ahead of that write. */
+export class EntryPrefix {
+  readonly #engine: Engine;
+  readonly #queue: WriteQueue;
+  readonly #departures: Departures;
+  readonly #subscriberUpdates: SubscriberUpdates;
+
+  constructor(parts: SubscriberUpdatesParts, departures: Departures) {
+    this.#engine = parts.engine;
+    this.#queue = parts.queue;
+    this.#departures = departures;
+    this.#subscriberUpdates = new SubscriberUpdates(parts);
+  }
+
+  /**
+   * Logs what has changed at this member before a write arrived: subscriptions, which only scripts can see, and the
+   * disconnects of blocked clients. Returns false if the write must be held.
+   */
+  addChanges(request: Request, quorum: number, mayRunScript: boolean): boolean {
+    const queue = this.#queue;
+    const hasCapacity = queue.accepts(quorum);
+    if (mayRunScript && !this.#subscriberUpdates.precede(request, quorum)) return false;
+    this.#departures.report();
+    // The report may have begun the batch, with the default quorum.
+    if (hasCapacity && queue.open.writes > 0) queue.open.writeQuorum = quorum;
+    return true;
+  }
+
+  /** Adds the memory limits and the subscriber counts that last until the end of the entry. The write must follow directly. */
+  addSettings(
+    request: Pick<Request, "command" | "args" | "origin">,
+    quorum: number,
+    mayRunScript: boolean,
+  ): void {
+    limitScripts(this.#engine, this.#queue, request, quorum);
+    if (mayRunScript) selectCounts(this.#engine, this.#queue, quorum);
+  }
+}
