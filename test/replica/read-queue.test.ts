@@ -11,7 +11,7 @@ const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 /** Starts a cluster with the key "flag". Between `hang` and `resume`, no disk completes a call. */
 async function start(context: TestContext) {
-  const cluster = new ClusterRun(ids, {}, { ...patientRaft, electionTicksMin: 50 });
+  const cluster = new ClusterRun(ids, {}, patientRaft);
   let hung: (() => void)[] | undefined;
   const nextTurn = (task: () => void): void => void (hung?.push(task) ?? queueMicrotask(task));
   for (const id of ids) cluster.disks.set(id, new SimDisk({ turns: { ...microtasks, nextTurn } }));
