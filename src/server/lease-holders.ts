@@ -1,7 +1,6 @@
 import { limits } from "../base/limits.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
-import { findCommand } from "../protocol/commands/table.ts";
 
 /** The client that last used a lease. */
 export interface LeaseHolder {
@@ -43,27 +42,13 @@ export class LeaseHolders {
   /** Records the client if the command renews a lease, or uses one for a key or a lock. */
   observe(
     client: { readonly remoteAddress: string; readonly name: string },
-    { wrappedCommandAt, reaches }: Command,
+    { inner: { leaseAt, fullName }, innerAt }: Command,
     args: Arguments,
   ): void {
-    if (wrappedCommandAt === undefined && reaches === undefined) return;
-    const at = wrappedCommandAt ?? 0;
-    const parent = findCommand(args, at);
-    if (parent?.name !== "lease" && parent?.name !== "lock") return;
-    const command = parent.children.find(({ name }) => at + 1 < args.count && args.is(at + 1, name));
-    const position = command && leasePositions[command.fullName];
-    const id = position !== undefined && at + position < args.count ? args.integer(at + position) : undefined;
+    const id = leaseAt === undefined ? undefined : args.integer(innerAt + leaseAt);
     if (id === undefined) return;
     // Any client may set a key under another client's lease, which does not make it the holder.
-    if (command!.name === "set" && this.of(BigInt(id)) !== undefined) return;
-    this.record(BigInt(id), client.remoteAddress, client.name, command!.fullName);
+    if (fullName === "lease|set" && this.of(BigInt(id)) !== undefined) return;
+    this.record(BigInt(id), client.remoteAddress, client.name, fullName);
   }
 }
-
-/** The position of the lease ID in the commands that a holder sends. */
-const leasePositions: Readonly<Record<string, number>> = {
-  "lease|renew": 2,
-  "lease|set": 2,
-  "lock|acquire": 3,
-  "lock|try": 3,
-};

@@ -1,7 +1,6 @@
 import { limits } from "../base/limits.ts";
 import type { Clock } from "../platform/clock.ts";
-import { Arguments } from "../protocol/arguments.ts";
-import { commandOf, execCommand } from "../protocol/commands/table.ts";
+import { execCommand } from "../protocol/commands/table.ts";
 import type { Replica, Request, Store } from "../replica/contract.ts";
 import { type HeldClient, WaitList } from "../replica/hold.ts";
 import type { ClientState } from "./connection/client-state.ts";
@@ -145,10 +144,6 @@ function includes({ connections }: Offender, { state }: Client): boolean {
 }
 
 /** Whether a request is a script or a transaction, possibly with a SESSION ID prefix. */
-function hasBudget({ command, args }: Pick<Request, "command" | "args">): boolean {
-  if (command.wrappedCommandAt === undefined)
-    return command.script !== undefined || command.scriptAt !== undefined || command === execCommand;
-  const inner = new Arguments();
-  inner.takeRest(args, command.wrappedCommandAt);
-  return hasBudget({ command: commandOf(inner), args: inner });
+function hasBudget({ command: { inner } }: Pick<Request, "command">): boolean {
+  return inner.script !== undefined || inner === execCommand;
 }

@@ -16,6 +16,8 @@ export const row: CommandDefinition = {
   arity: 2,
   flags: ["write", "denyoom", "fast"],
   keys: [1, 1, 1],
+  cost: "data",
+  growth: "request",
   group: "string",
   since: "kvorum",
   summary: "Writes the value of a key in capital letters",

@@ -5,9 +5,8 @@ import { EtcdFault } from "../../engine/etcd/fault.ts";
 import { type Operation, readDelete, readPut, readTransaction } from "../../engine/etcd/requests.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
-import { findCommand, findSubcommand } from "../../protocol/commands/table.ts";
+import { findResolved } from "../../protocol/commands/table.ts";
 
 type Words = readonly Buffer[];
 
@@ -46,31 +45,25 @@ export class CommandFilter {
     if (command === undefined) return false;
     if (this.#names.length > 0 && !namesOf(command, words).some((name) => this.#names.includes(name)))
       return false;
-    if (this.#patterns.length === 0 || ["flushall", "flushdb", "swapdb"].includes(command.fullName))
-      return true;
+    if (this.#patterns.length === 0 || changesAllKeys(command)) return true;
     return keysOf(command, words).some((keys) => this.#patterns.some((pattern) => pattern.matches(keys)));
   }
 }
 
 /** Returns the command that a client sent, without the prefixes that sessions and members add to it. */
 export function sentWords(words: Words): Words {
-  const length = prefixLength(words);
-  return length > 0 && length < words.length ? sentWords(words.slice(length)) : words;
+  if (lookUp(words)?.prefix === undefined) return words;
+  return words.slice(findResolved(encodeArguments(words))!.innerAt);
 }
 
-function prefixLength(words: Words): number {
-  if (!/^(?:session|kvorum)$/i.test(String(words[0]))) return 0;
-  const command = lookUp(words);
-  if (command?.fullName === "session|id") return sessionPrefixLength;
-  if (command?.fullName === "kvorum|wait") return /^seen$/i.test(String(words[4])) ? 7 : 4;
-  return command?.fullName === "kvorum|join" ? 4 : (command?.scriptAt ?? 0);
+/** Whether a command empties or replaces a whole database. */
+function changesAllKeys({ flushes, namesDatabase, firstKey }: Command): boolean {
+  return flushes !== undefined || (namesDatabase === true && firstKey === 0);
 }
 
 /** Returns the definition of a command or subcommand. */
 export function lookUp(words: Words): Command | undefined {
-  const args = encodeArguments(words.slice(0, 2));
-  const command = findCommand(args);
-  return command?.children.length && args.count > 1 ? findSubcommand(command, args) : command;
+  return findResolved(encodeArguments(words.slice(0, 2)));
 }
 
 /** Returns a command's own names, and those of the commands that it stands for or that its script calls. */

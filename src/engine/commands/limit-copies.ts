@@ -17,7 +17,7 @@ import { storedBytesAt, treeBytesOf } from "../types/size.ts";
  */
 export function limitCopies(command: Command, run: Handler): Handler {
   // A temporary result is often deleted by the same pipeline or transaction.
-  if (command.fullName === "del" || command.fullName === "unlink")
+  if (command.growth === "deletion")
     return (x) => (isLimited(x) && x.state.growthLimit.copiedBytes > 0 ? runMeasured(x, run) : run(x));
   if (!copiesData(command)) return run;
   return (x) => {
@@ -42,7 +42,7 @@ export function isLimited({ state, out }: Execution): boolean {
 /** Whether a command may store more than was reserved for its request. */
 function mayOutgrowRequest({ command, args, keyspace }: Execution): boolean {
   let hasTarget = false;
-  let bytes = command.name === "copy" ? streamBytesOf(keyspace, args) : 0;
+  let bytes = command.growth === "copy" ? streamBytesOf(keyspace, args) : 0;
   for (const spec of keySpecsOf(command))
     for (const at of keyPositions(spec, args, 0) ?? []) {
       if (spec.use.startsWith("OW")) hasTarget = true;
@@ -50,7 +50,7 @@ function mayOutgrowRequest({ command, args, keyspace }: Execution): boolean {
     }
   // SORT with GET also reads keys that it does not name.
   // BITOP NOT fills the gaps of a chunked string.
-  const isUnbounded = command.name === "sort" || (command.name === "bitop" && bytes >= chunkNodeBytes);
+  const isUnbounded = command.growth === "sort" || (command.growth === "bitwise" && bytes >= chunkNodeBytes);
   return hasTarget && (isUnbounded || bytes > requestGrowth(args));
 }
 
@@ -58,7 +58,7 @@ function runMeasured(x: Execution, run: Handler): void {
   const { state, keyspace, command } = x;
   const before = bytesOfTargets(keyspace, command, x.args);
   const count = (args: Arguments): void => {
-    const streamBytes = command.name === "copy" ? streamBytesOf(keyspace, args) : 0;
+    const streamBytes = command.growth === "copy" ? streamBytesOf(keyspace, args) : 0;
     const bytes = streamBytes > 0 ? streamBytes - before : bytesAdded(keyspace, command, args, before);
     if (Math.abs(bytes) <= requestGrowth(args)) return;
     state.growthLimit.addCopy(bytes);

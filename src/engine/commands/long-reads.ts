@@ -21,9 +21,7 @@ export function waitsForLongWrite({ partlyWritten }: State, command: Command, db
   if (partlyWritten === 0) return false;
   // Scripts and etcd requests may read a database other than the selected one.
   return (
-    ((partlyWritten >>> db) & 1) !== 0 ||
-    command.group === "scripting" ||
-    command.fullName.startsWith("etcd|")
+    ((partlyWritten >>> db) & 1) !== 0 || command.group === "scripting" || command.isEtcdRequest === true
   );
 }
 

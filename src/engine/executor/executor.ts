@@ -1,7 +1,8 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
-import { Arguments } from "../../protocol/arguments.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { numberedArguments } from "../../protocol/commands/families/session.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import { commandOf, execCommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -326,11 +327,8 @@ export class Executor implements NestedExecutor {
    * time), according to a dry run that is rolled back. True for any other command.
    */
   finishesWithin(ms: number, command: Command, args: Arguments, db: number): boolean {
-    if (command.wrappedCommandAt !== undefined) {
-      const inner = new Arguments();
-      inner.takeRest(args, command.wrappedCommandAt);
-      return this.finishesWithin(ms, commandOf(inner), inner, db);
-    }
+    if (command.numbered !== undefined)
+      return this.finishesWithin(ms, command.numbered, numberedArguments(args), db);
     const isScript = this.table.isTransactionById[command.id];
     if (!isScript && command !== execCommand) return true;
     const out = this.#discarded;

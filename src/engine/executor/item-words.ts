@@ -21,8 +21,3 @@ export function isTransactionAt(args: Arguments, index: number): boolean {
 export function isNumbered(args: Arguments): boolean {
   return args.count > sessionPrefixLength && args.is(0, "session");
 }
-
-/** The number of arguments of KVORUM WAIT that precede the blocking command. */
-export function waitPrefixLength(args: Arguments): number {
-  return args.count > 7 && args.is(4, "seen") ? 7 : 4;
-}

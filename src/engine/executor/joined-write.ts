@@ -10,7 +10,7 @@ import type { LongArguments } from "../state/long-arguments/long-arguments.ts";
  * then holds. Leaves `args` unchanged if it is any other command, or if parts are missing.
  */
 export function takeJoinedCommand(longArguments: LongArguments, command: Command, args: Arguments): Command {
-  if (!command.isInternal || command.fullName !== "kvorum|join" || args.count !== 3) return command;
+  if (command.prefix !== "join" || args.count !== 3) return command;
   const joined = longArguments.take(args.text(2));
   if (joined === undefined) return command;
   readWholeCommand(joined.bytes, joined.from, args);

@@ -1,8 +1,9 @@
-import { Arguments } from "../../protocol/arguments.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { numberedArguments } from "../../protocol/commands/families/session.ts";
 import { shardScopeOf } from "../../protocol/commands/sharding.ts";
 import { SlotSpan, slotOfPattern } from "../../protocol/commands/slot-span.ts";
-import { commandOf, commands } from "../../protocol/commands/table.ts";
+import { commands } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { homeShard, ownerOf } from "../../protocol/shard-map.ts";
 import { hasLegacySplit, redirectRecord, type ShardState } from "../state/shard/shard-state.ts";
@@ -65,23 +66,21 @@ export function partialRefusal(
  */
 function isAnsweredBySession(
   { sessions }: State,
-  command: Command,
+  { sessionAt }: Command,
   args: Arguments,
   refusal: string,
 ): boolean {
-  if (command.wrappedCommandAt === undefined) return false;
-  const session = sessions.find(Number(args.integer(2)));
-  return session === undefined ? refusal === crossSlot : session.replies.has(Number(args.integer(3)));
+  if (sessionAt === 0) return false;
+  const session = sessions.find(Number(args.integer(sessionAt)));
+  return session === undefined
+    ? refusal === crossSlot
+    : session.replies.has(Number(args.integer(sessionAt + 1)));
 }
 
 /** Adds a command's keys in database 0 to `span`. Returns an error if the command is refused for another reason. */
 function collect(state: State, command: Command, args: Arguments, db: number): string {
   if (command.insideMulti === "commit") return collectTransaction(state, args);
-  if (command.wrappedCommandAt !== undefined) {
-    const inner = new Arguments();
-    inner.takeRest(args, command.wrappedCommandAt);
-    return collect(state, commandOf(inner), inner, db);
-  }
+  if (command.numbered !== undefined) return collect(state, command.numbered, numberedArguments(args), db);
   if (isExemptById[command.id]) return "";
   const { shard } = state;
   const { phase } = shard;
@@ -103,7 +102,7 @@ function collect(state: State, command: Command, args: Arguments, db: number): s
  */
 function isHandingOver({ phase, ownership }: ShardState, command: Command, db: number): boolean {
   if (phase !== "serving") return phase !== "preparing";
-  const isFlush = command.fullName === "flushall" || (command.fullName === "flushdb" && db === 0);
+  const isFlush = command.flushes === "all" || (command.flushes === "selected" && db === 0);
   return isFlush && ownership.importing?.status === "ready";
 }
 
@@ -159,10 +158,10 @@ function needsOneShard(command: Command): string {
 
 /** Commands that touch no client's keys in a way that ownership restricts: local and internal ones. */
 const isExemptById: readonly boolean[] = commands.map(
-  ({ route, isInternal, scriptAt, sharding }) =>
+  ({ route, isInternal, prefix, sharding }) =>
     route === "local" ||
     route === "transaction" ||
-    (isInternal === true && scriptAt === undefined) ||
+    (isInternal === true && prefix !== "user") ||
     sharding.isUnchecked === true,
 );
 

@@ -1,11 +1,11 @@
-import { Arguments } from "../../protocol/arguments.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { commandOf } from "../../protocol/commands/table.ts";
+import { numberedArguments } from "../../protocol/commands/families/session.ts";
 import { forEachQueued } from "./transaction.ts";
 
 /**
- * Visits the commands that a logged command executes: those queued in a transaction, the inner command of a
- * wrapper such as SESSION ID, or else the command itself.
+ * Visits the commands that a logged command executes: those queued in a transaction, the one that SESSION ID
+ * numbers, or else the command itself.
  */
 export function forEachWithin(
   command: Command,
@@ -17,9 +17,6 @@ export function forEachWithin(
       visit(queued, queuedArgs);
       return true;
     });
-  } else if (command.wrappedCommandAt !== undefined) {
-    const inner = new Arguments();
-    inner.takeRest(args, command.wrappedCommandAt);
-    forEachWithin(commandOf(inner), inner, visit);
-  } else visit(command, args);
+  } else if (command.numbered !== undefined) forEachWithin(command.numbered, numberedArguments(args), visit);
+  else visit(command, args);
 }

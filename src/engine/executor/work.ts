@@ -7,32 +7,16 @@ import type { Allocation } from "../storage/memory/demand.ts";
 import { mediumBytesMax } from "../storage/memory/size-classes.ts";
 import type { Execution } from "./execution.ts";
 
-const costlyWrites: ReadonlySet<string> = new Set([
-  ...["sinterstore", "sunionstore", "sdiffstore", "zinterstore", "zunionstore", "zdiffstore", "zrangestore"],
-  ...["geosearchstore", "georadius", "georadiusbymember", "sort", "pfmerge"],
-  ...["copy", "move", "rename", "renamenx", "persist", "getex", "setrange", "setbit", "bitfield", "bitop"],
-  ...["lrem", "linsert", "lmove", "rpoplpush", "xreadgroup", "xclaim", "xautoclaim"],
-  // A compressed payload can be 88 times smaller than its value.
-  ...["restore", "restore-asking", "xrestore"],
-]);
-
-/**
- * Whether a write, by ID, can repeatedly create, copy or search values of any size. The work of other writes is in
- * proportion to their request or to the data that they remove. A change requires a new engine version.
- */
-export const isCostly: readonly boolean[] = commands.map(
-  ({ fullName, group, isWrite }) => costlyWrites.has(fullName) || (group === "json" && isWrite),
-);
+/** Whether a write, by ID, can repeatedly create, copy or search values of any size. */
+export const isCostly: readonly boolean[] = commands.map(({ cost }) => cost === "data");
 
 /**
  * Whether a command, by ID, can be slow to replay inside a transaction. A transaction executes its reads again, copies
  * a string before it changes it, and executes blocking commands without blocking.
  */
 export const isCostlyInTransaction: readonly boolean[] = commands.map(
-  ({ id, flags, fullName }) =>
-    isCostly[id]! ||
-    /^(?:append|p?expire(?:at)?|blmove|brpoplpush)$/.test(fullName) ||
-    (flags.includes("readonly") && !flags.includes("fast")),
+  ({ cost, flags }) =>
+    cost === "data" || cost === "copy" || (flags.includes("readonly") && !flags.includes("fast")),
 );
 
 /**

@@ -26,14 +26,14 @@ export function bytesOfTargets(keyspace: Keyspace, command: Command, args: Argum
 export function bytesAdded(keyspace: Keyspace, command: Command, args: Arguments, before: number): number {
   if (storesStreamArguments(command)) return command.denyOom ? args.to - args.from : 0;
   // The target of MOVE, and of COPY with the option DB, is in another database.
-  if (command.name === "move") return 0;
-  if (command.name === "copy" && args.count > 4) return bytesOf(keyspace, handleAt(keyspace, args, 1));
+  if (command.growth === "move") return 0;
+  if (command.growth === "copy" && args.count > 4) return bytesOf(keyspace, handleAt(keyspace, args, 1));
   return bytesOfTargets(keyspace, command, args) - before;
 }
 
 /** Whether a write to a stream is measured by its arguments, because the size of a stream is only sampled. */
-function storesStreamArguments({ group, name }: Command): boolean {
-  return group === "stream" && name !== "xreadgroup";
+function storesStreamArguments({ group, growth }: Command): boolean {
+  return group === "stream" && growth !== "deliveries";
 }
 
 function handleAt(keyspace: Keyspace, { bytes, start, end }: Arguments, index: number): number {

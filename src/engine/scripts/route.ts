@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { commands, findCommand, routed } from "../../protocol/commands/table.ts";
+import { commands, routed } from "../../protocol/commands/table.ts";
 import type { State } from "../state/state.ts";
 import { nameAt, nameOfScript, scriptPrograms } from "./programs.ts";
 import { rulesOf } from "./rules.ts";
@@ -11,12 +11,8 @@ interface Routes {
   readonly write: Command;
 }
 
-/** The variants of each script command, indexed by command id. Undefined for other commands. */
-const routes: readonly (Routes | undefined)[] = commands.map((command) =>
-  runsScript(command) || command.scriptAt !== undefined
-    ? { read: routed(command, "read"), write: routed(command, "write") }
-    : undefined,
-);
+/** The variants of the script commands, by the IDs of the outer and the inner command. */
+const routes = new Map<number, Routes>();
 
 /** Whether a command runs a script or a function. */
 export function runsScript({ script }: Command): boolean {
@@ -29,11 +25,15 @@ export function runsScript({ script }: Command): boolean {
  * write, so that it is stored for EVALSHA_RO.
  */
 export function routedScript(state: State, command: Command, args: Arguments): Command {
-  const route = command.isPlain ? undefined : routes[command.id];
-  if (route === undefined) return command;
-  const at = command.scriptAt ?? 0;
-  const runner = at === 0 ? command : findCommand(args, at)!;
-  return isReading(state, runner, args.text(at + 1)) ? route.read : route.write;
+  const { inner, prefix } = command;
+  if (inner.script === undefined || (prefix !== undefined && prefix !== "user")) return command;
+  const key = command.id * commands.length + inner.id;
+  let route = routes.get(key);
+  if (route === undefined) {
+    route = { read: routed(command, "read"), write: routed(command, "write") };
+    routes.set(key, route);
+  }
+  return isReading(state, inner, args.text(command.innerAt + 1)) ? route.read : route.write;
 }
 
 /**

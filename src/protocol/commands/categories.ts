@@ -67,6 +67,6 @@ function isOfConnection(command: Command): boolean {
 }
 
 /** Whether a command only groups subcommands and is never executed itself, such as CONFIG or OBJECT. */
-function isContainer(command: Command): boolean {
+export function isContainer(command: Command): boolean {
   return command.children.length > 0 && command.arity === -2;
 }

@@ -1,3 +1,4 @@
+import type { CostClass, GrowthClass } from "./cost.ts";
 import type { KeyUseByOptions } from "./key-use.ts";
 import type { Sharding } from "./sharding.ts";
 
@@ -85,7 +86,15 @@ export interface CommandDefinition {
    * unknown-command error.
    */
   readonly isInternal?: true;
-  /** Position of the wrapped command's name, for a command that wraps another, such as SESSION ID. */
+  /** The cost class of a write. `FamilyDefinition` requires it. */
+  readonly cost?: CostClass;
+  readonly growth?: GrowthClass;
+  /** Set if another command follows this one's own arguments. See prefixes.ts. */
+  readonly prefix?: Prefix;
+  /**
+   * Position of the wrapped command's name, for a prefix that clients send. It is for words that cannot be resolved:
+   * those in a client, and names that `rename-command` may change. Other code reads the `Resolution`.
+   */
   readonly wrappedCommandAt?: number;
   /**
    * Whether the command opens a client session (which deduplicates retried writes) or refers to one by its
@@ -132,6 +141,43 @@ export interface CommandDefinition {
    * `unknownKeys`.
    */
   readonly reaches?: KeyReach;
+  /**
+   * When a member that has just started holds the command until it knows the current users. The default is "always"
+   * for a write, "asRead" for a read, and otherwise never. Subcommands inherit this.
+   *
+   *     always         the command needs the leader anyway
+   *     asRead         unless the client accepts stale reads, and the member has users of its own
+   *     whileJoining   only while the member has no users of its own
+   */
+  readonly needsUsers?: "always" | "asRead" | "whileJoining";
+  /**
+   * Set if a loading member could execute the command, and it exchanges data with other clients. It then waits until
+   * the users are loaded. Subcommands inherit this.
+   */
+  readonly reachesClients?: true;
+  /** Set if the command changes the stored users. No follower commits it before the leader does. */
+  readonly changesUsers?: true;
+  /** Set if clients coordinate through the command, so that it must not depend on clocks. Subcommands inherit this. */
+  readonly ignoresReadLease?: true;
+  /** Set if the command uses the database of the etcd API, whichever one is selected. Subcommands inherit this. */
+  readonly isEtcdRequest?: true;
+  /** Set if the command creates a lease. It is refused while leases have used up their share of maxmemory. */
+  readonly grantsLease?: true;
+  /** Position of the lease ID, in a command that the holder of the lease sends. */
+  readonly leaseAt?: number;
+  /** Set if the command is idempotent, and its effect lasts until the end of its log entry. */
+  readonly lastsForEntry?: true;
+  /** Set if an argument of a write can name a database. */
+  readonly namesDatabase?: true;
+  /** For a command that deletes all keys, the databases that it empties. */
+  readonly flushes?: "selected" | "all";
+  /** Set for a read that is refused if the node is not a cluster. */
+  readonly needsCluster?: true;
+  /**
+   * Set for a common write whose reply is a status, a number or an ID, whatever its keys contain. It may share a link
+   * between shards with the commands of other clients.
+   */
+  readonly hasShortReply?: true;
   /** How the command behaves in a sharded cluster. Required for a read or write without keys. */
   readonly sharding?: Sharding;
   /**
@@ -155,6 +201,24 @@ export interface CommandDefinition {
   /** ACL categories in addition to those derived from the flags and group. Subcommands inherit them. */
   readonly categories?: readonly AclCategory[];
   readonly subcommands?: readonly CommandDefinition[];
+}
+
+/** The kinds of prefix: KVORUM WAIT, KVORUM JOIN, SESSION ID, and KVORUM AS with its variants. */
+export type Prefix = "wait" | "join" | "session" | "user";
+
+/**
+ * What the prefixes of a request contain. `commandOf` and `findSubcommand` return a command that is resolved for their
+ * arguments. One that was found by its name or ID wraps nothing. Positions count from the command's own name.
+ */
+export interface Resolution {
+  /** The command after all prefixes. Without a prefix, it is the command itself. */
+  readonly inner: Command;
+  /** Position of the name of `inner`. */
+  readonly innerAt: number;
+  /** Only for SESSION ID: the command directly after it, which may have the prefix KVORUM AS. */
+  readonly numbered: Command | undefined;
+  /** Position of the session's ID, which the sequence number follows. It is 0 without SESSION ID. */
+  readonly sessionAt: number;
 }
 
 /**
@@ -255,10 +319,12 @@ export type CommandFlag =
   | "pubsub";
 
 /** A definition in which every optional field is present, possibly as undefined. */
-type CompleteDefinition = { readonly [Field in keyof Required<CommandDefinition>]: CommandDefinition[Field] };
+export type CompleteDefinition = {
+  readonly [Field in keyof Required<CommandDefinition>]: CommandDefinition[Field];
+};
 
 /** A command definition plus the fields that are computed when the command table is built. */
-export interface Command extends CompleteDefinition {
+export interface Command extends CompleteDefinition, Resolution {
   /** Index in the command table, used to find handlers without a string lookup. */
   readonly id: number;
   /** The command name, including the parent for a subcommand: "get", "config|get". */
@@ -270,6 +336,10 @@ export interface Command extends CompleteDefinition {
   readonly isLogged: boolean;
   /** Whether the command is refused while memory exceeds maxmemory. */
   readonly denyOom: boolean;
+  /** The growth of the definition, or its default. */
+  readonly growth: GrowthClass;
+  /** Whether a read may use a read lease. A script may not, because it could read a lock. */
+  readonly mayUseLease: boolean;
   /** Whether the command may block on a key, as BLPOP does. */
   readonly waits: boolean;
   /**

@@ -4,6 +4,7 @@ import { Arguments } from "../arguments.ts";
 import { encodeRequest } from "../request-encoder.ts";
 import { readWholeCommand } from "../whole-command.ts";
 import type { Command } from "./definition.ts";
+import { family } from "./family.ts";
 import { keyPositions, keySpecsOf } from "./keys.ts";
 import { commandNamed, commandOf, commands } from "./table.ts";
 
@@ -84,3 +85,16 @@ function keysOf(said: string): string[] {
     (spec) => keyPositions(spec, args, 0)?.map((at) => `${at} ${spec.use}`) ?? "unknown",
   );
 }
+
+test("a write states its cost class, and the compiler rejects one that does not", () => {
+  for (const { fullName, isWrite, cost } of commands) assert.equal(cost !== undefined, isWrite, fullName);
+  const common = { name: "shout", arity: 2, since: "kvorum", summary: "", complexity: "" };
+  family("string", [
+    // @ts-expect-error: no cost class
+    { ...common, flags: ["write"] },
+    // @ts-expect-error: no cost class
+    { ...common, flags: [], route: "write" },
+    // @ts-expect-error: no growth
+    { ...common, flags: ["write"], cost: "data" },
+  ]);
+});

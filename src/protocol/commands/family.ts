@@ -1,10 +1,21 @@
-import type { CommandDefinition, CommandGroup } from "./definition.ts";
+import type { WriteCost } from "./cost.ts";
+import type { CommandDefinition, CommandFlag, CommandGroup } from "./definition.ts";
 
 /**
  * A command definition as written in families/. Fields for which `family()` supplies defaults are optional.
  */
-export interface FamilyDefinition
-  extends Omit<CommandDefinition, "group" | "route" | "syntax" | "subcommands"> {
+export type FamilyDefinition = FamilyFields & (WriteCost | NoWrite);
+
+/** The flags that do not make a command a write. */
+export type ReadFlag = Exclude<CommandFlag, "write">;
+
+/** A command that is not logged as a write, and so has no cost class. */
+type NoWrite =
+  | { readonly flags: readonly ReadFlag[]; readonly route?: "read" | "transaction" }
+  | { readonly route: "local" };
+
+interface FamilyFields
+  extends Omit<CommandDefinition, "group" | "route" | "syntax" | "subcommands" | keyof WriteCost> {
   /** Defaults to the group of the family. */
   readonly group?: CommandGroup;
   /** Defaults to "write" with the flag `write`, to "read" with the flag `readonly`, and to "local" otherwise. */
@@ -14,7 +25,9 @@ export interface FamilyDefinition
   readonly subcommands?: readonly SubcommandDefinition[];
 }
 
-interface SubcommandDefinition extends Omit<FamilyDefinition, "since" | "subcommands"> {
+type SubcommandDefinition = SubcommandFields & (WriteCost | NoWrite);
+
+interface SubcommandFields extends Omit<FamilyFields, "since" | "subcommands"> {
   /** The release that introduced the subcommand. Defaults to that of the parent command. */
   readonly since?: string;
 }
@@ -23,7 +36,10 @@ interface SubcommandDefinition extends Omit<FamilyDefinition, "since" | "subcomm
 export const container = { arity: -2, flags: [], complexity: "Depends on the subcommand" } as const;
 
 /** Creates the standard HELP subcommand definition for `parent`, with optional `overrides`. */
-export function help(parent: string, overrides?: Partial<SubcommandDefinition>): SubcommandDefinition {
+export function help(
+  parent: string,
+  overrides?: Partial<SubcommandFields & Extract<NoWrite, { flags: unknown }>>,
+): SubcommandDefinition {
   return {
     name: "help",
     arity: 2,

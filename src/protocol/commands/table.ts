@@ -1,7 +1,19 @@
 import { assert } from "../../base/assert.ts";
 import { type Arguments, lower } from "../arguments.ts";
+import { toCommand } from "./command.ts";
 import type { Command, CommandDefinition } from "./definition.ts";
 import { commandDefinitions } from "./definitions.ts";
+import { resolvePrefixes } from "./prefixes.ts";
+
+/** The fields that a subcommand takes from its parent, unless it states them. */
+const inheritedFields = [
+  "categories",
+  "parsesSubcommand",
+  "needsUsers",
+  "reachesClients",
+  "ignoresReadLease",
+  "isEtcdRequest",
+] as const;
 
 /** All commands by id. Subcommands follow their parents. */
 export const commands: readonly Command[] = buildTable(commandDefinitions);
@@ -32,8 +44,27 @@ export function findCommand(args: Arguments, at = 0): Command | undefined {
   }
 }
 
-/** Finds the subcommand named by the argument after `at`, ignoring case. */
+/**
+ * Finds the subcommand named by the argument after `at`, ignoring case. All prefixes are subcommands, so this is where
+ * a request is resolved: the result is valid only for these arguments.
+ */
 export function findSubcommand(parent: Command, args: Arguments, at = 0): Command | undefined {
+  const child = findChild(parent, args, at);
+  return child?.prefix === undefined ? child : resolvePrefixes(child, args, at, findUnresolved);
+}
+
+/** Like `commandOf`, for arguments that may name no known command. */
+export function findResolved(args: Arguments): Command | undefined {
+  const command = findUnresolved(args, 0);
+  return command && resolvePrefixes(command, args, 0, findUnresolved);
+}
+
+function findUnresolved(args: Arguments, at: number): Command | undefined {
+  const top = findCommand(args, at);
+  return top !== undefined && top.children.length > 0 && args.count > at + 1 ? findChild(top, args, at) : top;
+}
+
+function findChild(parent: Command, args: Arguments, at: number): Command | undefined {
   for (const child of parent.children) if (args.is(at + 1, child.name)) return child;
   return undefined;
 }
@@ -67,8 +98,8 @@ export function mayWait(command: Command, args: Arguments): boolean {
   return !command.isPlain && waitsByArguments(command, args);
 }
 
-function waitsByArguments({ waits, wrappedCommandAt, waitsWith }: Command, args: Arguments): boolean {
-  if (!waits) return wrappedCommandAt !== undefined && findCommand(args, wrappedCommandAt)?.waits === true;
+function waitsByArguments({ waits, numbered, waitsWith }: Command, args: Arguments): boolean {
+  if (!waits) return numbered?.waits === true;
   if (waitsWith === undefined) return true;
   // Search only the options, which end at STREAMS, because a stream could be named "block".
   for (let i = 1; i < args.count && !args.is(i, "streams"); i++) if (args.is(i, waitsWith)) return true;
@@ -77,9 +108,8 @@ function waitsByArguments({ waits, wrappedCommandAt, waitsWith }: Command, args:
 
 /** Returns a copy of a command that is routed as a read or as a write. */
 export function routed(command: Command, route: "read" | "write"): Command {
-  return toCommand({ ...command, route } as CommandDefinition, command.id, command.fullName, [
-    ...command.children,
-  ]);
+  const resolution = command.inner === command ? undefined : command;
+  return toCommand({ ...command, route }, command.id, command.fullName, command.children, resolution);
 }
 
 interface ReadVariant {
@@ -112,8 +142,7 @@ function buildTable(defs: readonly CommandDefinition[]): Command[] {
   for (const def of defs) {
     const children: Command[] = [];
     table.push(toCommand(def, table.length, def.name, children));
-    const { categories, parsesSubcommand } = def;
-    const inherited = { ...(categories && { categories }), ...(parsesSubcommand && { parsesSubcommand }) };
+    const inherited = Object.fromEntries(inheritedFields.map((field) => [field, def[field]]));
     for (const sub of def.subcommands ?? []) {
       const child = toCommand({ ...inherited, ...sub }, table.length, `${def.name}|${sub.name}`, []);
       children.push(child);
@@ -121,88 +150,6 @@ function buildTable(defs: readonly CommandDefinition[]): Command[] {
     }
   }
   return table;
-}
-
-/**
- * Lists every field explicitly, so that all commands share one V8 hidden class and field access stays
- * monomorphic. With object spread, each command would have its own hidden class.
- */
-function toCommand(row: CommandDefinition, id: number, fullName: string, children: Command[]): Command {
-  const [firstKey, lastKey, keyStep] = row.keys ?? [0, 0, 0];
-  const isEngineCommand = row.route === "read" || row.route === "write";
-  const waits = isEngineCommand && row.flags.includes("blocking");
-  const { wrappedCommandAt, storeOptions, unknownKeys } = row;
-  const accessesData = isEngineCommand || row.flags.includes("readonly") || row.flags.includes("write");
-  const hasKeys = (row.keys ?? row.keyCount ?? row.keysAfter) !== undefined;
-  const namesAllKeys = hasKeys && (storeOptions ?? unknownKeys) === undefined;
-  assert(
-    !isEngineCommand || hasKeys || row.isInternal === true || row.sharding?.scope !== undefined,
-    `${fullName} states which shards it needs`,
-  );
-  assert(
-    !accessesData || namesAllKeys || row.reaches !== undefined,
-    `${fullName} states which keys it reaches`,
-  );
-  const dependsOnArguments = waits || (wrappedCommandAt ?? storeOptions ?? unknownKeys) !== undefined;
-  return {
-    id,
-    fullName,
-    name: row.name,
-    arity: row.arity,
-    route: row.route,
-    isWrite: row.route === "write",
-    isLogged: row.route === "write" || row.insideMulti === "commit",
-    denyOom: row.flags.includes("denyoom"),
-    waits,
-    isPlain:
-      isEngineCommand &&
-      firstKey === 1 &&
-      lastKey === 1 &&
-      !dependsOnArguments &&
-      !row.flags.includes("movablekeys"),
-    firstKey,
-    lastKey,
-    keyStep,
-    children,
-    flags: row.flags,
-    group: row.group,
-    insideMulti: row.insideMulti,
-    wrappedCommandAt: row.wrappedCommandAt,
-    session: row.session,
-    whileSubscribed: row.whileSubscribed,
-    isInternal: row.isInternal,
-    script: row.script,
-    scriptAt: row.scriptAt,
-    publishes: row.publishes,
-    pausesAsWrite: row.pausesAsWrite,
-    ignoresPause: row.ignoresPause,
-    subscribes: row.subscribes,
-    isCacheable: row.isCacheable,
-    changesConnection: row.changesConnection,
-    hasManyReplies: row.hasManyReplies,
-    blocksConnection: row.blocksConnection,
-    reaches: row.reaches,
-    sharding: { scope: isEngineCommand ? "keys" : "member", ...row.sharding },
-    waitsWith: row.waitsWith,
-    queuedSince: row.queuedSince,
-    keys: row.keys,
-    keyCount: row.keyCount,
-    countedKeyStep: row.countedKeyStep,
-    keysAfter: row.keysAfter,
-    hasKeysOption: row.hasKeysOption,
-    storeOptions: row.storeOptions,
-    unknownKeys: row.unknownKeys,
-    keyUse: row.keyUse,
-    keyUseByOptions: row.keyUseByOptions,
-    since: row.since,
-    summary: row.summary,
-    complexity: row.complexity,
-    syntax: row.syntax,
-    secret: row.secret,
-    parsesSubcommand: row.parsesSubcommand,
-    categories: row.categories,
-    subcommands: row.subcommands,
-  };
 }
 
 function buildSlots(): (Command | undefined)[] {

@@ -15,9 +15,7 @@ import { execCommand } from "../../protocol/commands/table.ts";
 export function versionForSize(command: Command, args: Arguments): number {
   const bytes = args.to - args.from;
   if (bytes <= limits.keyBytesMax) return 1;
-  const { wrappedCommandAt } = command;
-  const isTransaction =
-    command === execCommand || (wrappedCommandAt !== undefined && args.is(wrappedCommandAt, "exec"));
+  const isTransaction = command.inner === execCommand;
   let commands = 0;
   let fits = true;
   forEachWithin(command, args, (each, eachArgs) => {

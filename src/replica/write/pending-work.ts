@@ -4,7 +4,6 @@ import { isCostly, isCostlyInTransaction } from "../../engine/executor/work.ts";
 import { signatureOf } from "../../engine/state/scripts/script-growth.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { findCommand } from "../../protocol/commands/table.ts";
 
 /** The potentially slow writes of one batch. */
 export class BatchWork {
@@ -85,25 +84,20 @@ export class PendingWork {
 
 /** Returns a hash that similar writes share, or undefined if the write contains no potentially slow command. */
 export function workSignatureOf(command: Command, args: Arguments): number | undefined {
-  const at = command.wrappedCommandAt ?? 0;
-  const inner = at === 0 ? command : findCommand(args, at);
-  // Only transactions and wrapped subcommands need `forEachWithin`, which allocates.
-  if (inner?.route !== "transaction" && !inner?.children.length) return signatureAt(inner, args, at);
+  // Only transactions need `forEachWithin`, which allocates.
+  if (command.inner.route !== "transaction") return signatureOfOne(command, args);
   let signature: number | undefined;
   forEachWithin(command, args, (queued, queuedArgs) => {
     const part =
-      signatureAt(queued, queuedArgs, 0) ?? (isCostlyInTransaction[queued.id] ? queued.id : undefined);
+      signatureOfOne(queued, queuedArgs) ?? (isCostlyInTransaction[queued.id] ? queued.id : undefined);
     if (part !== undefined) signature = ((signature ?? 0) + part) | 0;
   });
   return signature;
 }
 
-function signatureAt(command: Command | undefined, args: Arguments, at: number): number | undefined {
-  if (command === undefined) return undefined;
-  if (command.script !== undefined) return signatureOf(undefined, command, args, at);
-  const { scriptAt, id } = command;
-  if (scriptAt !== undefined) return signatureAt(findCommand(args, at + scriptAt), args, at + scriptAt);
-  return isCostly[id] ? id : undefined;
+function signatureOfOne({ inner, innerAt }: Command, args: Arguments): number | undefined {
+  if (inner.script !== undefined) return signatureOf(undefined, inner, args, innerAt);
+  return isCostly[inner.id] ? inner.id : undefined;
 }
 
 /** Longer than an ordinary garbage collection. */

@@ -1,9 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import { reservedBytes } from "../../engine/state/long-arguments/joined-command.ts";
 import { rulesAt } from "../../engine/version.ts";
-import { Arguments } from "../../protocol/arguments.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import { commandOf, execCommand } from "../../protocol/commands/table.ts";
 
 /** The bytes of a large write that are replicated in parts (long-writes.ts). */
@@ -25,12 +26,13 @@ export interface Split {
 export function splitOf(command: Command, args: Arguments, version: number): Split | undefined {
   const { bytes, from, to } = args;
   if (to - from <= limits.wholeArgumentBytesMax || !rulesAt(version).longArguments) return undefined;
-  const index = longArgumentOf(command, args);
+  const logged = commandOf(args);
+  const index = command.route === "write" ? longArgumentOf(logged, args) : 0;
   const otherBytes = to - from - (index === 0 ? 0 : args.lengthOf(index));
   if (otherBytes > limits.itemBytesMax && rulesAt(version).longCommands)
     return { index: 0, bytes: bytes.subarray(from, to), headroom: 0 };
   if (index === 0) return undefined;
-  const headroom = reservedBytes(args, index, keyOf(command, args));
+  const headroom = reservedBytes(args, index, keyOf(logged));
   return { index, bytes: bytes.subarray(args.start[index]!, args.end[index]!), headroom };
 }
 
@@ -48,18 +50,14 @@ export function joinCommand(id: string, args: Arguments, index: number): Argumen
 }
 
 /** Returns the index of the longest argument if it is long enough to be split on its own, and 0 otherwise. */
-function longArgumentOf(command: Command, args: Arguments): number {
+function longArgumentOf({ prefix, inner }: Command, args: Arguments): number {
   // Transactions and blocked commands are read again as RESP, so their bytes must stay in order.
-  if (command.route !== "write" || commandOf(args).fullName === "kvorum|wait") return 0;
-  if (command.wrappedCommandAt !== undefined && args.is(command.wrappedCommandAt, execCommand.name)) return 0;
+  if (prefix === "wait" || inner === execCommand) return 0;
   const longest = args.longest;
   return args.lengthOf(longest) > limits.wholeArgumentBytesMax ? longest : 0;
 }
 
 /** Returns the index of the command's first key. */
-function keyOf(command: Command, args: Arguments): number {
-  if (command.wrappedCommandAt === undefined) return command.firstKey;
-  const inner = new Arguments();
-  inner.takeRest(args, command.wrappedCommandAt);
-  return command.wrappedCommandAt + commandOf(inner).firstKey;
+function keyOf({ numbered, firstKey }: Command): number {
+  return numbered === undefined ? firstKey : sessionPrefixLength + numbered.firstKey;
 }

@@ -262,7 +262,6 @@ export class AccessControl {
     args: Arguments,
     isMemoryFull: boolean = false,
   ): Arguments {
-    const at = command.wrappedCommandAt ?? 0;
     const { budget, replica } = this.#server;
     const refusesLeases = command.isLogged && budget.hasTooManyLeases && replica.store.settings.hasBudgets;
     const isOneShard =
@@ -278,8 +277,8 @@ export class AccessControl {
       (this.#isOpen || this.users.get(user)?.isAll === true)
     )
       return args;
-    const inner = at === 0 ? command : findCommand(args, at);
-    if (inner === undefined || !runsScript(inner)) return args;
+    const { inner, innerAt: at } = command;
+    if (!runsScript(inner)) return args;
     const prefixed = new BulkList();
     prefixed.addArguments(args, 0, at);
     const isExhausted = isMemoryFull && replica.store.settings.hasBudgets && budget.isExhausted;

@@ -15,10 +15,6 @@ export interface EarlyLogin {
 }
 
 const usersChanged = "CLUSTERDOWN the users have changed: this was not applied, try again";
-/** Commands that the server executes itself, and that need the leader. */
-const localWithLeader = /^(?:acl\|(?:setuser|deluser|load|save)|lock\|acquire)$/;
-/** Commands that a loading member could execute, and that exchange data with other clients. */
-const reachesOthers = /^(?:[ps]?subscribe|s?publish|pubsub\|.*|monitor)$/;
 
 /**
  * A member that has just started may not know the current users: it is new, or they changed while it was down.
@@ -100,8 +96,8 @@ export class EarlyClients {
     if (error === usersChanged) return error;
     if (this.#isCaughtUp) return "";
     this.#checkSoleVoter();
-    if (this.lacksUsers && !client?.state.port.isPreauthenticated && reachesOthers.test(command.fullName))
-      return (command.name.endsWith("subscribe") ? this.#subscribers : this.#awaitingLoad).hold(origin);
+    if (this.lacksUsers && !client?.state.port.isPreauthenticated && command.reachesClients)
+      return (command.subscribes ? this.#subscribers : this.#awaitingLoad).hold(origin);
     const options = origin.request ?? {};
     if (this.#isCaughtUp || this.#isLoading || !this.#needsCurrentUsers(command, options, client?.state))
       return "";
@@ -138,13 +134,13 @@ export class EarlyClients {
     const { access, parts } = this.#server;
     if (state?.port.isPreauthenticated) return false;
     const transaction = state?.transaction;
-    if (transaction !== undefined && command.name !== "exec" && command.wrappedCommandAt === undefined)
+    if (transaction !== undefined && command.insideMulti !== "commit" && command.prefix !== "session")
       return false;
-    if (command.isWrite || transaction?.mayWrite || localWithLeader.test(command.fullName)) return true;
-    const isRead = command.route === "read" || /^(?:exec|changes|watchkeys)$/.test(command.name);
+    const { needsUsers } = command;
+    if (needsUsers === "always" || transaction?.mayWrite) return true;
     // A member that is joining has no users of its own yet. Others serve their old data to their old users.
-    if (parts.isJoining?.() !== true) return isRead && readMode !== "stale";
-    if (isRead || /publish|subscribe|monitor|backup|config\|set/.test(command.fullName)) return true;
+    if (parts.isJoining?.() !== true) return needsUsers === "asRead" && readMode !== "stale";
+    if (needsUsers !== undefined) return true;
     return command.flags.includes("admin") && state?.isLocal === false && !access.needsPassword;
   }
 

@@ -41,9 +41,8 @@ export function redirection(client: ClientContext, command: Command, args: Argum
 }
 
 /** Returns the error for a subcommand of CLUSTER that reads keys, if this node is not a cluster; otherwise "". */
-export function refusalWithoutCluster({ server }: ClientContext, { fullName, route }: Command): string {
-  const isRefused =
-    route === "read" && fullName.startsWith("cluster|") && !redisTopologyOf(server)?.hasClusterCommands;
+export function refusalWithoutCluster({ server }: ClientContext, { needsCluster }: Command): string {
+  const isRefused = needsCluster && !redisTopologyOf(server)?.hasClusterCommands;
   return isRefused ? "ERR This instance has cluster support disabled" : "";
 }
 

@@ -26,8 +26,7 @@ export class RenamedCommands {
     this.#renames = decodeRenames(encoded);
     this.#isAffected = commands.map(
       ({ fullName, children }) =>
-        this.#renames.has(fullName) ||
-        children.some(({ wrappedCommandAt }) => wrappedCommandAt !== undefined),
+        this.#renames.has(fullName) || children.some(({ prefix }) => prefix === "session"),
     );
   }
 

@@ -33,7 +33,7 @@ export function oversizedRequest(
     const longest = args.lengthOf(args.longest);
     if (longest > elementBytesMax)
       return `TOO_LARGE a message may have ${elementBytesMax} bytes until all members are upgraded, this one has ${longest}`;
-    if (command.name === "publish" || command.name === "spublish") return "";
+    if (command.publishes !== undefined) return "";
   }
   const count = isPubSub ? limits.argumentsMax : limits.serverCommandArgumentsMax;
   const bytes = limits.serverCommandBytesMax;

@@ -4,7 +4,6 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { findCommand } from "../../protocol/commands/table.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
@@ -71,7 +70,7 @@ export class EngineSettings {
     if (state.transaction === undefined && (command.group === "connection" || command.fullName === "info"))
       return "";
     const { replica } = this.#parts;
-    if (db < replica.store.settings.databases && !readsSettings(command, args)) return "";
+    if (db < replica.store.settings.databases && !readsSettings(command)) return "";
     if (db >= this.databases) return databaseOutOfRange;
     if (!this.#isPending)
       return `ERR database ${db} needs a newer release on all members: finish the upgrade`;
@@ -134,8 +133,6 @@ export class EngineSettings {
 const notStored = "CLUSTERDOWN this member has not stored its configuration yet, try again";
 
 /** Whether a command can name another database, or call commands by name. */
-function readsSettings(command: Command, args: Arguments): boolean {
-  const { wrappedCommandAt: at } = command;
-  const { script, fullName } = (at && findCommand(args, at)) || command;
-  return script !== undefined || ["move", "copy", "swapdb"].includes(fullName);
+function readsSettings({ inner }: Command): boolean {
+  return inner.script !== undefined || inner.namesDatabase === true;
 }

@@ -282,8 +282,7 @@ export class ClientRouter implements Routing {
     if (job.runsScript && forwarder.publishing > 0) return HOLD;
     if (job.trackedKeys !== undefined && !this.#track(job, job.trackedKeys)) return HOLD;
     const { tracker } = this.#connection.state;
-    if (tracker?.awaitsAllFlushes && (command.fullName === "flushall" || command.fullName === "flushdb"))
-      job.beforeReply = tracker.beginFlush();
+    if (tracker?.awaitsAllFlushes && command.flushes !== undefined) job.beforeReply = tracker.beginFlush();
     this.#connection.forwarded(command, job.mayBlock);
     forwarder.add(job);
     if (job.isExclusive) this.#connection.waitForReplies();

@@ -25,9 +25,9 @@ export class Guests {
 
   /** Checks the session of a command that this shard is about to execute, if it has the prefix SESSION ID. */
   admit(connection: Connection, command: Command, args: Arguments): RoutingVerdict {
-    if (command.wrappedCommandAt === undefined) return EXECUTE;
+    if (command.sessionAt === 0) return EXECUTE;
     const { own, server } = this.#parts;
-    const id = Number(args.integer(2));
+    const id = Number(args.integer(command.sessionAt));
     const origin = Number.isSafeInteger(id) ? this.#originOf(id) : own.number;
     if (origin === own.number || server.replica.store.hasSession(id)) return EXECUTE;
     const refusal =

@@ -1,13 +1,12 @@
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
+import { mayBeNumbered, numberedArguments } from "../../protocol/commands/families/session.ts";
 import { shardScopeOf } from "../../protocol/commands/sharding.ts";
 import { SlotSpan } from "../../protocol/commands/slot-span.ts";
-import { commandOf, execCommand, findCommand } from "../../protocol/commands/table.ts";
+import { arityFits, commandOf, execCommand } from "../../protocol/commands/table.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { ClientState, Transaction } from "../../server/connection/client-state.ts";
-import { malformedRequest, subcommandOf } from "../../server/connection/request-errors.ts";
 
 /** The slot that stands for the home shard, whose first slot it always is. */
 const homeSlot = 0;
@@ -58,8 +57,8 @@ export class Placement {
     this.transaction = undefined;
     this.command = command;
     this.args = args;
-    this.isNumbered = command.wrappedCommandAt !== undefined;
-    if (command.wrappedCommandAt !== undefined && !this.#unwrap(command.wrappedCommandAt)) return this;
+    this.isNumbered = command.prefix === "session";
+    if (this.isNumbered && !this.#unwrap(command.numbered)) return this;
     const { transaction } = state;
     if (this.command !== execCommand) this.#add(this.command, this.args, transaction?.db ?? state.db);
     else if (transaction?.isBroken === false) this.#addTransaction(state, transaction);
@@ -74,13 +73,11 @@ export class Placement {
   }
 
   /** Returns false if the wrapped command is invalid. Admission control then refuses it. */
-  #unwrap(at: number): boolean {
-    const args = this.#inner;
-    args.takeRest(this.args, at);
-    const top = findCommand(args);
-    const command = subcommandOf(top, args);
-    if (malformedRequest(top, command, args) !== "" || !mayBeNumbered(command!)) return false;
-    this.command = command!;
+  #unwrap(command: Command | undefined): boolean {
+    if (command === undefined || command.isInternal || !mayBeNumbered(command)) return false;
+    const args = numberedArguments(this.args, this.#inner);
+    if (!arityFits(command, args.count)) return false;
+    this.command = command;
     this.args = args;
     return true;
   }

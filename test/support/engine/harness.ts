@@ -4,7 +4,7 @@ import { encodeArguments } from "../../../src/engine/executor/transaction.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
 import type { Command } from "../../../src/protocol/commands/definition.ts";
-import { arityFits, commandNamed } from "../../../src/protocol/commands/table.ts";
+import { arityFits, commandNamed, findResolved } from "../../../src/protocol/commands/table.ts";
 import { OutputPool } from "../../../src/protocol/output-pool.ts";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
@@ -111,7 +111,7 @@ export function commandOf(words: readonly Word[]): Command {
   const command = parent?.children.find((child) => child.name === sub) ?? parent;
   assert.ok(command !== undefined, `no row for ${name}`);
   assert.ok(arityFits(command, words.length), `wrong number of arguments for ${command.fullName}`);
-  return command;
+  return command.prefix === undefined ? command : findResolved(argumentsOf(words))!;
 }
 
 export function decode(out: ReplyWriter, decoder: ReplyDecoder = new ReplyDecoder("bytes")): Reply[] {

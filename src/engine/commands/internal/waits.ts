@@ -1,11 +1,11 @@
 import { u48Max } from "../../../base/numbers.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
+import { prefixLength } from "../../../protocol/commands/prefixes.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { confirmHeld, undoHeld } from "../../executor/holding.ts";
-import { waitPrefixLength } from "../../executor/item-words.ts";
 import { crossSlot, slotRefusal, streamsMoving } from "../../executor/slot-check.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
 import type { ReplyCursor } from "../../state/waiters/reply-cursor.ts";
@@ -44,7 +44,7 @@ function wait(x: Execution): void {
     out.error(syntaxError);
     return;
   }
-  const commandAt = waitPrefixLength(args);
+  const commandAt = prefixLength("wait", args);
   const seen = commandAt > 4 ? numberAt(args, 5) : undefined;
   const term = commandAt > 4 ? numberAt(args, 6) : 0;
   inner.takeRest(args, commandAt);

@@ -1,5 +1,4 @@
 import { Arguments } from "../../../protocol/arguments.ts";
-import { commandNamed } from "../../../protocol/commands/table.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { client } from "../../scripts/redis-library.ts";
@@ -46,12 +45,12 @@ function limitGrowth({ args, state, out }: Execution): void {
 
 function runAs(x: Execution): void {
   const { args, db, state, out } = x;
-  inner.takeRest(args, x.command.scriptAt!);
-  const command = commandNamed(inner.text(0).toLowerCase());
-  if (command === undefined || !runsScript(command)) {
+  const { inner: command, innerAt } = x.command;
+  if (!runsScript(command)) {
     out.error("ERR KVORUM AS runs scripts and functions only");
     return;
   }
+  inner.takeRest(args, innerAt);
   const name = args.text(2);
   client.coversOneShard = state.rules.clusterClientPorts && name.endsWith(oneShardSuffix);
   const user = client.coversOneShard ? name.slice(0, -oneShardSuffix.length) : name;

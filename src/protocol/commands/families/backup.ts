@@ -1,7 +1,7 @@
-import type { CommandDefinition, CommandFlag } from "../definition.ts";
-import { type FamilyDefinition, family, help } from "../family.ts";
+import type { CommandDefinition } from "../definition.ts";
+import { type FamilyDefinition, family, help, type ReadFlag } from "../family.ts";
 
-const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
+const flags: readonly ReadFlag[] = ["admin", "noscript", "no_multi"];
 
 function define(
   name: string,
@@ -13,7 +13,7 @@ function define(
   return { name, arity, flags, since: "kvorum", summary, complexity, syntax };
 }
 
-const syncFlags: readonly CommandFlag[] = ["admin", "noscript", "no_async_loading", "no_multi"];
+const syncFlags: readonly ReadFlag[] = ["admin", "noscript", "no_async_loading", "no_multi"];
 const refused = {
   queuedSince: 9,
   summary: "Returns an error: use `kvorum import --follow` instead",
@@ -30,6 +30,7 @@ const replicaOf = {
 export const backupDefinitions: readonly CommandDefinition[] = family("server", [
   {
     ...define("backup", -2, "", "Reads a backup from a node", "Depends on the subcommand"),
+    needsUsers: "whileJoining",
     subcommands: [
       help("BACKUP", { flags }),
       {

@@ -1,8 +1,8 @@
-import type { CommandDefinition, CommandFlag } from "../definition.ts";
-import { container, type FamilyDefinition, family, help } from "../family.ts";
+import type { CommandDefinition } from "../definition.ts";
+import { container, type FamilyDefinition, family, help, type ReadFlag } from "../family.ts";
 import type { Sharding } from "../sharding.ts";
 
-const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
+const flags: readonly ReadFlag[] = ["admin", "noscript", "no_multi"];
 const atHome: Sharding = { scope: "home", isOrdered: true };
 const sharding: Sharding = {
   ...atHome,
@@ -15,7 +15,7 @@ function read(name: string, summary: string, complexity: string): FamilyDefiniti
 }
 
 function write(name: string, summary: string, complexity: string): FamilyDefinition {
-  return { ...shared, name, summary, complexity, flags: ["write", "denyoom", ...flags] };
+  return { ...shared, name, summary, complexity, flags: ["write", "denyoom", ...flags], cost: "request" };
 }
 
 /**
@@ -23,7 +23,7 @@ function write(name: string, summary: string, complexity: string): FamilyDefinit
  * space and renew leases.
  */
 function maintenance(name: string, summary: string, complexity: string): FamilyDefinition {
-  return { ...write(name, summary, complexity), flags: ["write", ...flags] };
+  return { ...shared, name, summary, complexity, flags: ["write", ...flags], cost: "request" };
 }
 
 /** Commands that a node uses to submit the requests of etcd clients. */
@@ -32,6 +32,8 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
     ...container,
     name: "etcd",
     flags: ["no_multi"],
+    ignoresReadLease: true,
+    isEtcdRequest: true,
     since: "kvorum",
     summary: "Executes requests of the etcd API, encoded as Protocol Buffers",
     subcommands: [
@@ -74,12 +76,18 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
         syntax: "",
         sharding: { scope: "home", isUnchecked: true },
       },
-      write("leasegrant", "Executes a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
-      write(
-        "leasecopy",
-        "Copies a lease from another store with its remaining time to live",
-        "O(log(N)) where N is the number of leases",
-      ),
+      {
+        ...write("leasegrant", "Executes a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
+        grantsLease: true,
+      },
+      {
+        ...write(
+          "leasecopy",
+          "Copies a lease from another store with its remaining time to live",
+          "O(log(N)) where N is the number of leases",
+        ),
+        grantsLease: true,
+      },
       maintenance(
         "leaserevoke",
         "Executes a LeaseRevokeRequest",

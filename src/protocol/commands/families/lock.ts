@@ -10,7 +10,7 @@ const named = {
   keys: [2, 2, 1],
   complexity: "O(N) where N is the number of leases waiting for the lock",
 } as const;
-const write = { ...named, arity: 4, syntax: "key lease" } as const;
+const write = { ...named, arity: 4, syntax: "key lease", cost: "request" } as const;
 
 /**
  * Commands for locks that are held by leases. The engine stores each lock's holder and queue; the server
@@ -20,6 +20,7 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
   {
     ...container,
     name: "lock",
+    ignoresReadLease: true,
     since: "kvorum",
     flags: ["no_multi"],
     summary: "Manages locks, each held by one lease at a time with a fencing token",
@@ -33,6 +34,8 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         keyUse: ["RW update"],
         reaches: "joinsLockQueue",
         sharding: { scope: "keys" },
+        needsUsers: "always",
+        leaseAt: 3,
         summary: "Waits until a lease holds a lock and returns the fencing token, or null on timeout",
         syntax: "key lease [TIMEOUT milliseconds]",
       },
@@ -42,6 +45,7 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         flags: ["write", "denyoom"],
         reaches: "joinsLockQueue",
         sharding: ordered,
+        leaseAt: 3,
         summary:
           "Acquires a lock for a lease and returns the fencing token, or null if another lease holds it",
       },

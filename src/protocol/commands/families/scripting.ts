@@ -1,19 +1,13 @@
-import type { CommandDefinition, CommandFlag, KeyUse } from "../definition.ts";
-import { container, family, help } from "../family.ts";
+import type { CommandDefinition, KeyUse } from "../definition.ts";
+import { container, family, help, type ReadFlag } from "../family.ts";
 
 /**
  * Minimum engine version (the cluster-wide version of the command semantics) for MULTI to queue the scripting
  * commands that the connection executes itself, such as SCRIPT KILL.
  */
 const queuedSince = 7;
-const flags: readonly CommandFlag[] = [
-  "noscript",
-  "stale",
-  "skip_monitor",
-  "no_mandatory_keys",
-  "movablekeys",
-];
-const noscript: CommandFlag = "noscript";
+const flags: readonly ReadFlag[] = ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "movablekeys"];
+const noscript: ReadFlag = "noscript";
 const writing: readonly KeyUse[] = ["RW access update"];
 const reading: readonly KeyUse[] = ["RO access"];
 const runs = {
@@ -24,10 +18,10 @@ const runs = {
   route: "write",
   keyUse: writing,
 } as const;
-const readingFlags: readonly CommandFlag[] = ["readonly", ...flags];
+const readingFlags: readonly ReadFlag[] = ["readonly", ...flags];
 const reads = { ...runs, keyUse: reading, flags: readingFlags, route: "read" } as const;
 
-const changesFunctions = { flags: ["write", noscript], reaches: "nothing" } as const;
+const changesFunctions = { flags: ["write", noscript], reaches: "nothing", cost: "request" } as const;
 
 /** Commands for Lua scripts and functions, implemented in src/engine/scripts. */
 export const scriptingDefinitions: readonly CommandDefinition[] = family("scripting", [
@@ -35,6 +29,7 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
     ...runs,
     name: "eval",
     script: "text",
+    cost: "nested",
     since: "2.6.0",
     summary: "Runs a Lua script",
     syntax: "script numkeys [key [key ...]] [arg [arg ...]]",
@@ -43,6 +38,7 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
     ...runs,
     name: "evalsha",
     script: "hash",
+    cost: "nested",
     since: "2.6.0",
     summary: "Runs a cached Lua script, identified by the SHA1 of its source",
     syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
@@ -67,6 +63,7 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
     ...runs,
     name: "fcall",
     script: "function",
+    cost: "nested",
     since: "7.0.0",
     summary: "Calls a function",
     syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
@@ -141,6 +138,7 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
         arity: -3,
         flags: ["write", "denyoom", noscript],
         sharding: { request: "all_shards", response: "all_succeeded", scope: "shards" },
+        growth: "library",
         summary: "Adds a library of functions",
         complexity: "O(N) where N is the length of the library",
         syntax: "[REPLACE] function-code",
@@ -151,6 +149,7 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
         arity: -3,
         flags: ["write", "denyoom", noscript],
         sharding: { request: "all_shards", response: "all_succeeded", scope: "shards" },
+        growth: "library",
         summary: "Loads the libraries in a payload from FUNCTION DUMP",
         complexity: "O(N) where N is the length of all libraries",
         syntax: "serialized-value [FLUSH | APPEND | REPLACE]",
@@ -213,6 +212,7 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
         flags: [noscript],
         reaches: "nothing",
         sharding: { request: "all_nodes", response: "all_succeeded", scope: "shards" },
+        cost: "request",
         summary: "Empties the script cache",
         complexity: "O(N) where N is the number of scripts",
         syntax: "[ASYNC | SYNC]",
@@ -240,6 +240,8 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
           scope: "shards",
           repeatsAfterExec: true,
         },
+        cost: "request",
+        growth: "unknown",
         summary: "Caches a script without running it",
         complexity: "O(N) where N is the length of the script",
         syntax: "script",

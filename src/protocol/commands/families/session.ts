@@ -1,3 +1,4 @@
+import { Arguments } from "../../arguments.ts";
 import type { Command, CommandDefinition, CommandFlag } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
@@ -28,6 +29,7 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
         flags: [...flags, "fast"],
         reaches: "nothing",
         sharding: { scope: "member" },
+        cost: "request",
         summary: "Opens a session that expires after the given idle time, and returns its id",
         syntax: "milliseconds",
         session: "opens",
@@ -39,6 +41,8 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
         flags: [...flags, "movablekeys"],
         reaches: "nothing",
         sharding: { scope: "member" },
+        prefix: "session",
+        cost: "nested",
         summary:
           "Executes a write or EXEC under a session's sequence number; a retry returns the original reply",
         complexity: "Depends on the write",
@@ -53,6 +57,7 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
         flags: [...flags, "fast"],
         reaches: "nothing",
         sharding: { scope: "member" },
+        cost: "request",
         summary: "Closes a session and discards its stored replies",
         syntax: "session-id",
         session: "names",
@@ -60,6 +65,12 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
     ],
   },
 ]);
+
+/** Returns the arguments of `Command.numbered`, as a view of those of its SESSION ID. */
+export function numberedArguments(args: Arguments, view: Arguments = new Arguments()): Arguments {
+  view.takeRest(args, sessionPrefixLength);
+  return view;
+}
 
 /**
  * Whether SESSION ID may wrap a command: a write or EXEC. Reads need no sequence number, since repeating them

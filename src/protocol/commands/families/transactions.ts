@@ -17,6 +17,7 @@ export const transactionsDefinitions: readonly CommandDefinition[] = family("tra
     name: "exec",
     arity: 1,
     flags: ["noscript", "loading", "stale", "skip_slowlog"],
+    needsUsers: "asRead",
     since: "1.2.0",
     changesConnection: true,
     summary: "Executes the queued commands of a transaction atomically",

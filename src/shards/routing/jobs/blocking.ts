@@ -2,7 +2,7 @@ import { streamsMoving } from "../../../engine/executor/slot-check.ts";
 import { encodeArguments } from "../../../engine/executor/transaction.ts";
 import type { Clock } from "../../../platform/clock.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { commandOf, findCommand } from "../../../protocol/commands/table.ts";
+import { commandOf } from "../../../protocol/commands/table.ts";
 import type { ShardInfo } from "../../../protocol/shard-map.ts";
 import { encodeAll } from "../link-protocol.ts";
 import type { Part } from "./job.ts";
@@ -69,8 +69,8 @@ export class BlockingJob extends SingleJob {
 
 /** Returns the position and the unit of the timeout, if the command waits for a key. */
 function timeoutOf(args: Arguments): [at: number, unitMs: number] | undefined {
-  const nameAt = commandOf(args).wrappedCommandAt ?? 0;
-  const { waits, waitsWith, keyCount } = findCommand(args, nameAt)!;
+  const { inner, innerAt: nameAt } = commandOf(args);
+  const { waits, waitsWith, keyCount } = inner;
   if (!waits) return undefined;
   if (waitsWith === undefined) return [keyCount === undefined ? args.count - 1 : nameAt + 1, 1000];
   for (let at = nameAt + 1; at + 1 < args.count && !args.is(at, "streams"); at++) {

@@ -3,21 +3,13 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { commandNamed, commands } from "../../../protocol/commands/table.ts";
 
-/** The common writes whose reply is a status, a number or an ID, whatever the keys contain. */
-const writesWithShortReply: readonly string[] = [
-  "set setnx setex psetex mset msetnx append setbit incr decr incrby decrby",
-  "del unlink delex delifeq expire pexpire expireat pexpireat persist",
-  "hset hsetnx hsetex hmset hdel hincrby lpush rpush lpushx rpushx ltrim",
-  "sadd srem zadd zincrby zrem geoadd pfadd xadd xdel xack",
-].flatMap((names) => names.split(" "));
-
 /** DIGEST has the flag `fast`, but reads the whole value. */
 function isFastRead({ route, flags, firstKey, fullName }: Command): boolean {
   return route === "read" && firstKey > 0 && flags.includes("fast") && fullName !== "digest";
 }
 
 const byId: readonly boolean[] = commands.map(
-  (command) => isFastRead(command) || writesWithShortReply.includes(command.fullName),
+  (command) => isFastRead(command) || command.hasShortReply === true,
 );
 const setCommand: Command = commandNamed("set")!;
 

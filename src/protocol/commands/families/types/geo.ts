@@ -8,6 +8,8 @@ const searchesAndStores = {
   storeOptions: ["STORE", "STOREDIST"],
   keyUse: ["RO access"],
   reaches: "destinations",
+  cost: "data",
+  growth: "result",
   complexity:
     "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
 } as const;
@@ -19,6 +21,8 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
     flags: ["write", "denyoom"],
     keys: [1, 1, 1],
     keyUse: ["RW update"],
+    cost: "request",
+    hasShortReply: true,
     since: "3.2.0",
     summary: "Adds members with their coordinates to a geospatial index, or updates their coordinates",
     complexity: "O(log N) for each member where N is the size of the index",
@@ -72,6 +76,8 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
     flags: ["write", "denyoom"],
     keys: [1, 2, 1],
     keyUse: ["OW update", "RO access"],
+    cost: "data",
+    growth: "result",
     since: "6.2.0",
     summary: "Stores the members within a circle, a box or a polygon as a new sorted set",
     complexity:

@@ -8,8 +8,14 @@ const common = {
   complexity: "O(N) where N is the size of the document",
 } as const;
 const read = { ...common, flags: ["readonly"] } as const;
-const write = { ...common, flags: ["write"], keyUse: ["RW access update"] } as const;
-const growingWrite = { ...write, flags: ["write", "denyoom"] } as const;
+const write = {
+  ...common,
+  flags: ["write"],
+  keyUse: ["RW access update"],
+  cost: "data",
+  growth: "none",
+} as const;
+const growingWrite = { ...write, flags: ["write", "denyoom"], growth: "documents" } as const;
 const ofAllDocuments = "O(N) where N is the total size of the documents";
 
 /** Commands for JSON documents. */
@@ -95,6 +101,7 @@ export const jsonDefinitions: readonly CommandDefinition[] = family("json", [
     ...write,
     name: "json.numincrby",
     arity: 4,
+    growth: "documents",
     summary: "Adds a number to the numbers at a path",
     syntax: "key path value",
   },
@@ -102,6 +109,7 @@ export const jsonDefinitions: readonly CommandDefinition[] = family("json", [
     ...write,
     name: "json.nummultby",
     arity: 4,
+    growth: "documents",
     summary: "Multiplies the numbers at a path by a number",
     syntax: "key path value",
   },

@@ -15,6 +15,7 @@ const removesRange = {
   flags: ["write"],
   keys: [1, 1, 1],
   keyUse: ["RW delete"],
+  cost: "request",
   complexity: "O(log N + M) where N is the size of the sorted set and M the number of members removed",
 } as const;
 
@@ -24,6 +25,7 @@ const pops = {
   flags: ["write", "fast"],
   keys: [1, 1, 1],
   keyUse: ["RW access delete"],
+  cost: "request",
   complexity: "O(M log N) where N is the size of the sorted set and M the number of members popped",
   syntax: "key [count]",
 } as const;
@@ -34,6 +36,7 @@ const blockingPops = {
   flags: ["write", "blocking", "fast"],
   keys: [1, -2, 1],
   keyUse: ["RW access delete"],
+  cost: "request",
   complexity: "O(log N) where N is the number of members",
   syntax: "key [key ...] timeout",
 } as const;
@@ -52,6 +55,8 @@ const combinesAndStores = {
   keys: [1, 1, 1],
   keyCount: 2,
   keyUse: ["OW update", "RO access"],
+  cost: "data",
+  growth: "result",
 } as const;
 
 export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted-set", [
@@ -61,6 +66,8 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     flags: ["write", "denyoom", "fast"],
     keys: [1, 1, 1],
     keyUse: ["RW update"],
+    cost: "request",
+    hasShortReply: true,
     since: "1.2.0",
     summary: "Adds members with their scores, or updates the scores of existing members",
     complexity: "O(log N) for each member where N is the size of the sorted set",
@@ -72,6 +79,8 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     flags: ["write", "denyoom", "fast"],
     keys: [1, 1, 1],
     keyUse: ["RW access update"],
+    cost: "request",
+    hasShortReply: true,
     since: "1.2.0",
     summary: "Adds an increment to the score of a member; a new member starts at 0",
     complexity: "O(log N) where N is the size of the sorted set",
@@ -83,6 +92,8 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     flags: ["write", "fast"],
     keys: [1, 1, 1],
     keyUse: ["RW delete"],
+    cost: "request",
+    hasShortReply: true,
     since: "1.2.0",
     summary: "Removes members",
     complexity: "O(M log N) where N is the size of the sorted set and M the number of members given",
@@ -210,6 +221,8 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     flags: ["write", "denyoom"],
     keys: [1, 2, 1],
     keyUse: ["OW update", "RO access"],
+    cost: "data",
+    growth: "result",
     since: "6.2.0",
     summary:
       "Stores the members in a range of ranks or scores, or in a lexicographic range, as a new sorted set",
@@ -255,6 +268,7 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     flags: ["write", "movablekeys"],
     keyCount: 1,
     keyUse: ["RW access delete"],
+    cost: "request",
     since: "7.0.0",
     summary: "Pops members from the first non-empty sorted set",
     complexity:
@@ -361,6 +375,7 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     flags: ["write", "blocking", "movablekeys"],
     keyCount: 2,
     keyUse: ["RW access delete"],
+    cost: "request",
     since: "7.0.0",
     summary: "Pops members from the first non-empty sorted set, blocking while all are empty",
     complexity:
