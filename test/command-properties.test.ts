@@ -3,7 +3,12 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { commandsById } from "../src/engine/commands/index.ts";
 import { isCostly, isCostlyInTransaction } from "../src/engine/executor/work.ts";
-import { addsData, copiesData, onlyRemoves } from "../src/engine/executor/write-memory.ts";
+import {
+  addsData,
+  copiesAcrossDatabases,
+  copiesData,
+  onlyRemoves,
+} from "../src/engine/executor/write-memory.ts";
 import { Arguments } from "../src/protocol/arguments.ts";
 import { isContainer } from "../src/protocol/commands/categories.ts";
 import type { Command } from "../src/protocol/commands/definition.ts";
@@ -21,7 +26,7 @@ function lineOf(command: Command): string {
     addsData: addsData(command),
     onlyRemoves: onlyRemoves(command),
     copiesData: copiesData(command),
-    copiesAcrossDatabases: growth === "copy" || growth === "move",
+    copiesAcrossDatabases: copiesAcrossDatabases(command),
     needsUsers: command.needsUsers,
     reachesClients: command.reachesClients,
     subscribes: command.subscribes !== undefined,

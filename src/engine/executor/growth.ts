@@ -1,9 +1,9 @@
 import { limits } from "../../base/limits.ts";
 import { repeatsMax } from "../../json/path/path.ts";
-import { Arguments } from "../../protocol/arguments.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { numberedArguments } from "../../protocol/commands/families/session.ts";
 import { keyPositions, keySpecsOf, parseKeyCount } from "../../protocol/commands/keys.ts";
-import { commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
@@ -14,7 +14,7 @@ import { chunkNodeBytes } from "../structures/strings/string-reader.ts";
 import { storedBytesAt } from "../types/size.ts";
 import type { CommandTable } from "./execution.ts";
 import { forEachQueued } from "./transaction.ts";
-import { addsData, deliveryOptionsOf } from "./write-memory.ts";
+import { deliveryOptionsOf } from "./write-memory.ts";
 
 /**
  * Estimates the memory that pending writes (submitted, but not applied yet) will allocate beyond the size of
@@ -52,11 +52,7 @@ export class Growth {
 
   /** Adds a pending write and returns its estimate in bytes, or Infinity if there is none. */
   add(command: Command, args: Arguments, db: number): number {
-    if (command.wrappedCommandAt !== undefined) {
-      const inner = new Arguments();
-      inner.takeRest(args, command.wrappedCommandAt);
-      return this.add(commandOf(inner), inner, db);
-    }
+    if (command.numbered !== undefined) return this.add(command.numbered, numberedArguments(args), db);
     if (command.route === "transaction") return this.#addTransaction(args);
     const bytes = this.#estimate(command, args, this.#state.keyspaces[db]!);
     this.#requestBytes += args.to - args.from;
@@ -90,72 +86,64 @@ export class Growth {
     const allocates = this.#table.commandsById[command.id]?.allocates;
     if (command.isPlain && (allocates === "request" || allocates === "elements")) return 0;
     if (allocates === "script") return this.#ofScript(command, args, keyspace);
-    if (command.group === "json") return command.isWrite ? this.#ofDocuments(command, args, keyspace) : 0;
-    switch (command.fullName) {
+    switch (command.growth) {
+      case "none":
+      case "deletion":
+      case "request":
+        return 0;
       case "append":
         return this.#ofString(keyspace, args, 0, args.lengthOf(2));
-      case "setrange":
+      case "stringRange":
         return this.#ofString(keyspace, args, Number(args.integer(2) ?? 0) + args.lengthOf(3));
-      case "setbit":
+      case "bit":
         return this.#ofString(keyspace, args, Number(args.integer(2) ?? 0) / 8 + 1);
-      case "bitfield":
+      case "bitFields":
         return this.#ofString(keyspace, args, bitfieldEnd(args));
-      case "restore":
-      case "restore-asking":
-      case "xrestore":
+      case "payload":
         return this.#creates((args.to - args.from) * restoreFactor);
       case "copy":
         if (isStreamAt(keyspace, args)) return unknown;
         return this.#ofResult(command, args, keyspace, 1) + this.#deliveredBytes;
-      case "bitop":
+      case "bitwise":
         return this.#ofFilledGaps(keyspace, args) + this.#ofResult(command, args, keyspace, 1);
-      case "xreadgroup": {
+      case "deliveries": {
         const bytes = this.#ofDeliveries(args, keyspace);
         this.#deliveredBytes += bytes;
         return bytes;
       }
-      case "xgroup|create":
-      case "xgroup|setid":
+      case "groupPosition":
         this.#hasGroupChanges = true;
-        break;
-      case "pfadd":
+        return 0;
+      case "sketch":
         return this.#ofSketch(keyspace, args);
-      // The element can have any size.
-      case "lmove":
-      case "blmove":
-      case "rpoplpush":
-      case "brpoplpush":
+      case "element":
         this.#addIncoming(args, 2, unknown);
         return 0;
-      case "pfmerge":
-      case "pfdebug":
+      case "denseSketch":
         return this.#creates(denseSketchBytes);
       case "rename":
-      case "renamenx":
       case "move":
         this.#hasMoves = true;
         this.#creates(storedBytesAt(keyspace, args, 1));
         this.#addIncoming(
           args,
-          command.name === "move" ? 1 : 2,
+          command.growth === "move" ? 1 : 2,
           isStreamAt(keyspace, args) ? unknown : this.#incomingAt(args, 1),
         );
         return 0;
-      case "function|load":
-      case "function|restore":
-      case "kvorum|library":
+      case "library":
         this.#state.scriptGrowth.clear();
         return unknown;
-      // These change what later commands refer to.
-      case "script|load":
-      case "swapdb":
+      case "unknown":
         return unknown;
       case "sort":
         for (let i = 2; i < args.count; i++) if (args.is(i, "get")) return unknown;
+        return this.#ofResult(command, args, keyspace, resultFactor);
+      case "result":
+        return this.#ofResult(command, args, keyspace, resultFactor);
+      case "documents":
+        return this.#ofDocuments(command, args, keyspace);
     }
-    return allocates === "result" && command.denyOom
-      ? this.#ofResult(command, args, keyspace, resultFactor)
-      : 0;
   }
 
   /** Estimates a command that extends the string at its key to `end` bytes, or by `appended` bytes. */
@@ -178,7 +166,6 @@ export class Growth {
 
   /** Estimates a JSON write. Its path may select every value of a document, and each then grows by the request's values. */
   #ofDocuments(command: Command, args: Arguments, keyspace: Keyspace): number {
-    if (!addsData(command)) return 0;
     const { arena } = keyspace;
     const step = command.lastKey === 1 ? args.count : command.keyStep;
     let bytes = 0;
@@ -261,10 +248,8 @@ export class Growth {
     return consumerBytes + Math.min(bytes, (this.#state.limits.deliveredMax + streams) * pendingEntryBytes);
   }
 
-  #ofScript(command: Command, args: Arguments, keyspace: Keyspace): number {
+  #ofScript({ inner: runner, innerAt: at }: Command, args: Arguments, keyspace: Keyspace): number {
     const { scriptGrowth, scripts } = this.#state;
-    const at = command.scriptAt ?? 0;
-    const runner = at === 0 ? command : findCommand(args, at)!;
     const bytes = scriptGrowth.predict(signatureOf(keyspace, runner, args, at));
     // The call will fail with NOSCRIPT. A pending command that loads the script has its own estimate.
     if (bytes === unknown && runner.script === "hash" && !scripts.has(args.text(at + 1).toLowerCase()))

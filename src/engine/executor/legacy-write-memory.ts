@@ -4,6 +4,7 @@ import { valueLength } from "../storage/memory/record.ts";
 import { treeBytesOf } from "../types/size.ts";
 import type { Execution } from "./execution.ts";
 import { keysOf } from "./work.ts";
+import { copiesAcrossDatabases } from "./write-memory.ts";
 
 /** The `WriteMemory` of log entries before `introducedIn.freeMemoryBudgets`. Its results must never change. */
 export class LegacyWriteMemory {
@@ -25,7 +26,7 @@ export class LegacyWriteMemory {
     // Most transactions are far below the budget, and need no lookups. The target of a copy can be in any database.
     else if (
       budget.bytesLeft - bytes < limits.workingBytesMax * preciseBelowShare &&
-      !copies.has(x.command.name)
+      !copiesAcrossDatabases(x.command)
     )
       bytes = this.#bytesOfKeys(x, bytes, allocates === "result" && x.command.denyOom);
     return budget.holdMemory(Math.ceil(bytes * slotFactor), Math.max(keys, 1));
@@ -58,7 +59,6 @@ export class LegacyWriteMemory {
   }
 }
 
-const copies: ReadonlySet<string> = new Set(["copy", "move"]);
 /** Bytes that a write may copy without counting steps: a small collection, or a few tree nodes. */
 const copiedBytes = 4_096;
 /** A record's header, its entries in the indexes, and the second notification of a write with a TTL. */

@@ -1,4 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { GrowthClass } from "../../protocol/commands/cost.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
@@ -77,11 +78,11 @@ export class WriteMemory {
       bytes += keyBytes + newKeys * bytesPerVersion + state.history.undoableBytes - this.#historyBytes;
       this.#historyBytes = state.history.undoableBytes;
     }
-    if (allocates === "none" || copies.has(command.name)) this.#forgetWrittenKeys(x);
+    if (allocates === "none" || copiesAcrossDatabases(command)) this.#forgetWrittenKeys(x);
     // A deleted key stays where it is until the commit.
     if (allocates === "none") return bytes;
     // The target of a copy can be in any database.
-    let dataBytes = copies.has(command.name)
+    let dataBytes = copiesAcrossDatabases(command)
       ? 2 * x.work + bytesPerRecord
       : this.#bytesOfValues(x, bytesMax, allocates, newKeys === 0);
     if (newKeys > 0) dataBytes += keyBytes;
@@ -167,18 +168,23 @@ const smallBytes = 64;
 const growthMax = 4;
 
 /** Whether a command can make the data grow. Redis allows some of these above maxmemory. */
-export function addsData({ denyOom, name }: Command): boolean {
-  return denyOom || growingAboveMaxmemory.has(name);
+export function addsData({ denyOom, growth }: Command): boolean {
+  return denyOom || growingAboveMaxmemory.has(growth);
 }
 
 /** Whether a command is a write that cannot make the data grow, such as DEL or ZREM. */
 export function onlyRemoves(command: Command): boolean {
-  return command.isWrite && !command.script && command.wrappedCommandAt === undefined && !addsData(command);
+  return command.isWrite && !command.script && command.prefix !== "session" && !addsData(command);
 }
 
 /** Whether a command can store a result whose size depends on the values of other keys. */
-export function copiesData({ fullName }: Command): boolean {
-  return copyingCommands.has(fullName);
+export function copiesData({ growth }: Command): boolean {
+  return growth === "copy" || growth === "bitwise" || growth === "sort" || growth === "result";
+}
+
+/** Whether a command copies a whole value to a key that can be in another database. */
+export function copiesAcrossDatabases({ growth }: Command): boolean {
+  return growth === "copy" || growth === "move";
 }
 
 /** Returns the COUNT of an XREADGROUP (0 for no limit) and the indexes of its group and first key. It does not validate them. */
@@ -193,17 +199,12 @@ export function deliveryOptionsOf(args: Arguments): Record<"count" | "groupAt" |
   return { count, groupAt, firstKey: at + 1 };
 }
 
-const copyingCommands: ReadonlySet<string> = new Set([
-  ...["copy", "bitop", "sort", "sinterstore", "sunionstore", "sdiffstore"],
-  ...["zinterstore", "zunionstore", "zdiffstore", "zrangestore"],
-  ...["georadius", "georadiusbymember", "geosearchstore"],
+const growingAboveMaxmemory: ReadonlySet<GrowthClass> = new Set([
+  "request",
+  "rename",
+  "deliveries",
+  "documents",
 ]);
-const growingAboveMaxmemory: ReadonlySet<string> = new Set([
-  ...["rename", "renamenx", "smove", "xreadgroup", "xclaim", "xautoclaim", "xnack"],
-  ...["hexpire", "hpexpire", "hexpireat", "hpexpireat", "hgetex"],
-  ...["json.numincrby", "json.nummultby"],
-]);
-const copies: ReadonlySet<string> = new Set(["copy", "move"]);
 /** Bytes that a write may copy without counting steps: a small collection, or a few tree nodes. */
 const copiedBytes = 4_096;
 /** The paths to the first and the last element of a list. */

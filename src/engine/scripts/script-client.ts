@@ -303,7 +303,7 @@ export class ScriptClient {
       return "ERR Write commands are not allowed from read-only scripts.";
     if (this.isMemoryFull && (command.denyOom || (!state.rules.redis8Replies && isFieldExpiry(command))))
       return overMaxmemory;
-    if (this.hasTooManyLeases && command.fullName === "lease|grant") return tooManyLeases;
+    if (this.hasTooManyLeases && command.grantsLease) return tooManyLeases;
     return (state.shard.isActive && this.#refusalOfSlots(command)) || this.#refusalOfSize(command);
   }
 

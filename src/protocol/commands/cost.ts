@@ -19,7 +19,7 @@ export type CostClass = WriteCost["cost"];
 
 /**
  * How a write can make the data grow. It selects the estimate in engine/executor/growth.ts. The default is "request"
- * with the flag `denyoom`, and "none" otherwise.
+ * with the flag `denyoom`, and "none" otherwise, so a write that adds data without that flag must state it.
  */
 export type GrowthClass =
   | "none"
