@@ -68,7 +68,6 @@ export function toCommand(
     whileSubscribed: row.whileSubscribed,
     isInternal: row.isInternal,
     script: row.script,
-    scriptAt: row.scriptAt,
     publishes: row.publishes,
     pausesAsWrite: row.pausesAsWrite,
     ignoresPause: row.ignoresPause,

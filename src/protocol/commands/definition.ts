@@ -106,8 +106,6 @@ export interface CommandDefinition {
    * or a function name.
    */
   readonly script?: "text" | "hash" | "function";
-  /** Position of the wrapped script command's name, for a command that wraps one, such as KVORUM AS. */
-  readonly scriptAt?: number;
   /** For a command that publishes a message, the kind of channel. */
   readonly publishes?: "channel" | "shard";
   /** Set if a RESP2 client may send the command while it is subscribed. */

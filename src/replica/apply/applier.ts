@@ -230,7 +230,7 @@ export class Applier {
     const reader = this.#reader;
     if (reader.attempt !== attempt) return false;
     while (this.#position < position && this.#readNext()) {
-      if (!entrySettings.includes(reader.command.fullName)) this.#position++;
+      if (!reader.command.lastsForEntry) this.#position++;
       else this.#write(noOrigin, this.#dropped);
     }
     this.#engine.budget.pageStepsLeft = pageStepsLeft;
@@ -400,9 +400,6 @@ function outsideCommands(step: () => void): void {
     throw error instanceof ApplyError ? error : new ApplyError(error);
   }
 }
-
-/** The idempotent commands whose effect lasts until the end of their log entry. */
-const entrySettings: readonly string[] = ["kvorum|scriptgrowth", "kvorum|subscribers"];
 
 /** Number of fast commands between two checks of the clock. */
 const commandsPerClockCheck = 64;

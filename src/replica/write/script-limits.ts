@@ -32,7 +32,7 @@ export function limitScripts(
   if (!hasScript)
     forEachWithin(command, args, (each, eachArgs) => {
       dependsOnData ||=
-        each.name === "xreadgroup"
+        each.growth === "deliveries"
           ? scriptMemory?.limitsDeliveries === true && deliveryOptionsOf(eachArgs).count === 0
           : copiesData(each);
       hasScript ||= executor.table.commandsById[each.id]?.allocates === "script";

@@ -42,11 +42,11 @@ export class SubscriberUpdates {
     if (live === undefined || live.isReplicated || !engine.rules.subscribersInScripts) return true;
     if (!queue.accepts(quorum)) return false;
     let isReady = true;
-    forEachWithin(command, args, ({ script, scriptAt }, inner) => {
-      if (script === undefined && scriptAt === undefined) return;
+    forEachWithin(command, args, ({ inner, innerAt }, words) => {
+      if (inner.script === undefined) return;
       // In a store without free pages, scripts must still be able to delete keys.
       if (!this.#isYielding && !this.#update(live, quorum)) return;
-      isReady &&= live.isReplicated || !this.#mentionsPubSub(inner, scriptAt ?? 0);
+      isReady &&= live.isReplicated || !this.#mentionsPubSub(words, innerAt);
     });
     return isReady;
   }

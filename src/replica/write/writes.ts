@@ -94,8 +94,9 @@ export class Writes {
         return DONE;
       }
     }
-    const wanted =
-      this.#quorums.wanted(writeQuorum) || (!command.isPlain && userChanges.has(command) ? 1 : 0);
+    // A client may use a new password at any member next, so a follower must not commit it before the leader does.
+    // The leader offers no commit for a batch that states its quorum.
+    const wanted = this.#quorums.wanted(writeQuorum) || (command.changesUsers ? 1 : 0);
     if (this.#quorums.isOutOfReach(wanted)) {
       // The error must not overtake the client's pending replies, so retry after they are sent.
       if (origin.isWaiting) return HOLD;
@@ -179,11 +180,3 @@ export class Writes {
 }
 
 const sessionId: Command = commandNamed("session|id")!;
-
-/**
- * A client may use a new password at any member next, so a follower must not commit these before the leader does.
- * They get a write quorum of at least 1, because the leader offers no commit for a batch that states its quorum.
- */
-const userChanges: ReadonlySet<Command> = new Set(
-  ["user", "dropuser", "loadusers"].map((name) => commandNamed(`kvorum|${name}`)!),
-);

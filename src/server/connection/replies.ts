@@ -156,9 +156,7 @@ export class ClientReplies extends ReplyWriter {
 
   /** Whether this is the SESSION ID that a link has added. The command within it is recorded by itself. */
   #isLinkPrefix(command: Command, args: Arguments): boolean {
-    return (
-      command.wrappedCommandAt !== undefined && this.linkSession > 0 && args.integer(2) === this.linkSession
-    );
+    return command.prefix === "session" && this.linkSession > 0 && args.integer(2) === this.linkSession;
   }
 
   override begins(command: Command, args: Arguments): void {

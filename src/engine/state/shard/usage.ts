@@ -230,10 +230,8 @@ function nameOf(command: Command): string {
  * them. Nor does ETCD, which includes the remedies: KVORUM SPLITTABLE finds watches and etcd clients by their data.
  */
 const mayNeedDatabaseById: readonly boolean[] = commands.map(
-  ({ sharding, fullName, isWrite, reaches }) =>
-    sharding.needsUnsplitDatabase !== undefined &&
-    !fullName.startsWith("etcd|") &&
-    (isWrite || reaches === "range"),
+  ({ sharding, isEtcdRequest, isWrite, reaches }) =>
+    sharding.needsUnsplitDatabase !== undefined && !isEtcdRequest && (isWrite || reaches === "range"),
 );
 
 /** Commands that a split can break outside of scripts and transactions. */

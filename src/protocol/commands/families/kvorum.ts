@@ -6,7 +6,6 @@ const flags: readonly ReadFlag[] = ["admin", "noscript", "no_multi"];
 /** The fields shared by the subcommands that wrap a script command. */
 const wrapsScript = {
   isInternal: true,
-  scriptAt: 3,
   arity: -6,
   flags: ["write", "admin", "noscript", "no_mandatory_keys", "movablekeys"],
   keyCount: 5,
