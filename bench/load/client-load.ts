@@ -1,11 +1,13 @@
 import { join } from "node:path";
 import type { Cores } from "../programs.ts";
 import type { ClientKind } from "./clients.ts";
+import type { MixLatencyMs } from "./mix-latency.ts";
 import { run } from "./run.ts";
 
 export interface ClientLoad {
   readonly client: ClientKind;
-  readonly command: "set" | "get" | "range" | "transaction";
+  /** "mix" is 90 % GET and 10 % SET. */
+  readonly command: "set" | "get" | "mix" | "range" | "transaction";
   /** Number of concurrent callers, each of which waits for its reply. */
   readonly callers: number;
   readonly keys: number;
@@ -17,6 +19,7 @@ export interface ClientMeasured {
   /** CPU time of the client process per operation. */
   readonly cpuMicrosPerOp: number;
   readonly latencyMs: { readonly p50: number; readonly p99: number };
+  readonly mixMs?: MixLatencyMs;
   /** Bytes of JavaScript heap allocated per operation, including the caller's own allocations. */
   readonly allocatedBytesPerOp: number;
 }

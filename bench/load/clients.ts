@@ -28,6 +28,8 @@ export type ClientKind =
   | "kvorum-stale"
   | "kvorum-stale-leader"
   | "ioredis"
+  | "ioredis-shared"
+  | "ioredis-split"
   | "node-redis"
   | "etcd3"
   | "unpooled";
@@ -64,6 +66,17 @@ const clients: Readonly<Record<ClientKind, Connect>> = {
     // Auto-pipelining helps with concurrent callers, but only adds delay for a single one.
     const client = new Redis({ port: port!, enableAutoPipelining: callers > 1 });
     return withEnd(client, () => client.quit());
+  },
+  // These two have the default options, without auto-pipelining.
+  "ioredis-shared": async ([port]) => {
+    const client = new Redis({ port: port! });
+    return withEnd(client, () => client.quit());
+  },
+  "ioredis-split": async ([port]) => {
+    const writer = new Redis({ port: port! });
+    const reader = writer.duplicate();
+    const calls: Calls = { set: (key, value) => writer.set(key, value), get: (key) => reader.get(key) };
+    return withEnd(calls, () => Promise.all([writer.quit(), reader.quit()]));
   },
   "node-redis": async ([port]) => {
     const client = createClient({ socket: { port: port! } });

@@ -59,9 +59,15 @@ test("so does kvorum, for reads from all its members", async () => {
     writeEvery: 10,
     inSequence: true,
   });
-  assert.ok(mix.writeP50Ms! > 0);
+  assert.ok(mix.mixMs!.set.p50 > 0);
   const hadTtl = await Promise.all([8, 9, 10, 19].map((index) => ask(port, "PERSIST", keyOf(index))));
   assert.deepEqual(hadTtl, [1, 0, 1, 0]);
+
+  // A cache gives the keys that it writes a TTL, and accepts missing keys.
+  const cache = { writeEvery: 10, inSequence: true, ttlMs: 900_000, requestsPerSecond: 2_000 };
+  await closedLoad(target, { ...load, ...cache, command: "get", keys: 400, requests: 400 });
+  const hasTtl = await Promise.all([398, 399].map((index) => ask(port, "PERSIST", keyOf(index))));
+  assert.deepEqual(hasTtl, [0, 1]);
 });
 
 test("each watch tells each change", async () => {

@@ -16,6 +16,10 @@ export interface ClosedLoad {
   readonly inSequence?: boolean;
   /** Replaces one in this many GETs with a SET. Only for the Redis protocol. */
   readonly writeEvery?: number;
+  /** The TTL that each of those SETs gives its key. */
+  readonly ttlMs?: number;
+  /** Sends requests at this average rate, instead of as fast as possible. */
+  readonly requestsPerSecond?: number;
 }
 
 /** The servers of a load. Connections are distributed over the ports round-robin. */
@@ -37,10 +41,13 @@ export function closedLoad({ ports, pids }: ClosedTarget, load: ClosedLoad): Pro
 
 export function closedLoadCommand(ports: string, load: ClosedLoad): string[] {
   const { protocol, command, connections, keys, requests, writeEvery, inSequence = false } = load;
+  const { ttlMs, requestsPerSecond } = load;
   return [
     ...[process.execPath, program, "--protocol", protocol, "--ports", ports, "--command", command],
     ...["--connections", String(connections), "--keys", String(keys), "--requests", String(requests)],
     ...(writeEvery === undefined ? [] : ["--write-every", String(writeEvery)]),
+    ...(ttlMs === undefined ? [] : ["--ttl-ms", String(ttlMs)]),
+    ...(requestsPerSecond === undefined ? [] : ["--rate", String(requestsPerSecond)]),
     ...(inSequence ? ["--in-sequence"] : []),
   ];
 }

@@ -1,5 +1,6 @@
 import { cpuMicros, endedChildrenMicros } from "../measure/cpu.ts";
 import { type Cores, loadCore } from "../programs.ts";
+import type { MixLatencyMs } from "./mix-latency.ts";
 import { run } from "./run.ts";
 
 export interface Load {
@@ -33,8 +34,7 @@ export interface LatencyMs {
 export interface Measured {
   readonly opsPerSecond: number;
   readonly latencyMs: LatencyMs;
-  /** The median latency of the writes in a mix of reads and writes. */
-  readonly writeP50Ms?: number;
+  readonly mixMs?: MixLatencyMs;
   /** CPU time of the server per operation, including all its threads and child processes. */
   readonly cpuMicrosPerOp: number;
   /** CPU utilization of the server and of the generator. A value near 1 identifies the bottleneck. */

@@ -7,6 +7,7 @@ import { collectionsP1, collectionsP16 } from "./collections.ts";
 import { commandCost } from "./command-cost.ts";
 import { costCurve } from "./cost-curve.ts";
 import { durable } from "./durable.ts";
+import { durableMixRows } from "./durable-mix.ts";
 import { encrypted } from "./encrypted.ts";
 import { etcdApi } from "./etcd-api.ts";
 import { etcdWatch } from "./etcd-watch.ts";
@@ -70,6 +71,7 @@ export const rows: readonly Row[] = [
   bulkQuorum,
   asynchronous,
   ...readRows,
+  ...durableMixRows,
   readLinearizable,
   readStale,
   etcdApi,

@@ -99,7 +99,7 @@ async function measure(bench: Bench, workloads: readonly Workload[], roundTripMs
           name: `${label} p50 of SET`,
           unit: "ms",
           better: "lower",
-          ...pick(runs, (run) => run.writeP50Ms!),
+          ...pick(runs, (run) => run.mixMs!.set.p50),
         });
       } else if (command === "GET" && at === "follower") {
         const micros = pick(hasBaseline ? runs : { ...runs, peer: [] }, (run) => run.leaderMicrosPerOp);

@@ -1,6 +1,7 @@
 import { createHistogram } from "node:perf_hooks";
 import { parseArgs } from "node:util";
 import { type ClientKind, connectClient } from "../clients.ts";
+import { MixLatency } from "../mix-latency.ts";
 import { keyOf, valueBytes } from "../set-batch.ts";
 
 /**
@@ -35,6 +36,8 @@ const warmUpPart = 0.2;
  * The number of requests for measuring allocation, small enough that no young-generation collection occurs.
  */
 const weighedMax = 4_000;
+/** One in this many requests of a mix is a SET. */
+const writeEvery = 10;
 
 await using client = await connectClient(
   options.client as ClientKind,
@@ -48,13 +51,18 @@ const calls: Readonly<Record<string, (key: string) => Promise<unknown>>> = {
   range: async (key) => ((await client.range!(key.slice(0, -1))).length === 10 ? true : null),
   transaction: async (key) => (await client.transaction!(key, value)) || null,
 };
-const call = calls[options.command!]!;
+const isMix = options.command === "mix";
+const call = calls[isMix ? "get" : options.command!]!;
 await make(Math.ceil(requests * warmUpPart));
 const allocatedBytesPerOp = await weigh(Math.min(weighedMax, requests));
 const latency = createHistogram();
+const mixLatency = new MixLatency();
 const before = process.cpuUsage();
 const startMs = performance.now();
-await make(requests, (micros) => latency.record(Math.max(1, Math.round(micros))));
+await make(requests, (micros, isWrite) => {
+  latency.record(micros);
+  if (isMix) mixLatency.record(isWrite, micros);
+});
 const seconds = (performance.now() - startMs) / 1_000;
 const { user, system } = process.cpuUsage(before);
 const ms = (percent: number): number => latency.percentile(percent) / 1_000;
@@ -63,19 +71,21 @@ console.log(
     opsPerSecond: requests / seconds,
     cpuMicrosPerOp: (user + system) / requests,
     latencyMs: { p50: ms(50), p99: ms(99) },
+    mixMs: mixLatency.ms,
     allocatedBytesPerOp,
   }),
 );
 
-async function make(count: number, onDone?: (micros: number) => void): Promise<void> {
+async function make(count: number, onDone?: (micros: number, isWrite: boolean) => void): Promise<void> {
   let left = count;
   const caller = async (): Promise<void> => {
     while (left-- > 0) {
       const key = keyOf(Math.floor(Math.random() * keys));
+      const isWrite = isMix && left % writeEvery === 0;
       const sentMs = performance.now();
-      const answer = await call(key);
+      const answer = await (isWrite ? client.set(key, value) : call(key));
       if (answer === null) throw new Error(`${key} does not exist`);
-      onDone?.((performance.now() - sentMs) * 1_000);
+      onDone?.(Math.max(1, Math.round((performance.now() - sentMs) * 1_000)), isWrite);
     }
   };
   await Promise.all(Array.from({ length: callers }, caller));

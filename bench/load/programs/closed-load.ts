@@ -2,13 +2,15 @@ import { once } from "node:events";
 import net from "node:net";
 import { createHistogram } from "node:perf_hooks";
 import { parseArgs } from "node:util";
+import { Arrivals, type Send } from "../arrivals.ts";
 import { type EtcdCommand, etcdCalls } from "../etcd-requests.ts";
+import { MixLatency } from "../mix-latency.ts";
 import { readsOver } from "../reads-over.ts";
 import { type Protocol, writesOver } from "../write-lane.ts";
 
 /**
  * The equivalent of redis-benchmark for etcd, for mixes and for reads from several members. Each connection sends its
- * next request when the previous one has completed.
+ * next request when the previous one has completed, or with `--rate`, when the next one arrives.
  *
  *     node dist/bench/load/programs/closed-load.js --protocol etcd --ports 2379 --command put --connections 50 --keys 100000 --requests 20000
  *
@@ -23,6 +25,8 @@ const { values: options } = parseArgs({
     keys: { type: "string" },
     requests: { type: "string" },
     "write-every": { type: "string", default: "Infinity" },
+    rate: { type: "string" },
+    "ttl-ms": { type: "string" },
     "in-sequence": { type: "boolean", default: false },
   },
 });
@@ -31,23 +35,31 @@ const command = options.command as EtcdCommand;
 const keys = Number(options.keys);
 const requests = Number(options.requests);
 const writeEvery = Number(options["write-every"]);
+const isMix = Number.isFinite(writeEvery);
+const ttlMs = options["ttl-ms"] === undefined ? undefined : Number(options["ttl-ms"]);
 const isInSequence = options["in-sequence"];
 
 const readBuffer = Buffer.alloc(65_536);
 const latency = createHistogram();
-const writeLatency = createHistogram();
+const mixLatency = new MixLatency();
 let sent = 0;
 let answered = 0;
 
-const starts: (() => void)[] = [];
+const starts: Send[] = [];
 for (let i = 0; i < Number(options.connections); i++) starts.push(await connect(ports[i % ports.length]!));
 const startMs = performance.now();
-for (const start of starts) start();
+const arrivals = options.rate === undefined ? undefined : new Arrivals(Number(options.rate));
+for (const start of starts) whenDue(start);
+
+function whenDue(send: Send): void {
+  if (arrivals === undefined) send(performance.now());
+  else arrivals.release(send);
+}
 
 /**
  * Connects and returns a function that sends the first request. Each reply then triggers the next request.
  */
-async function connect(port: number): Promise<() => void> {
+async function connect(port: number): Promise<Send> {
   // A stream would allocate a buffer for each read, and this program shares its cores with the servers.
   const onread: net.OnReadOpts = {
     buffer: readBuffer,
@@ -62,21 +74,21 @@ async function connect(port: number): Promise<() => void> {
     if (error !== undefined) throw new Error(error);
     const micros = Math.max(1, Math.round((performance.now() - sentMs) * 1_000));
     latency.record(micros);
-    if (isWrite) writeLatency.record(micros);
+    if (isMix) mixLatency.record(isWrite, micros);
     if (++answered === requests) finish();
-    else send();
+    else whenDue(send);
   };
   const isStale = command === "stale-get";
   const call: (index: number, isWrite: boolean) => void = isGrpc
     ? etcdCalls(command, socket, onAnswer)
     : command === "put"
       ? writesOver(options.protocol as Protocol, socket, onAnswer)
-      : await readsOver(socket, isStale, onAnswer);
-  const send = (): void => {
+      : await readsOver(socket, { isStale, ttlMs }, onAnswer);
+  const send: Send = (sinceMs) => {
     if (sent === requests) return;
     const index = isInSequence ? sent % keys : Math.floor(Math.random() * keys);
     isWrite = ++sent % writeEvery === 0;
-    sentMs = performance.now();
+    sentMs = sinceMs;
     call(index, isWrite);
   };
   return send;
@@ -88,7 +100,7 @@ function finish(): void {
   const result = {
     opsPerSecond: requests / seconds,
     latencyMs: { p50: ms(50), p95: ms(95), p99: ms(99), max: latency.max / 1_000 },
-    ...(writeLatency.count > 0 && { writeP50Ms: writeLatency.percentile(50) / 1_000 }),
+    mixMs: mixLatency.ms,
   };
   process.stdout.write(JSON.stringify(result), () => process.exit());
 }
