@@ -67,7 +67,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   const { randomState } = luaRun;
   client.begin(x, mayWrite);
   client.callerOut = out;
-  state.shard.usage.beginScript(x.command, x.args, x.db);
+  state.shard.usage.beginScript(x.command, x.args, x.db, keys.length);
   try {
     // KEYS and ARGV count too, since a request can be larger than the memory of a script.
     allocate(x.args.to - x.args.from + bytesPerArgument * x.args.count);

@@ -44,3 +44,37 @@ test("a snapshot keeps the keys, leases and histories of high databases apart", 
     used,
   );
 });
+
+test("a commit reaches each database that has changed, so that a later undo leaves it alone", () => {
+  const elements = Array<string>(500).fill("x".repeat(100));
+  for (const command of [
+    ["SET", "new", "1"],
+    ["INCR", "counter"],
+    ["DEL", "counter"],
+    ["RPUSH", "tree", ...elements],
+    ["HEXPIRE", "hash", "100", "FIELDS", "1", "field"],
+  ]) {
+    const client = newestClient();
+    const { engine } = client;
+    client.db = 7;
+    client.run("SET", "counter", "1");
+    client.run("RPUSH", "tree", ...elements);
+    client.run("HSET", "hash", "field", "1");
+    const before = stateHash(engine);
+    client.run("EVAL", "return redis.call(unpack(ARGV))", 0, ...command);
+    const committed = stateHash(engine);
+    assert.notEqual(committed, before, command[0]);
+    engine.undo();
+    assert.equal(stateHash(engine), committed, command[0]);
+  }
+});
+
+test("a commit keeps an ordered index that the transaction has built without changing a key", () => {
+  const client = newestClient();
+  const { engine } = client;
+  const keyspace = engine.keyspaces[0]!;
+  client.run("SET", "key", "1");
+  engine.atomically(() => keyspace.orderKeys().build(100));
+  engine.undo();
+  assert.equal(keyspace.order!.isComplete, true);
+});

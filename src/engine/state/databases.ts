@@ -103,7 +103,7 @@ export class Databases {
 
   /** Commits the running transaction. */
   commit(): void {
-    for (const keyspace of this.keyspaces) keyspace.commit();
+    for (const keyspace of this.keyspaces) if (keyspace.hasUncommitted) keyspace.commit();
     const before = this.#before;
     if (before === undefined) return;
     this.#before = undefined;

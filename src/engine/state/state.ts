@@ -56,11 +56,8 @@ export interface ActiveSnapshot {
 export class State {
   /** The revision of the last write that changed anything. */
   revision = 0;
-  /**
-   * The engine version: the version of the rules under which log entries are applied, so that members of
-   * different releases get the same results. See version.ts.
-   */
-  version = 1;
+  /** The rules of the current engine version. Setting `version` changes them. */
+  rules: EngineRules = rulesAt(1);
   /** Number of keys evicted since startup. */
   evictedKeys = 0;
 
@@ -137,6 +134,7 @@ export class State {
   /** Local: receives the lines that scripts log, with a level from 0 (debug) to 3 (warning). */
   onScriptLog: (level: number, message: string) => void = () => {};
 
+  #version = 1;
   /** Number of scripts that the current log entry has run. */
   #scriptsRun = 0;
   /** Local: number of scripts that this member has run as reads. */
@@ -436,9 +434,17 @@ export class State {
     return this.revision;
   }
 
-  /** The rules of the current engine version. */
-  get rules(): EngineRules {
-    return rulesAt(this.version);
+  /**
+   * The engine version: the version of the rules under which log entries are applied, so that members of
+   * different releases get the same results. See version.ts.
+   */
+  get version(): number {
+    return this.#version;
+  }
+
+  set version(version: number) {
+    this.#version = version;
+    this.rules = rulesAt(version);
   }
 
   /**

@@ -58,12 +58,13 @@ export class Usage {
 
   /** Called for every command that is executed. */
   observe(command: Command, args: Arguments, db: number): void {
-    if (this.#depth > 0) this.#add(command, args, db);
-    else if (mayConflictById[command.id]) {
+    if (this.#depth === 0) {
+      if (!mayConflictById[command.id]) return;
       this.#begin(command);
       this.#add(command, args, db);
       this.end();
-    }
+    } else if (db !== 0 || !usesOneKeyById[command.id]) this.#add(command, args, db);
+    else if (!this.#skipsKeys) this.#span.addKey(args, 1);
   }
 
   /** `item` is the result of `encodeTransaction`. */
@@ -74,9 +75,11 @@ export class Usage {
       else this.#span.add(0, otherDatabase);
   }
 
-  beginScript(command: Command, args: Arguments, db: number): void {
+  /** `keyCount` is the number of declared keys, which follow it in `args`. */
+  beginScript(command: Command, args: Arguments, db: number, keyCount: number): void {
     this.#begin(command);
-    this.#add(command, args, db);
+    if (db !== 0) this.#add(command, args, db);
+    else if (!this.#skipsKeys) for (let i = 0; i < keyCount; i++) this.#span.addKey(args, firstScriptKey + i);
     if (this.#span.isEmpty) this.#span.add(this.#shard.ownership.first, "no declared keys");
   }
 
@@ -218,6 +221,7 @@ class Cause {
 
 const openBrace = 123;
 const closeBrace = 125;
+const firstScriptKey = 3;
 const shownKeyBytes = 48;
 const otherDatabase = "another database";
 
@@ -245,4 +249,9 @@ const mayConflictById: readonly boolean[] = commands.map((command) => {
 
 const hasFixedKeysById: readonly boolean[] = commands.map(
   ({ firstKey, flags }) => firstKey > 0 && !flags.includes("movablekeys"),
+);
+
+/** Commands that in database 0 add only their first argument to a unit. Most commands of scripts qualify. */
+const usesOneKeyById: readonly boolean[] = commands.map(
+  ({ id, isPlain, sharding }) => isPlain && sharding.scope === "keys" && !mayNeedDatabaseById[id],
 );

@@ -129,9 +129,10 @@ export class Deadlines {
 
   /** Copies the deadline from the old version of a record to the new one, and replaces the old one in the heap. */
   inherit(from: number, to: number): void {
-    writeDeadline(wordsOf(this.#arena, to), firstWord(to), deadlineOf(this.#arena, from));
+    const deadline = deadlineOf(this.#arena, from);
+    writeDeadline(wordsOf(this.#arena, to), firstWord(to), deadline);
     setHeapIndex(this.#arena, to, heapIndexOf(this.#arena, from));
-    this.moved(to);
+    this.#heapOf(deadline).moved(to);
   }
 
   clear(): void {

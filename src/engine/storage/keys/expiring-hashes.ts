@@ -81,7 +81,10 @@ export class ExpiringHashes {
     const { arena, context } = this.#keyspace;
     const tree = this.#tree;
     const { root, height, count } = tree;
-    if (context.isUndoable) this.#before ??= { root, height, count, size: this.size };
+    if (context.isUndoable) {
+      this.#before ??= { root, height, count, size: this.size };
+      this.#keyspace.hasUncommitted = true;
+    }
     const start = keyStart(arena, handle);
     key.set(bytesOf(arena, handle), start, start + keyLength(arena, handle), viewOfPage(arena, handle));
     let changed = false;

@@ -55,6 +55,14 @@ export class KeyFinder {
     return halfSipHash(this.#key0, this.#key1, page, start, start + keyLength(this.#arena, handle));
   }
 
+  /** Like `hashOf`, for a record in the index. It need not hash the key of the last `find` again. */
+  hashOfIndexed(handle: number): number {
+    const hash = this.foundHash;
+    const table = this.index.tableOf(hash);
+    const slot = table.seek(table.home(hash), hash);
+    return slot >= 0 && table.handleAt(slot) === handle ? hash : this.hashOf(handle);
+  }
+
   /**
    * Prefetches the keys of the first pipelined commands in bytes [from, to). Returns the offset at which to call it
    * again. `gapBytes` is the number of other bytes between two commands.

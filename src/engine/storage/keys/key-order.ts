@@ -105,7 +105,9 @@ export class KeyOrder {
   }
 
   #beforeChange(): void {
-    if (this.#keyspace.context.isUndoable && this.#side.beforeChange()) this.#fromBefore = this.#from;
+    if (!this.#keyspace.context.isUndoable || !this.#side.beforeChange()) return;
+    this.#fromBefore = this.#from;
+    this.#keyspace.hasUncommitted = true;
   }
 
   /** Commits the running transaction. */

@@ -68,6 +68,8 @@ export class Keyspace {
   saver: Saver | undefined = undefined;
   /** The running RDB exports. They hold tree nodes as long-running reads do. */
   readonly exports: RecordSaver[] = [];
+  /** Set by each part that records something for `undo`, so that a commit can skip the other keyspaces. */
+  hasUncommitted = false;
   readonly #finder: KeyFinder;
   readonly #index: Index;
   readonly #undoLog: UndoLog;
@@ -86,7 +88,7 @@ export class Keyspace {
     this.deadlines = this.store.deadlines;
     this.#finder = this.store.finder;
     this.#index = this.store.index;
-    this.#undoLog = new UndoLog(this.store, shared.context);
+    this.#undoLog = new UndoLog(this.store, this);
     this.nodes = new Nodes(shared.pages, this);
     this.expiring = new ExpiringHashes(this);
     this.observer = shared.observerOf(this);
@@ -390,6 +392,7 @@ export class Keyspace {
 
   /** Makes the changes of the running transaction permanent. */
   commit(): void {
+    this.hasUncommitted = false;
     this.nodes.commit();
     this.expiring.commit();
     this.order?.commit();
@@ -402,6 +405,7 @@ export class Keyspace {
     this.expiring.undo();
     this.order?.undo();
     this.#undoLog.undo((hash, handle, deadline) => this.#link(hash, handle, deadline));
+    this.hasUncommitted = false;
   }
 
   /** Removes all keys and returns their memory to the pools, in nearly constant time. */

@@ -190,13 +190,13 @@ export class RecordStore {
   /** Links the version `next`, with this deadline, in place of `handle`, which is not freed. */
   relink(handle: number, next: number, deadline: number): void {
     const { deadlines } = this;
-    this.index.relink(this.finder.hashOf(next), handle, next);
-    const hadDeadline = deadlineOf(this.arena, handle) !== 0;
+    this.index.relink(this.finder.hashOfIndexed(handle), handle, next);
+    const before = deadlineOf(this.arena, handle);
     if (deadline === 0) {
-      if (hadDeadline) deadlines.remove(handle);
-    } else if (hadDeadline) {
+      if (before !== 0) deadlines.remove(handle);
+    } else if (before !== 0) {
       deadlines.inherit(handle, next);
-      deadlines.change(next, deadline);
+      if (deadline !== before) deadlines.change(next, deadline);
     } else deadlines.add(next, deadline);
   }
 

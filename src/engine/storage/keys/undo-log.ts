@@ -3,6 +3,12 @@ import { deadlineOf, modifiedOf } from "../memory/record.ts";
 import type { ApplyContext } from "./apply-context.ts";
 import type { RecordStore } from "./record-store.ts";
 
+/** The keyspace of an undo log. */
+interface Owner {
+  readonly context: ApplyContext;
+  hasUncommitted: boolean;
+}
+
 /**
  * The undo log of the running transaction for one keyspace. A replaced or removed record leaves the index but
  * keeps its memory. `commit` frees that memory; `undo` removes the records that the transaction wrote and
@@ -10,15 +16,17 @@ import type { RecordStore } from "./record-store.ts";
  */
 export class UndoLog {
   readonly #store: RecordStore;
+  readonly #owner: Owner;
   readonly #context: ApplyContext;
   /** Handles of the old records that the transaction has replaced or removed. */
   readonly #replaced: number[] = [];
   /** Hashes of the keys that the transaction has added. */
   readonly #added: number[] = [];
 
-  constructor(store: RecordStore, context: ApplyContext) {
+  constructor(store: RecordStore, owner: Owner) {
     this.#store = store;
-    this.#context = context;
+    this.#owner = owner;
+    this.#context = owner.context;
   }
 
   get length(): number {
@@ -34,12 +42,15 @@ export class UndoLog {
   /** Records that the transaction has added a key with this hash. */
   added(hash: number): void {
     this.#added.push(hash);
+    this.#owner.hasUncommitted = true;
   }
 
   /** Frees a record that has left the index, or keeps it until the running transaction ends. */
   release(handle: number): void {
-    if (this.mustKeep(handle)) this.#replaced.push(handle);
-    else this.#store.arena.free(handle);
+    if (this.mustKeep(handle)) {
+      this.#replaced.push(handle);
+      this.#owner.hasUncommitted = true;
+    } else this.#store.arena.free(handle);
   }
 
   /** Frees the old records, after passing each to `save` if that is given. */

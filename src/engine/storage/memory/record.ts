@@ -114,7 +114,9 @@ export function valueLength(arena: Arena, handle: number): number {
 
 /** The offset of the value in the record's page (`bytesOf`). */
 export function valueStart(arena: Arena, handle: number): number {
-  return keyStart(arena, handle) + keyLength(arena, handle);
+  const words = wordsOf(arena, handle);
+  const at = firstWord(handle);
+  return firstByte(handle) + headerBytes(words[at]!) + keyLengthAt(words, at);
 }
 
 /** The current size of a record in bytes, including its header. */

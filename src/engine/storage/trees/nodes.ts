@@ -129,6 +129,8 @@ export const childrenMin = 4;
 export interface Readers {
   readonly context: { readonly revision: number; readonly isUndoable: boolean };
   readonly saver: { readonly revision: number } | undefined;
+  /** `Nodes` sets this when it has something to commit. */
+  hasUncommitted?: boolean;
 }
 
 /**
@@ -198,6 +200,7 @@ export class Nodes {
     view.setUint16(start + 6, 0, true);
     view.setUint32(start + 8, 0, true);
     if (isUndoable) this.#made.add(handle);
+    this.#noteChange();
     return handle;
   }
 
@@ -231,6 +234,7 @@ export class Nodes {
 
   /** Frees a node that its tree has replaced, as soon as nothing else needs it. */
   release(handle: number): void {
+    this.#noteChange();
     // A node that the running transaction created is not needed for an undo, so free it now.
     if (this.#readers.context.isUndoable && !this.#made.delete(handle)) this.#replaced.push(handle);
     else this.#free(handle);
@@ -240,6 +244,11 @@ export class Nodes {
   drop(root: number, height: number, { prefixBytes }: Shape): void {
     const list = this.#readers.context.isUndoable ? this.#dropped : this.#garbage;
     if (root !== 0) list.push(root, height, prefixBytes);
+    this.#noteChange();
+  }
+
+  #noteChange(): void {
+    if (this.#readers.context.isUndoable) this.#readers.hasUncommitted = true;
   }
 
   /** Commits the running transaction, and releases the nodes that it replaced or dropped. */
