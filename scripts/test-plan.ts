@@ -9,6 +9,7 @@ export interface TestJob extends Usage {
 /** Prefixes of the slow files that check the main guarantees, most important first. */
 export const importantTests: readonly string[] = [
   "test/essentials/",
+  "sim/costs/",
   "sim/commands/",
   "test/cluster/leader-death.",
   "test/cluster/replication.",

@@ -34,6 +34,15 @@ export class Connection implements ConnectHandler {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
+  /** Sends several commands in one write. */
+  pipeline(commands: readonly (readonly string[])[]): Promise<(Reply | undefined)[]> {
+    if (!this.isOpen) return Promise.resolve(commands.map(() => undefined));
+    this.stream.writeAll(commands.map((words) => encodeRequest(words)));
+    return Promise.all(
+      commands.map(() => new Promise<Reply | undefined>((resolve) => this.#waiting.push(resolve))),
+    );
+  }
+
   close(): void {
     this.stream.destroy();
     this.closed();
