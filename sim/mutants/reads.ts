@@ -170,8 +170,8 @@ export const reads: readonly Mutant[] = [
     rule: inOrder,
     foundBy: ["simulator"],
     file: "replica/write/writes.js",
-    right: "this.#reads.moveToBatch(origin);",
-    wrong: "",
+    right: "this.#reads.moveToBatch(origin);\n        this.#queue.addWrite(",
+    wrong: "this.#queue.addWrite(",
   },
   {
     name: "read-misses-earlier-write",

@@ -22,7 +22,7 @@ export const replies: readonly Mutant[] = [
     rule: inCommands.rule,
     foundBy: ["simulator"],
     file: "replica/read/read-queue.js",
-    right: "line.after?.isDone === false",
-    wrong: "line.after?.isDone === false && line.first.group.error === undefined",
+    right: "queued.after?.isDone === false",
+    wrong: "queued.after?.isDone === false && queued.first.group.error === undefined",
   },
 ];

@@ -5,8 +5,9 @@ import type { Slice } from "../engine/executor/execution.ts";
 import type { Executor } from "../engine/executor/executor.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
-import type { ReplyWriter } from "../protocol/reply-writer.ts";
+import { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { Origin } from "./contract.ts";
+import { Hold } from "./hold.ts";
 
 /** Whether the origin executes this read itself, as with WATCH and PUBLISH. */
 export function isPerformedByOrigin({ route }: Command): boolean {
@@ -62,3 +63,14 @@ export function executeWrite(
   applyTransaction(executor, args, out, (inner, innerArgs) => origin.perform(inner, innerArgs));
   return undefined;
 }
+
+/** A placeholder origin for commands that no local client waits for. It ignores all replies. */
+export const noOrigin: Origin = {
+  out: new ReplyWriter(),
+  hold: new Hold(() => {}),
+  isGone: true,
+  isWaiting: false,
+  perform() {},
+  answered() {},
+  progressed() {},
+};

@@ -12,7 +12,7 @@ export const HOLD = 2;
  *
  * - `stall`: it times out if this member completes no write for that long. These reasons share one deadline.
  * - `duration`: it times out after waiting that long.
- * - `never`: it waits for an operation that has its own timeout, or is meant to wait, as under CLIENT PAUSE.
+ * - `never`: it waits for an operation that ends by itself, or is meant to wait, as under CLIENT PAUSE.
  */
 export const holdReasons = {
   backpressure: "stall",

@@ -5,24 +5,29 @@ import { engineVersionMax } from "../../src/engine/version.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
-test("a member that stops applying entries completes the reply that it has begun", async (context) => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
-  const { applyMsPerTurn } = limits;
-  Object.assign(limits, { applyMsPerTurn: 0 });
-  context.after(() => {
-    Object.assign(limits, { applyMsPerTurn });
-    return cluster.close();
+for (const place of ["a batch", "the read queue"])
+  test(`a member that stops applying entries completes the reply of a read from ${place}`, async (context) => {
+    const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+    const { applyMsPerTurn, readMsPerTurn } = limits;
+    Object.assign(limits, { applyMsPerTurn: 0, readMsPerTurn: 0 });
+    context.after(() => {
+      Object.assign(limits, { applyMsPerTurn, readMsPerTurn });
+      return cluster.close();
+    });
+    const node = cluster.nodes.get(await cluster.leader())!;
+    await until(() => node.engine.version === engineVersionMax);
+    const reader = node.client();
+    reader.out.continuesInSlices = (_command, _args, slice) => {
+      setImmediate(() => {
+        node.durable.member.install();
+        assert.equal(reader.isWaiting, false, "the read has ended before the data is replaced");
+      });
+      return slice;
+    };
+    const count = 2 * limits.elementsAtOnce;
+    // Before the push is applied, the read is not known to be long, and so joins its batch.
+    const pushed = reader.call("RPUSH", "list", ...Array.from({ length: count }, () => "x"));
+    if (place === "the read queue") await pushed;
+    const reply = await reader.call("LRANGE", "list", "0", "-1");
+    assert.ok(reply === `*${count}\r\n${"$1\r\nx\r\n".repeat(count)}`, reply.slice(-150));
   });
-  const node = cluster.nodes.get(await cluster.leader())!;
-  await until(() => node.engine.version === engineVersionMax);
-  const reader = node.client();
-  reader.out.continuesInSlices = (_command, _args, slice) => {
-    setImmediate(() => node.durable.member.install());
-    return slice;
-  };
-  const count = 2 * limits.elementsAtOnce;
-  // The list does not exist yet when the read joins the batch, so it is not known to be long.
-  void reader.call("RPUSH", "list", ...Array.from({ length: count }, () => "x"));
-  const reply = await reader.call("LRANGE", "list", "0", "-1");
-  assert.ok(reply === `*${count}\r\n${"$1\r\nx\r\n".repeat(count)}`, reply.slice(-150));
-});

@@ -7,6 +7,7 @@ import { StartupGate } from "../../src/etcd/startup.ts";
 import type { Net, Stream } from "../../src/platform/net/net.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { DONE } from "../../src/replica/contract.ts";
 import { Hold, type HoldReason, holdReasons, pipelineGapMs, WaitList } from "../../src/replica/hold.ts";
 import { MemoryReplica } from "../../src/replica/memory.ts";
 import { ADMIT } from "../../src/server/admission.ts";
@@ -68,7 +69,10 @@ const ports: Readonly<Record<string, (server: Server) => Client>> = {
 function start(reason: HoldReason, port: string) {
   const clock = new TurnClock();
   const engine = new Engine([1, 2]);
-  const server = makeServer({ replica: new MemoryReplica(engine, clock), clock, net: {} as Net }, { inlineProtocol: "text" });
+  const server = makeServer(
+    { replica: new MemoryReplica(engine, clock), clock, net: {} as Net },
+    { inlineProtocol: "text" },
+  );
   const timeout = (sinceMs: number) =>
     clock.monotonicMs() - sinceMs < timeoutMs ? undefined : "CLUSTERDOWN too late, try again";
   const list =
@@ -151,4 +155,22 @@ test("a client that was served is retried after those that were not", () => {
     clock.run(() => false);
   }
   assert.equal(served.join(""), "abcab");
+});
+
+test("a command that waits for the member's configuration times out once for its pipeline", () => {
+  const clock = new TurnClock();
+  const replica = new MemoryReplica(new Engine([1, 2]), clock);
+  replica.submit = ({ origin }) => {
+    origin.out.error("CLUSTERDOWN no leader is known");
+    return DONE;
+  };
+  const server = makeServer({ replica, clock, net: {} as Net }, { databases: 32 });
+  const client = connect(server, encodeRequest(["MOVE", "k", 20]));
+  client.write(3);
+  for (let passedMs = 0; passedMs < server.settings.writeTimeoutMs; passedMs += 100) {
+    assert.deepEqual(client.outcomes, []);
+    clock.advance(100);
+    clock.run(() => false);
+  }
+  assert.deepEqual(client.outcomes, Array(3).fill("error"));
 });

@@ -17,8 +17,7 @@ import { asRead, commandOf } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { Origin } from "../contract.ts";
-import { executeReadBeforeExpiry, executeWrite, isPerformedByOrigin } from "../execute.ts";
-import { Hold } from "../hold.ts";
+import { executeReadBeforeExpiry, executeWrite, isPerformedByOrigin, noOrigin } from "../execute.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
 import { type Batch, deferredReply } from "../write/batch.ts";
 import { decodeSessionEntry } from "../write/session-entry.ts";
@@ -136,7 +135,7 @@ export class Applier {
 
   /**
    * Applies the commands of the admitted entry until the time slice ends. Returns whether the entry is done or
-   * interrupted. If it is this node's, the origins of `receiver` get the replies, unless they have had an error since.
+   * interrupted. If it is this node's, the origins of `receiver` get the replies, unless that batch has already failed.
    */
   resume(receiver?: Batch): boolean {
     const reader = this.#reader;
@@ -180,9 +179,14 @@ export class Applier {
     return this.#engine.sessions.admit(session, sequence);
   }
 
-  /** Completes the time-sliced read of `receiver` without yielding, if one is running. */
-  completeRead(receiver: Batch): void {
-    if (this.#sliced?.isRead !== true) return;
+  /** Whether the current command is a read that runs in time slices, whose reply may be partly sent. */
+  get isReading(): boolean {
+    return this.#sliced?.isRead === true;
+  }
+
+  /** Completes the command that runs in time slices without yielding, if there is one. */
+  completeCommand(receiver: Batch | undefined): void {
+    if (this.#sliced === undefined) return;
     this.#untilMs = Number.POSITIVE_INFINITY;
     this.#finishCommand(receiver, this.#sliced.out);
   }
@@ -403,14 +407,3 @@ function outsideCommands(step: () => void): void {
 
 /** Number of fast commands between two checks of the clock. */
 const commandsPerClockCheck = 64;
-
-/** A placeholder origin for commands that no local client waits for. It ignores all replies. */
-export const noOrigin: Origin = {
-  out: new ReplyWriter(),
-  hold: new Hold(() => {}),
-  isGone: true,
-  isWaiting: false,
-  perform() {},
-  answered() {},
-  progressed() {},
-};

@@ -28,6 +28,7 @@ export class LongReads {
   readonly #allocated = new Map<Origin, number>();
   #allocatedBytes = 0;
   readonly #held: WaitList;
+  #isScheduled = false;
   #isOpen = true;
 
   constructor(state: Pick<State, "partlyWritten" | "limits">, clock: Clock, listener: LongReadsListener) {
@@ -51,11 +52,21 @@ export class LongReads {
   add(origin: Origin, slice: Slice): void {
     assert(!this.has(origin), "an origin has one long read at a time");
     this.#running.set(origin, slice);
-    if (this.#running.size === 1) this.#continueSoon();
+    this.#continueSoon();
   }
 
   close(): void {
     this.#isOpen = false;
+  }
+
+  /** Completes all reads without yielding, because the data is about to be replaced. No write may be partly applied. */
+  finishAll(): void {
+    assert(this.#state.partlyWritten === 0 || this.isIdle, "a read does not see half of a write");
+    for (const [origin, slice] of this.#running) this.#run(origin, slice, Number.POSITIVE_INFINITY);
+  }
+
+  get isIdle(): boolean {
+    return this.#running.size === 0;
   }
 
   #count(origin: Origin, bytes: number, isDone: boolean): void {
@@ -66,19 +77,26 @@ export class LongReads {
   }
 
   #continueSoon(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
     this.#clock.nextTurn(() => activity.during(() => this.#continue()));
   }
 
   #continue(): void {
+    this.#isScheduled = false;
     const [first] = this.#running;
     if (!this.#isOpen || first === undefined) return;
     if (this.#state.partlyWritten !== 0) {
       this.#clock.after(limits.readMsPerTurn, () => this.#continueSoon());
       return;
     }
-    const [origin, slice] = first;
     this.#listener.beforeTurn?.();
-    const untilMs = this.#clock.monotonicMs() + limits.readMsPerTurn;
+    this.#run(...first, this.#clock.monotonicMs() + limits.readMsPerTurn);
+    if (this.#running.size > 0) this.#continueSoon();
+  }
+
+  /** Continues one read until the monotonic time `untilMs`. */
+  #run(origin: Origin, slice: Slice, untilMs: number): void {
     const bytesBefore = allocations.bytes;
     const isAborted = origin.isGone || origin.abortsRead?.() === true;
     let isDone = slice(isAborted) || isAborted;
@@ -87,7 +105,6 @@ export class LongReads {
     // Reads that take turns hold their memory at the same time, so above a share of the budget one finishes first.
     if (isDone || this.#allocatedBytes < this.#state.limits.workingBytesMax / 4) this.#running.delete(origin);
     if (!isDone) this.#running.set(origin, slice);
-    if (this.#running.size > 0) this.#continueSoon();
     if (isDone) this.#listener.onAnswered?.();
     if (origin.isGone) return;
     if (!isDone) {

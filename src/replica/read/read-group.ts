@@ -36,6 +36,8 @@ export class ReadGroup implements Consistency {
   readonly barriers: ((error: string) => void)[] = [];
   /** Number of reads and barriers that are not answered yet. */
   pending = 0;
+  /** The memory of the reads. */
+  bytes = 0;
   /** The entry that must be applied before the reads; Infinity until that is known. */
   readIndex: LogIndex = Number.POSITIVE_INFINITY;
   /** The cluster time at the end of the iteration. Linearizable reads must not see keys that had expired by then. */
@@ -75,7 +77,7 @@ export class ReadGroup implements Consistency {
 
   /**
    * Confirms the group, and returns true, if its read index has just been applied. A batch that was proposed after the
-   * reads arrived proves as much, because everything that was committed before them precedes it in the log.
+   * reads arrived gives the same guarantee, because everything that was committed before them precedes it in the log.
    */
   confirm(appliedIndex: LogIndex): boolean {
     if (this.#state !== "sealed") return false;

@@ -11,9 +11,11 @@ import type { ApplyProgress } from "../apply/progress.ts";
 import type { Origin, Request } from "../contract.ts";
 import { tooFewAnswers } from "../errors.ts";
 import { executeRead, executeReadBeforeExpiry, isPerformedByOrigin } from "../execute.ts";
+import { pipelineGapMs } from "../hold.ts";
 import type { Batch } from "../write/batch.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
 import type { LongReads } from "./long-reads.ts";
+import { MovedReads } from "./moved-reads.ts";
 import { type Consistency, isLinearizable, ReadGroup } from "./read-group.ts";
 
 export interface ReadQueueHost {
@@ -46,7 +48,7 @@ interface QueuedRead {
 }
 
 /** The queued reads of one origin, in order. */
-interface Line {
+interface OriginQueue {
   first: QueuedRead;
   last: QueuedRead;
   /** The batch with the origin's last earlier command, if that was not answered when the first read arrived. */
@@ -57,7 +59,7 @@ interface Line {
 }
 
 /**
- * The reads that cannot be answered immediately. They need no log entry, and wait for no write of another origin.
+ * The reads that cannot be answered immediately. They need no log entry, and wait only for the entries up to their read index.
  *
  * The unanswered commands of an origin are always some in the write queue, followed by some here. A read waits until
  * the former are answered, and a later write takes the reads with it into its batch (`moveToBatch`). So each origin's
@@ -65,11 +67,12 @@ interface Line {
  */
 export class ReadQueue {
   readonly #parts: ReadQueueParts;
-  readonly #lines = new Map<Origin, Line>();
+  readonly #origins = new Map<Origin, OriginQueue>();
   /** The groups with unanswered reads, oldest first, and those of them that are not sealed. */
   #groups: ReadGroup[] = [];
   #open: ReadGroup[] = [];
   #bytes = 0;
+  readonly #moved = new MovedReads();
   readonly #args = new Arguments();
 
   constructor(parts: ReadQueueParts) {
@@ -90,28 +93,30 @@ export class ReadQueue {
   }
 
   has(origin: Origin): boolean {
-    return this.#lines.size > 0 && this.#lines.has(origin);
+    return this.#origins.size > 0 && this.#origins.has(origin);
   }
 
   /** Whether an origin has a read that would delay the log entries after it if it moved into a batch. */
   hasLongRead(origin: Origin): boolean {
-    return this.#lines.size > 0 && this.#lines.get(origin)?.hasLongRead === true;
+    return this.#origins.size > 0 && this.#origins.get(origin)?.hasLongRead === true;
   }
 
   /** Queues a read. `isLong` predicts that it will run in time slices. */
   add({ command, args, db, origin }: Request, consistency: Consistency, isLong: boolean): void {
     const group = this.#join(consistency);
     const read = { group, command, offset: group.requests.add(args, db), next: undefined };
-    this.#bytes += group.requests.length - read.offset;
-    const line = this.#lines.get(origin);
-    if (line === undefined) {
+    const bytes = group.requests.length - read.offset + readOverheadBytes;
+    group.bytes += bytes;
+    this.#bytes += bytes;
+    const queued = this.#origins.get(origin);
+    if (queued === undefined) {
       const after = this.#parts.writes.lastBatchOf(origin);
-      this.#lines.set(origin, { first: read, last: read, after, hasLongRead: isLong, overdueAtMs: -1 });
+      this.#origins.set(origin, { first: read, last: read, after, hasLongRead: isLong, overdueAtMs: -1 });
       return;
     }
-    line.last.next = read;
-    line.last = read;
-    line.hasLongRead ||= isLong;
+    queued.last.next = read;
+    queued.last = read;
+    queued.hasLongRead ||= isLong;
   }
 
   /** Calls `done` once the state is as recent as a read with this consistency needs it: with "", or with an error. */
@@ -123,15 +128,18 @@ export class ReadQueue {
   moveToBatch(origin: Origin): void {
     if (!this.has(origin)) return;
     reached("reads-join-a-write");
-    const { writes } = this.#parts;
-    const { first } = this.#lines.get(origin)!;
-    this.#lines.delete(origin);
+    const { writes, clock } = this.#parts;
+    const { first, after } = this.#origins.get(origin)!;
+    const batch = writes.open;
+    const recentMs = clock.monotonicMs() - pipelineGapMs;
+    this.#origins.delete(origin);
     for (let read: QueuedRead | undefined = first; read !== undefined; read = read.next) {
+      const { sinceMs } = read.group;
+      if (sinceMs < recentMs) this.#moved.add({ origin, sinceMs, after, batch, item: batch.count });
       writes.addRead(this.#args, read.group.requests.read(read.offset, this.#args), origin);
       read.group.pending--;
     }
     this.#args.release();
-    writes.open.sinceMs = Math.min(writes.open.sinceMs, first.group.sinceMs);
   }
 
   /** Closes the groups of this event loop iteration, and requests their read indexes. */
@@ -151,22 +159,23 @@ export class ReadQueue {
     const { clock, host } = this.#parts;
     let isAnyReady = false;
     for (const group of this.#groups) if (this.#advance(group)) isAnyReady = true;
-    if (isAnyReady && !this.#answerLines(clock.monotonicMs() + sliceMs)) host.turnSoon();
+    if (isAnyReady && !this.#answerOrigins(clock.monotonicMs() + sliceMs)) host.turnSoon();
     this.#args.release();
     this.#groups = this.#groups.filter((group) => {
       const isNeeded = group.pending > 0 || this.#open.includes(group);
-      if (!isNeeded) this.#bytes -= group.requests.length;
+      if (!isNeeded) this.#bytes -= group.bytes;
       return isNeeded;
     });
   }
 
   /** Times out the reads that arrived before `beforeMs`. With `isLeaderless`, also those that need a leader. */
   expire(beforeMs: number, isLeaderless: boolean): void {
+    this.#moved.expire(beforeMs);
     for (const group of this.#groups)
       if (group.sinceMs <= beforeMs || (isLeaderless && group.needsLeader)) group.timeOut();
   }
 
-  /** Answers all reads with an error. A time-sliced read that has begun is completed first. */
+  /** Answers all reads with an error. Those that follow a running time-sliced read get it after that reply. */
   failAll(error: string): void {
     this.#open = [];
     for (const group of this.#groups) group.abandon(error);
@@ -207,36 +216,36 @@ export class ReadQueue {
   }
 
   /** Returns false if the time slice has ended first. */
-  #answerLines(untilMs: number): boolean {
+  #answerOrigins(untilMs: number): boolean {
     const { clock, longReads } = this.#parts;
-    const lines = this.#lines;
+    const origins = this.#origins;
     let count = 0;
-    for (const [origin, line] of lines) {
-      if (line.after?.isDone === false) continue;
+    for (const [origin, queued] of origins) {
+      if (queued.after?.isDone === false) continue;
       // An origin can submit a write as soon as it is answered, which takes its other reads away.
-      while (lines.get(origin) === line && !longReads.has(origin)) {
-        const { command } = line.first;
-        if (!this.#answerFirst(origin, line)) break;
+      while (origins.get(origin) === queued && !longReads.has(origin)) {
+        const { command } = queued.first;
+        if (!this.#answerFirst(origin, queued)) break;
         if ((++count % readsPerClockCheck !== 0 && isQuick(command)) || clock.monotonicMs() < untilMs)
           continue;
         // Origins take turns, or one long pipeline would use every time slice.
-        if (lines.get(origin) === line && lines.delete(origin)) lines.set(origin, line);
+        if (origins.get(origin) === queued && origins.delete(origin)) origins.set(origin, queued);
         return false;
       }
     }
     return true;
   }
 
-  /** Answers or starts the first read of a line. Returns false if it has to wait. */
-  #answerFirst(origin: Origin, line: Line): boolean {
-    const { group, command, next } = line.first;
+  /** Answers or starts the first read of an origin. Returns false if it has to wait. */
+  #answerFirst(origin: Origin, queued: OriginQueue): boolean {
+    const { group, command, next } = queued.first;
     const isWanted = !origin.isGone || isPerformedByOrigin(command);
-    const rest = isWanted ? group.isConfirmed && this.#execute(origin, line) : true;
+    const rest = isWanted ? group.isConfirmed && this.#execute(origin, queued) : true;
     if (rest === false && group.error === undefined) return false;
     group.pending--;
-    line.overdueAtMs = -1;
-    if (next === undefined) this.#lines.delete(origin);
-    else line.first = next;
+    queued.overdueAtMs = -1;
+    if (next === undefined) this.#origins.delete(origin);
+    else queued.first = next;
     if (typeof rest === "function") this.#parts.longReads.add(origin, rest);
     else if (!origin.isGone) {
       if (!rest) origin.out.error(this.#errorOf(group));
@@ -245,24 +254,24 @@ export class ReadQueue {
     return true;
   }
 
-  /** Executes the first read of a line unless it has to wait. The result is that of `executeRead`. */
-  #execute(origin: Origin, line: Line): ReturnType<typeof executeRead> {
+  /** Executes the first read of an origin unless it has to wait. The result is that of `executeRead`. */
+  #execute(origin: Origin, queued: OriginQueue): ReturnType<typeof executeRead> {
     const { engine } = this.#parts;
-    const { group, command, offset } = line.first;
+    const { group, command, offset } = queued.first;
     const isOverdue = this.#isOverdue(group);
-    if (isOverdue && line.overdueAtMs === engine.now) return false;
+    if (isOverdue && queued.overdueAtMs === engine.now) return false;
     const args = this.#args;
     const db = group.requests.read(offset, args);
     if (waitsForLongWrite(engine, command, db)) return false;
     if (!isOverdue) return executeReadBeforeExpiry(engine, command, args, db, origin, group.timeMs);
     // The keys of an expired lease have no TTL of their own, and a shard that suspends expiry ignores those of its keys.
-    const isUnnoticed =
+    const mayMissExpiredKey =
       engine.leases.earliest <= group.timeMs ||
       engine.shard.suspendsExpiry ||
       mayMissExpiry(engine, command, args, db);
-    const rest = !isUnnoticed && executeRead(engine.executor, command, args, db, origin, group.timeMs);
+    const rest = !mayMissExpiredKey && executeRead(engine.executor, command, args, db, origin, group.timeMs);
     if (rest !== false) return rest;
-    line.overdueAtMs = engine.now;
+    queued.overdueAtMs = engine.now;
     this.#awaitExpiry(group);
     return false;
   }
@@ -288,5 +297,7 @@ export class ReadQueue {
   }
 }
 
+/** The heap memory of a `QueuedRead`. */
+const readOverheadBytes = 64;
 /** Number of fast reads between two checks of the clock. */
 const readsPerClockCheck = 64;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BatchReader, writeBatchTime } from "../../engine/executor/batch.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { noOrigin } from "../apply/applier.ts";
+import { noOrigin } from "../execute.ts";
 import { Batch, Slab } from "./batch.ts";
 
 /** Sealed batches from one slab, each with a SET of its number. */

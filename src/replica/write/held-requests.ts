@@ -1,5 +1,5 @@
 import type { Clock } from "../../platform/clock.ts";
-import type { Replica, Request } from "../contract.ts";
+import type { Origin, Replica, Request } from "../contract.ts";
 import { notStarted } from "../errors.ts";
 import type { Hold } from "../hold.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -62,10 +62,12 @@ export class HeldRequests {
   }
 
   /** Called when a held client's request is accepted. Until a write completes, its pipeline keeps its deadline. */
-  accepted(hold: Hold): void {
+  accepted(origin: Origin): void {
     const { queue } = this.#parts;
+    const { hold } = origin;
     if (this.followsFailure(hold.sinceMs)) return;
     if (queue.writtenMs >= hold.sinceMs || !queue.hasWrites) hold.restartTimeout();
-    else queue.open.sinceMs = Math.min(queue.open.sinceMs, hold.sinceMs);
+    else if (queue.lastBatchOf(origin) === queue.open)
+      queue.open.sinceMs = Math.min(queue.open.sinceMs, hold.sinceMs);
   }
 }

@@ -2,9 +2,9 @@ import type { Engine } from "../../engine/engine.ts";
 import { forEachWithin } from "../../engine/executor/within.ts";
 import { copiesData, deliveryOptionsOf } from "../../engine/executor/write-memory.ts";
 import { rulesAt } from "../../engine/version.ts";
-import { noOrigin } from "../apply/applier.ts";
 import { encodeCall } from "../caller.ts";
 import type { Request } from "../contract.ts";
+import { noOrigin } from "../execute.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /**

@@ -4,10 +4,10 @@ import { type LiveCounts, topicKinds } from "../../engine/state/scripts/subscrib
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
-import { noOrigin } from "../apply/applier.ts";
 import type { ApplyProgress } from "../apply/progress.ts";
 import { Call, encodeCall } from "../caller.ts";
 import type { Request } from "../contract.ts";
+import { noOrigin } from "../execute.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface SubscriberUpdatesParts {

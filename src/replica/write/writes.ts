@@ -115,9 +115,13 @@ export class Writes {
     const signature = mayBeSlow && !isBlocking ? workSignatureOf(command, args) : undefined;
     // A delayed write must add nothing to the batch: sealing it retries the write, which would log entries in a loop.
     if (split === undefined && !this.#queue.accepts(wanted, signature)) return HOLD;
-    // Queued reads move into the batch of the write, unless they would delay that entry or the write needs several.
-    if (split === undefined ? this.#reads.hasLongRead(origin) : this.#reads.has(origin)) return HOLD;
+    if (this.#reads.hasLongRead(origin)) return HOLD;
     if (!this.#entryPrefix.addChanges(request, wanted, signature !== undefined)) return HOLD;
+    if (split !== undefined && this.#reads.has(origin)) {
+      // The parts may begin later, so the reads need an entry of their own.
+      this.#queue.addTick();
+      this.#reads.moveToBatch(origin);
+    }
     if (split !== undefined)
       return this.#longWrites.submit(
         { ...request, command: isBlocking ? command : outer, args: logged },

@@ -86,7 +86,7 @@ export class MemoryReport {
       if (!this.#isMember(id)) void this.#write(id, undefined);
   }
 
-  /** Subtracts numerous watches from the heap, so that the budgets of scripts shrink while they exist. */
+  /** Subtracts the memory of watches from the heap once it exceeds their reserve, so that the budgets of scripts shrink while they exist. */
   #withoutWatches(memory: MemberMemory): MemberMemory {
     const { bytes } = this.#watches;
     if (bytes <= this.#spareWatchBytes) return memory;

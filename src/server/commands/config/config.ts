@@ -111,12 +111,14 @@ function apply(
 }
 
 /**
- * Waits until this member has the cluster's current settings. Returns false if it has no leader to ask: the command
+ * Waits until this member has the cluster's current settings. Returns false if it is loading or has no leader: the command
  * then continues, so that such a member can be repaired. Rejects if it has a leader, but lags too far.
  */
 async function catchUpWithLeader({ replica }: ServerContext): Promise<boolean> {
   const error = await catchUp(replica);
-  if (error !== "" && replica.status?.leaderId !== undefined) throw new Error(error);
+  const isLagging =
+    replica.status?.leaderId !== undefined && replica.unavailability?.everything === undefined;
+  if (error !== "" && isLagging) throw new Error(error);
   return error === "";
 }
 
