@@ -177,6 +177,11 @@ export class Wal {
     return this.#writer.times;
   }
 
+  /** See `DiskSpeed`. */
+  get hasFastDisk(): boolean {
+    return this.#writer.speed.isFast;
+  }
+
   /** Sequence number of the last written record. Whether it is also synced depends on the `fsync` option. */
   get writtenSequence(): number {
     return this.#writer.writtenSequence;

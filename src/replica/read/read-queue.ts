@@ -21,6 +21,8 @@ import { type Consistency, isLinearizable, ReadGroup } from "./read-group.ts";
 export interface ReadQueueHost {
   /** Asks for a call of `seal` and `run` at the end of this event loop iteration. */
   turnSoon(): void;
+  /** Whether a commit of this member's own writes is so near that waiting for it is cheaper than asking for a read index. */
+  expectsCommit(): boolean;
   /** Obtains the read index of a sealed group. */
   needsIndex(group: ReadGroup): void;
   /** Called when a read waits for a log entry with the current time, which removes expired keys. */
@@ -71,6 +73,8 @@ export class ReadQueue {
   /** The groups with unanswered reads, oldest first, and those of them that are not sealed. */
   #groups: ReadGroup[] = [];
   #open: ReadGroup[] = [];
+  /** The sealed groups whose read index has not been requested. */
+  #deferred: ReadGroup[] = [];
   #bytes = 0;
   readonly #moved = new MovedReads();
   readonly #args = new Arguments();
@@ -144,13 +148,27 @@ export class ReadQueue {
 
   /** Closes the groups of this event loop iteration, and requests their read indexes. */
   seal(): void {
-    const open = this.#open;
-    if (open.length === 0) return;
-    const { time, writes, host } = this.#parts;
-    const timeMs = time.estimate();
-    this.#open = [];
-    for (const group of open) group.seal(timeMs, writes.open);
-    for (const group of open) if (group.needsIndex && !group.isCurrent) host.needsIndex(group);
+    if (this.#open.length > 0) {
+      const { time, writes } = this.#parts;
+      const timeMs = time.estimate();
+      for (const group of this.#open) {
+        group.seal(timeMs, writes.open);
+        if (!group.isCurrent) this.#deferred.push(group);
+      }
+      this.#open = [];
+    }
+    this.requestIndexes();
+  }
+
+  /**
+   * Requests the read indexes of the sealed groups, unless a commit is near. The reads that arrive until then share one
+   * request, or need none because the next batch confirms them.
+   */
+  requestIndexes(): void {
+    const groups = this.#deferred;
+    if (groups.length === 0 || this.#parts.host.expectsCommit()) return;
+    this.#deferred = [];
+    for (const group of groups) if (group.needsIndex) this.#parts.host.needsIndex(group);
   }
 
   /** Answers the reads that are ready, for at most `sliceMs`. */
@@ -160,6 +178,7 @@ export class ReadQueue {
     let isAnyReady = false;
     for (const group of this.#groups) if (this.#advance(group)) isAnyReady = true;
     if (isAnyReady && !this.#answerOrigins(clock.monotonicMs() + sliceMs)) host.turnSoon();
+    if (this.#deferred.length > 0 && !host.expectsCommit()) host.turnSoon();
     this.#args.release();
     this.#groups = this.#groups.filter((group) => {
       const isNeeded = group.pending > 0 || this.#open.includes(group);
