@@ -1,6 +1,6 @@
 import { limits } from "../../src/base/limits.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
-import type { Reply } from "../../src/protocol/reply.ts";
+import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { HealthChecker, recoveryMsMax } from "../checkers/health.ts";
 import { SimProcess } from "../machine/process.ts";
 import type { SimSockets } from "../network/sockets.ts";
@@ -125,9 +125,15 @@ export class StallPhase {
     const send = (connection: Connection, words: readonly string[]): void => {
       const sentMs = this.#nowMs;
       const request = `With ${stall.name}, ${words[0]} of ${words.at(-1)!.length} bytes at ${node.id}`;
-      replies.push(
-        connection.send(words).then(() => this.checker.waited(request, this.#nowMs - sentMs, timeoutMs)),
-      );
+      const check = (reply: Reply | undefined): void => {
+        this.checker.waited(request, this.#nowMs - sentMs, timeoutMs);
+        const isOfWrite = /^(OK|UNKNOWN_OUTCOME|UNDER_REPLICATED)/.test(
+          reply instanceof ReplyError ? reply.message : String(reply),
+        );
+        if (words[0] === "EXISTS" ? isOfWrite : typeof reply === "number")
+          this.#parts.failed(`${request} got the reply of another command: ${reply}.`);
+      };
+      replies.push(connection.send(words).then(check));
     };
     if (node === stuck[0]) {
       // A pipeline of several batches, and a write that is logged in parts.

@@ -44,6 +44,11 @@ const oneSplit = { shards: 2, voters: 1, faults: [] };
 const smallRuns: Readonly<Record<string, RunOptions>> = {
   "vote-forgotten-by-loser": { seconds: 10, clients: 1, ...noPrograms },
   "linearizable-reads-stale": { seconds: 4 },
+  "read-sees-later-write": { seconds: 4, ...noPrograms },
+  "read-misses-earlier-write": { seconds: 4, ...noPrograms },
+  "read-returns-expired-key": { seconds: 4, ...noPrograms },
+  "read-sees-half-a-write": { seconds: 4, faults: [], clients: 1 },
+  "error-overtakes-reply": { voters: 3 },
   "long-read-answered-twice": { voters: 3 },
   "log-not-synced": { seconds: 6, clients: 2, ...noPrograms },
   "recovery-includes-the-mistake": { seconds: 3, ...noPrograms },

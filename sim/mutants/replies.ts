@@ -21,6 +21,7 @@ export const replies: readonly Mutant[] = [
     bug: "A read that has timed out gets its error while an earlier write of its connection is unanswered.",
     rule: inCommands.rule,
     foundBy: ["simulator"],
+    run: { stalls: 10 },
     file: "replica/read/read-queue.js",
     right: "queued.after?.isDone === false",
     wrong: "queued.after?.isDone === false && queued.first.group.error === undefined",

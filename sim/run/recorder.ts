@@ -35,6 +35,8 @@ export interface Pending {
   clock: number | undefined;
   /** The highest index committed on any node when the operation reached its node. */
   committedBefore: LogIndex;
+  /** That node's estimate of cluster time when the operation reached it. */
+  arrivalMs: number;
   index: number;
   /** For a session write, the lowest sequence number declared by the attempt that was executed. */
   lowExecuted: number | undefined;
@@ -86,6 +88,7 @@ export class Recorder {
         hasChanged: false,
         clock: undefined,
         committedBefore: 0,
+        arrivalMs: 0,
         index: 0,
         lowExecuted: undefined,
         isEnded: false,

@@ -236,3 +236,11 @@ test("a read sees what was committed before it was asked for", () => {
   checker.read({ node: "n1", what: "GET a", appliedIndex: 6, committedBefore: 7 });
   assert.match(checker.finish()[0]!.text, /^n1 answered GET a with entries up to 6, and 7 was committed/);
 });
+
+test("a read sees the time at which it arrived", () => {
+  const checker = new ReadPoints();
+  checker.readAt("n1", "GET a", 100, 100);
+  assert.deepEqual(checker.finish(), []);
+  checker.readAt("n1", "GET a", 99, 100);
+  assert.match(checker.finish()[0]!.text, /^n1 answered GET a as of 99/);
+});

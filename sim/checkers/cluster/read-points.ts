@@ -28,6 +28,14 @@ export class ReadPoints implements Checker {
       );
   }
 
+  /** A linearizable read must see the time at which it arrived, or it could return a key that had expired by then. */
+  readAt(node: NodeId, what: string, timeMs: number, arrivalMs: number): void {
+    if (timeMs < arrivalMs)
+      this.#violations.add(
+        `${node} answered ${what} as of ${timeMs}, although it arrived at cluster time ${arrivalMs}.`,
+      );
+  }
+
   finish(): readonly Violation[] {
     return this.#violations.all;
   }

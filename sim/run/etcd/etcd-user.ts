@@ -3,6 +3,7 @@ import { decode, encode } from "../../../src/etcd/messages/codec.ts";
 import type { Draft, Message, MessageName } from "../../../src/etcd/messages/schema.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import type { RequestArgument } from "../../../src/protocol/request-encoder.ts";
+import { Call, type CallTarget, encodeCall } from "../../../src/replica/caller.ts";
 import type { Violations } from "../../checkers/checker.ts";
 import { Application } from "../applications/application.ts";
 import type { ProgramParts } from "../programs/program.ts";
@@ -88,4 +89,14 @@ export class EtcdUser extends Application {
   #send(kind: "read" | "harmless", ...words: readonly RequestArgument[]): Promise<Reply> {
     return this.client.run({ kind, words, bulkForm: "bytes", convert: (reply) => reply }, undefined);
   }
+}
+
+/** Counts the keys of the group at one member in mode "stale", which does not wait for the entry that is being applied. */
+export function readGroup(replica: CallTarget, violations: Violations, onEnd: () => void): void {
+  const keys = Array.from({ length: groupSize }, (_, i) => `${group.key}${i}`);
+  new Call(replica, encodeCall(["EXISTS", ...keys]), { db: database, readMode: "stale" }, (count) => {
+    if (typeof count === "number" && count % groupSize !== 0)
+      violations.add(`A read saw ${count} of the ${groupSize} keys of the group.`);
+    onEnd();
+  }).submit();
 }

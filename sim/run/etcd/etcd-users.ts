@@ -4,12 +4,12 @@ import type { SimWorld } from "../../world/world.ts";
 import type { NodeProcess } from "../node.ts";
 import type { Program, ProgramParts } from "../programs/program.ts";
 import type { Team } from "../programs/programs.ts";
-import { EtcdUser, groupSize } from "./etcd-user.ts";
+import { EtcdUser, groupSize, readGroup } from "./etcd-user.ts";
 import { endTurn } from "./slicing.ts";
 
 /**
  * Programs that use a database reserved for the etcd API. Their deletes are applied in slices, between which
- * this class starts snapshots and faults, because random timing would rarely hit those moments.
+ * this class starts reads, snapshots and faults, because random timing would rarely hit those moments.
  */
 export class EtcdUsers implements Team {
   readonly waitsFor = undefined;
@@ -28,9 +28,16 @@ export class EtcdUsers implements Team {
 
   follow(nodeProcess: NodeProcess): void {
     const engine = nodeProcess.engine!;
+    let isReading = false;
+    const read = (): void =>
+      readGroup(nodeProcess.durable!.replica, this.#violations, () => {
+        isReading = false;
+      });
     engine.onSlice = () => {
       if (engine.partlyWritten === 0) return;
       endTurn();
+      if (!isReading) this.#world.scheduler.after(0, () => nodeProcess.reach(read));
+      isReading = true;
       if (this.#random.chance(interruptionChance))
         this.#world.scheduler.after(0, () => this.#interrupt(nodeProcess));
     };

@@ -30,7 +30,7 @@ export class ReadGroup implements Consistency {
   readonly quorum: number;
   readonly isCurrent: boolean;
   /** When the first read arrived, in monotonic ms. */
-  readonly sinceMs: number;
+  sinceMs: number;
   readonly requests: RequestBuffer = new RequestBuffer();
   /** The callbacks of `ReadQueue.barrier`. */
   readonly barriers: ((error: string) => void)[] = [];

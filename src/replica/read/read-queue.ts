@@ -123,6 +123,12 @@ export class ReadQueue {
     queued.hasLongRead ||= isLong;
   }
 
+  /** Lets the timeout of an origin's last read count from an earlier time, since which it had been held. */
+  backdate(origin: Origin, sinceMs: number): void {
+    const group = this.#origins.get(origin)?.last.group;
+    if (group !== undefined) group.sinceMs = Math.min(group.sinceMs, sinceMs);
+  }
+
   /** Calls `done` once the state is as recent as a read with this consistency needs it: with "", or with an error. */
   barrier(consistency: Consistency, done: (error: string) => void): void {
     this.#join(consistency).barriers.push(done);

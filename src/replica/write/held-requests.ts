@@ -7,6 +7,7 @@ import type { WriteQueue } from "./write-queue.ts";
 export interface HeldRequestsParts {
   readonly clock: Clock;
   readonly queue: WriteQueue;
+  readonly reads: { backdate(origin: Origin, sinceMs: number): void };
   /** Returns the age at which a request times out. */
   readonly timeoutMs: () => number;
 }
@@ -63,11 +64,12 @@ export class HeldRequests {
 
   /** Called when a held client's request is accepted. Until a write completes, its pipeline keeps its deadline. */
   accepted(origin: Origin): void {
-    const { queue } = this.#parts;
+    const { queue, reads } = this.#parts;
     const { hold } = origin;
     if (this.followsFailure(hold.sinceMs)) return;
     if (queue.writtenMs >= hold.sinceMs || !queue.hasWrites) hold.restartTimeout();
     else if (queue.lastBatchOf(origin) === queue.open)
       queue.open.sinceMs = Math.min(queue.open.sinceMs, hold.sinceMs);
+    else reads.backdate(origin, hold.sinceMs);
   }
 }
