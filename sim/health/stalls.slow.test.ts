@@ -21,3 +21,8 @@ for (const [name, options] of Object.entries(clusters))
       assert.equal(result.violations.length, 0, describeFailure(result, options));
     }
   });
+
+test("a read that follows a held write keeps the deadline of its pipeline", async () => {
+  const result = await pool.run(6, { stalls: 2 });
+  assert.equal(result.violations.length, 0, describeFailure(result, { stalls: 2 }));
+});

@@ -36,7 +36,9 @@ async function start(context: TestContext) {
 
 test("reads complete while the writes of other clients can reach no disk", async (context) => {
   const { nodes, hang, resume } = await start(context);
-  const sha = (await nodes[0]!.client().call("SCRIPT", "LOAD", "return redis.call('get','flag')")).split("\r\n")[1]!;
+  const sha = (await nodes[0]!.client().call("SCRIPT", "LOAD", "return redis.call('get','flag')")).split(
+    "\r\n",
+  )[1]!;
   await hang();
   const writes = nodes.map((node) => node.client().call("INCR", "counter"));
   for (const node of nodes) {
@@ -81,6 +83,14 @@ test("a read sees the earlier writes of its connection, and not the later ones",
     replies.push(client.call("DEL", key), client.call("GET", key));
     resume();
     const [none, a] = ["$-1\r\n", bulk("a")];
-    assert.deepEqual(await Promise.all(replies), [none, "+OK\r\n", a, a, `*1\r\n${bulk(key)}`, ":1\r\n", none]);
+    assert.deepEqual(await Promise.all(replies), [
+      none,
+      "+OK\r\n",
+      a,
+      a,
+      `*1\r\n${bulk(key)}`,
+      ":1\r\n",
+      none,
+    ]);
   }
 });
