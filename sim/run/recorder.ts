@@ -35,8 +35,8 @@ export interface Pending {
   clock: number | undefined;
   /** The highest index committed on any node when the operation reached its node. */
   committedBefore: LogIndex;
-  /** That node's estimate of cluster time when the operation reached it. */
-  arrivalMs: number;
+  /** The cluster time when the operation reached a leader. The estimate of any other member can step back. */
+  arrival: { readonly term: number; readonly timeMs: number } | undefined;
   index: number;
   /** For a session write, the lowest sequence number declared by the attempt that was executed. */
   lowExecuted: number | undefined;
@@ -88,7 +88,7 @@ export class Recorder {
         hasChanged: false,
         clock: undefined,
         committedBefore: 0,
-        arrivalMs: 0,
+        arrival: undefined,
         index: 0,
         lowExecuted: undefined,
         isEnded: false,

@@ -6,7 +6,7 @@ import { TurnClock } from "../../../test/support/server/turn-clock.ts";
 import { Engine } from "../../engine/engine.ts";
 import { engineVersionMax } from "../../engine/version.ts";
 import type { Net } from "../../platform/net/net.ts";
-import { LATER, type Origin } from "../../replica/contract.ts";
+import { LATER } from "../../replica/contract.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
 
 /** A member that has replayed a policy that evicts. Its reads wait for `answerRead`, and its writes are never applied. */
@@ -16,23 +16,18 @@ function restartedMember(leads: boolean, members: number) {
   const replica = new MemoryReplica(engine, clock);
   const status = { leaderId: "n1", configuration: { members: Array.from({ length: members }) } };
   Object.assign(replica, { leads, status, persistence: {} });
-  const reads: Origin[] = [];
-  replica.submit = ({ command, origin }) => {
-    if (!command.isWrite) reads.push(origin);
-    return LATER;
-  };
+  const reads: ((error: string) => void)[] = [];
+  Object.assign(replica, { barrier: (_: unknown, done: (error: string) => void) => reads.push(done) });
+  replica.submit = () => LATER;
   const { evictor, replicatedSettings } = makeServer(
     { replica, clock, net: {} as Net },
     { maxmemoryBytes: 1 << 30 },
   );
   const storePolicy = (policy: string): void =>
     engine.settings.set(new Map([["maxmemory-policy", policy]]), 1, false);
-  const answerRead = async (error?: string): Promise<void> => {
+  const answerRead = async (error = ""): Promise<void> => {
     replicatedSettings.tick();
-    const origin = reads.shift()!;
-    if (error === undefined) origin.out.integer(0);
-    else origin.out.error(error);
-    origin.answered();
+    reads.shift()!(error);
     await settle();
   };
   storePolicy("allkeys-lru");
