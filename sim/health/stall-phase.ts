@@ -127,14 +127,17 @@ export class StallPhase {
       const request = `With ${stall.name}, ${words[0]} of ${words.at(-1)!.length} bytes at ${node.id}`;
       const check = (reply: Reply | undefined): void => {
         this.checker.waited(request, this.#nowMs - sentMs, timeoutMs);
-        const isOfWrite = /^(OK|UNKNOWN_OUTCOME|UNDER_REPLICATED)/.test(
-          reply instanceof ReplyError ? reply.message : String(reply),
-        );
+        const text = reply instanceof ReplyError ? reply.message : String(reply);
+        const isOfWrite = /^(OK|UNKNOWN_OUTCOME|UNDER_REPLICATED)/.test(text);
         if (words[0] === "EXISTS" ? isOfWrite : typeof reply === "number")
-          this.#parts.failed(`${request} got the reply of another command: ${reply}.`);
+          this.#parts.failed(`${request} got the reply of another command: ${text}.`);
       };
       replies.push(connection.send(words).then(check));
     };
+    // Without a leader, the read fails long before the write that precedes it.
+    send(connections[0]!, ["SET", key, "value"]);
+    await this.#pause(10);
+    send(connections[0]!, ["EXISTS", key]);
     if (node === stuck[0]) {
       // A pipeline of several batches, and a write that is logged in parts.
       for (let i = 0; i < 24; i++) send(connections[2]!, ["SET", key, "x".repeat(limits.batchBytesMax / 8)]);
