@@ -23,6 +23,25 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["history", "same database throughput", "SET with a history, pipelined", "plain kvorum"],
   ],
   "Three durable nodes": [
+    ["durable-mix", "default 10 % SET, all members throughput", "GET with 10 % SET", "durable Redis"],
+    [
+      "durable-mix-5ms",
+      "default 10 % SET, all members throughput",
+      "GET with 10 % SET, 5 ms disk",
+      "durable Redis",
+    ],
+    [
+      "read-connection-5ms",
+      "default ioredis, one connection, leader throughput",
+      "The same on one ioredis connection",
+      "durable Redis",
+    ],
+    [
+      "read-connection-5ms",
+      "default ioredis, second connection for reads, leader throughput",
+      "The same with a second connection for reads",
+      "durable Redis",
+    ],
     ["reads", "default GET, leader, c50 throughput", "GET at the leader", "Redis"],
     ["reads", "default GET, follower, c50 throughput", "GET at a follower", "Redis"],
     ["reads", "default GET, follower, c1 throughput", "GET at a follower, one client", "Redis"],
@@ -51,6 +70,20 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["kubernetes", "create throughput", "Creating Kubernetes ConfigMaps", "etcd"],
   ],
   "Latency and failover": [
+    [
+      "durable-cache-5ms",
+      "default cache, all members GET p50",
+      "Cache GET, 5 ms disk, median",
+      "durable Redis",
+    ],
+    ["durable-cache-5ms", "default cache, all members GET p90", "Cache GET, 5 ms disk, p90", "durable Redis"],
+    [
+      "durable-cache-5ms",
+      "leased cache, all members GET p90",
+      "Leased cache GET, 5 ms disk, p90",
+      "durable Redis",
+    ],
+    ["durable-cache-5ms", "default cache, all members SET p99", "Cache SET, 5 ms disk, p99", "durable Redis"],
     ["same-guarantee", "warm c1 p50", "Replicated SET, one client, median", "replicated Redis"],
     ["same-guarantee", "cold c1 p50", "The same, just after startup", "replicated Redis"],
     ["reads-1ms", "round trip", "Measured round trip of the 1 ms network, median", ""],
