@@ -3,7 +3,7 @@ import { type Int64, int64Max, parseInt64, toInt64 } from "../base/int64.ts";
 import type { Builder } from "./builder.ts";
 import { stepsPerConversion } from "./costs.ts";
 import type { Meter } from "./meter.ts";
-import { endOf, typeAt } from "./node.ts";
+import { endOf, tags, typeAt } from "./node.ts";
 
 /** A number of this many digits is exact in a double. */
 export const exactDigits = 15;
@@ -13,9 +13,10 @@ const integerMax: bigint = 2n ** 64n - 1n;
 
 /** Reads a number. An integer beyond 2^53 is a bigint. */
 export function numberAt(bytes: Buffer, at: number, meter: Meter): Int64 {
+  const length = bytes[at]! - tags.integer;
+  if (length < exactDigits) return parseInt64(bytes, at + 1, at + 1 + length)!;
   const end = endOf(bytes, at);
   const isInteger = typeAt(bytes, at) === "integer";
-  if (isInteger && end - at <= exactDigits) return parseInt64(bytes, at + 1, end)!;
   meter.spend(stepsPerConversion);
   const text = bytes.toString("latin1", at + 1, end);
   return isInteger ? toInt64(BigInt(text)) : Number(text);
