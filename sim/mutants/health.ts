@@ -60,9 +60,9 @@ export const health: readonly Mutant[] = [
     bug: "Writes that wait for a busy disk have no timeout.",
     rule: rules.timeout,
     ...underStalls,
-    file: "replica/write/write-queue.js",
-    right: "this.open.sinceMs <= before",
-    wrong: "false",
+    file: "replica/write/proposer.js",
+    right: " && this.#parts.queue.oldestWrite !== undefined",
+    wrong: "",
   },
   {
     name: "held-requests-never-expire",
