@@ -70,6 +70,24 @@ test("only a read of an expired key waits for its removal, and it is counted onc
   for (const { out } of readers) assert.deepEqual([out.hits, out.misses], [0, 1]);
 });
 
+test("a leased read does not return a key whose lease has expired", async (context) => {
+  const { nodes, hang, resume } = await start(context);
+  const leader = nodes.find(({ durable }) => durable.member.leads)!;
+  const { engine, durable } = leader;
+  const reader = Object.assign(leader.client(), { readMode: "lease" });
+  const lease = (await reader.call("LEASE", "GRANT", "1000")).slice(1, -2);
+  await reader.call("LEASE", "SET", lease, "owner", "worker");
+  await hang();
+  const renewer = Object.assign(leader.client(), { readMode: "lease" });
+  await until(() => {
+    if (!renewer.isWaiting) void renewer.call("GET", "flag");
+    return durable.member.readLease!.isHeld && engine.isDue(durable.member.timeMs!);
+  });
+  const reply = reader.call("GET", "owner");
+  resume();
+  assert.equal(await reply, "$-1\r\n");
+});
+
 test("a read sees the earlier writes of its connection, and not the later ones", async (context) => {
   const { nodes, hang, resume } = await start(context);
   for (const [i, node] of nodes.entries()) {

@@ -26,10 +26,19 @@ export function waitsForLongWrite({ partlyWritten }: State, command: Command, db
 }
 
 /**
- * Whether a read could return an expired key without `Executor.read` noticing, so that it must wait until all expired
- * keys are removed. Later time slices see only the time of the last entry, and the engine does not execute WATCH.
+ * Whether a read at `timeMs` could return an expired key without `Executor.read` noticing, so that it must wait until all
+ * expired keys are removed.
  */
-export function mayMissExpiry(state: State, command: Command, args: Arguments, db: number): boolean {
+export function mayMissExpiry(
+  state: State,
+  command: Command,
+  args: Arguments,
+  db: number,
+  timeMs: number,
+): boolean {
+  // The keys of an expired lease have no TTL of their own, and a shard that suspends expiry ignores those of its keys.
+  if (state.leases.earliest <= timeMs || state.shard.suspendsExpiry) return true;
+  // The engine does not execute WATCH, and later time slices see only the time of the last entry.
   return command.route !== "read" || isLongRead(state, command, args, db);
 }
 

@@ -289,12 +289,9 @@ export class ReadQueue {
     const db = group.requests.read(offset, args);
     if (waitsForLongWrite(engine, command, db)) return false;
     if (!isOverdue) return executeReadBeforeExpiry(engine, command, args, db, origin, group.timeMs);
-    // The keys of an expired lease have no TTL of their own, and a shard that suspends expiry ignores those of its keys.
-    const mayMissExpiredKey =
-      engine.leases.earliest <= group.timeMs ||
-      engine.shard.suspendsExpiry ||
-      mayMissExpiry(engine, command, args, db);
-    const rest = !mayMissExpiredKey && executeRead(engine.executor, command, args, db, origin, group.timeMs);
+    const rest =
+      !mayMissExpiry(engine, command, args, db, group.timeMs) &&
+      executeRead(engine.executor, command, args, db, origin, group.timeMs);
     if (rest !== false) return rest;
     queued.overdueAtMs = engine.now;
     this.#awaitExpiry(group);
