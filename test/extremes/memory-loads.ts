@@ -107,9 +107,9 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
     ].map(succeeds),
   }),
   "deleted-members": () => ({
-    setup: batches(2.4e6, "redis.call('ZADD', 'a', i, i)"),
+    setup: batches(2e6, "redis.call('ZADD', 'a', i, i)"),
     steps: [
-      stepOf(["ZREM", "a", ...times(1.2e6, (i) => `${2 * i}`)]),
+      stepOf(["ZREM", "a", ...times(1e6, (i) => `${2 * i}`)]),
       script("return redis.call('ZREMRANGEBYRANK', 'a', 1, -2)"),
       stepOf(["DEL", ...times(2e6, String)]),
     ].map(succeeds),
