@@ -43,7 +43,7 @@ export class WatchHub implements Watches {
 
   constructor(parts: HubParts) {
     this.#parts = parts;
-    parts.reader.onChange(() => this.#runSoon());
+    parts.reader.onChange(this.#runSoon);
   }
 
   /** Number of open watches. */
@@ -59,7 +59,7 @@ export class WatchHub implements Watches {
       feed = new Feed(range.db, this.#parts);
       this.#feeds.set(range.db, feed);
     }
-    const activeWatch = new ActiveWatch(feed, range, fromRevision, watcher, () => this.#runSoon());
+    const activeWatch = new ActiveWatch(feed, range, fromRevision, watcher, this.#runSoon);
     feed.watches.add(activeWatch);
     feed.starting.add(activeWatch);
     this.#runSoon();
@@ -89,11 +89,11 @@ export class WatchHub implements Watches {
         activeWatch.end({ reason: "cut-off", next: activeWatch.next });
   }
 
-  #runSoon(): void {
+  readonly #runSoon = (): void => {
     if (this.#isRunScheduled || this.#feeds.size === 0) return;
     this.#isRunScheduled = true;
     scheduleOutput(this.#parts.clock, this.#run);
-  }
+  };
 
   readonly #run = (): void => {
     this.#isRunScheduled = false;

@@ -79,14 +79,14 @@ test("the command after FLUSHALL can use the freed memory", async (t) => {
   }
 });
 
-test("a node with 512 MiB accepts 85,000 watches, and then survives an endless script", async (t) => {
+test("a node with 512 MiB accepts 100,000 watches, and then survives an endless script", async (t) => {
   using first = await connectToMemoryNode(t);
   const watching = Array.from({ length: 500 }, async (_, connection) => {
     const client = await RawClient.connect(first.socket.remotePort!);
     t.after(() => client.socket.destroy());
     await client.call("HELLO", 3);
     return client.pipeline(
-      Array.from({ length: 170 }, (_, i) => ["WATCHKEYS", "PREFIX", `${connection}/${i}/`]),
+      Array.from({ length: 200 }, (_, i) => ["WATCHKEYS", "PREFIX", `${connection}/${i}/`]),
     );
   });
   const replies = (await Promise.all(watching)).flat();

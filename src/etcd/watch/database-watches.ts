@@ -1,6 +1,14 @@
 import type { ServerContext } from "../../server/context.ts";
 import { noHistoryInShards } from "../../server/history-maintenance.ts";
-import type { KeyRange, Watch, Watcher, Watches } from "../../watches/contract.ts";
+import type {
+  ChangeBatch,
+  KeyRange,
+  PartEncoder,
+  Watch,
+  WatchEnd,
+  Watcher,
+  Watches,
+} from "../../watches/contract.ts";
 
 type Server = Pick<ServerContext, "watches" | "watchMemory" | "replica" | "etcdDatabase">;
 
@@ -43,7 +51,7 @@ export class DatabaseWatches implements Watches {
   }
 }
 
-class DatabaseWatch implements Watch {
+class DatabaseWatch implements Watch, Watcher {
   readonly #server: Server;
   readonly #open: Set<DatabaseWatch>;
   readonly #range: KeyRange;
@@ -96,18 +104,34 @@ class DatabaseWatch implements Watch {
   }
 
   #start(): void {
-    const watcher = this.#watcher;
     this.#db = this.#server.replica.store.etcdDatabase;
-    this.#watch = this.#server.watches.watch({ ...this.#range, db: this.#db }, this.#fromRevision, {
-      begun: (revision) => watcher.begun(revision),
-      changed: (batch) => this.#isCurrent && watcher.changed(batch),
-      postpones: () => watcher.postpones?.() === true,
-      encodePart: watcher.encodePart,
-      ignoresPrevious: watcher.ignoresPrevious,
-      ended: (end) => {
-        this.#open.delete(this);
-        watcher.ended(end);
-      },
-    });
+    this.#watch = this.#server.watches.watch({ ...this.#range, db: this.#db }, this.#fromRevision, this);
+  }
+
+  // Implementation of Watcher
+
+  get encodePart(): PartEncoder | undefined {
+    return this.#watcher.encodePart;
+  }
+
+  get ignoresPrevious(): boolean | undefined {
+    return this.#watcher.ignoresPrevious;
+  }
+
+  begun(revision: number): void {
+    this.#watcher.begun(revision);
+  }
+
+  changed(batch: ChangeBatch): boolean {
+    return this.#isCurrent && this.#watcher.changed(batch);
+  }
+
+  postpones(): boolean {
+    return this.#watcher.postpones?.() === true;
+  }
+
+  ended(end: WatchEnd): void {
+    this.#open.delete(this);
+    this.#watcher.ended(end);
   }
 }

@@ -1,7 +1,7 @@
 import type { KeyRange } from "../../watches/contract.ts";
 
 /** The heap memory of a watch with a range of its own, without its keys. */
-const watchBytes = 2_048;
+const watchBytes = 1_700;
 /** A connection may take this fraction of what the others leave, so that it cannot lock them out. */
 const connectionShare = 0.75;
 
