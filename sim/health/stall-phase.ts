@@ -1,6 +1,7 @@
 import { limits } from "../../src/base/limits.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
+import { call } from "../../src/replica/caller.ts";
 import { HealthChecker, recoveryMsMax } from "../checkers/health.ts";
 import { SimProcess } from "../machine/process.ts";
 import type { SimSockets } from "../network/sockets.ts";
@@ -54,6 +55,8 @@ export class StallPhase {
     await this.#expectWrites(members, key);
     // Later in the run, entries expire the members' sessions.
     if (number === 0) await this.#expectNoEntries(members[0]!);
+    // A quorum read must see the end of each log that it consults, and so waits for the writes there.
+    if (number === 0 && flags["read-mode"] !== "quorum") await this.#expectReadsWithoutDisks(members, key);
     // Vary the start relative to the members' periodic checks.
     await this.#pause(random.below(limits.progressCheckMs));
     const victims = this.#victimsOf(stall, members);
@@ -127,7 +130,7 @@ export class StallPhase {
       const request = `With ${stall.name}, ${words[0]} of ${words.at(-1)!.length} bytes at ${node.id}`;
       const check = (reply: Reply | undefined): void => {
         this.checker.waited(request, this.#nowMs - sentMs, timeoutMs);
-        const text = reply instanceof ReplyError ? reply.message : String(reply);
+        const text = textOf(reply);
         const isOfWrite = /^(OK|UNKNOWN_OUTCOME|UNDER_REPLICATED)/.test(text);
         if (words[0] === "EXISTS" ? isOfWrite : typeof reply === "number")
           this.#parts.failed(`${request} got the reply of another command: ${text}.`);
@@ -139,6 +142,11 @@ export class StallPhase {
     await this.#pause(10);
     send(connections[0]!, ["EXISTS", key]);
     if (node === stuck[0]) {
+      // Clients of a restarted member wait for the current users, but its own writes reach the queue.
+      const sentMs = this.#nowMs;
+      const request = `With ${stall.name}, an internal write at ${node.id}`;
+      const check = (): void => this.checker.waited(request, this.#nowMs - sentMs, timeoutMs);
+      replies.push(call(node.member, ["SET", key, "value"]).then(check));
       // A pipeline of several batches, and a write that is logged in parts.
       for (let i = 0; i < 24; i++) send(connections[2]!, ["SET", key, "x".repeat(limits.batchBytesMax / 8)]);
       send(connections[3]!, ["SET", key, "x".repeat(limits.wholeArgumentBytesMax + 1)]);
@@ -154,6 +162,22 @@ export class StallPhase {
       const reply = await this.#call(node, ["SET", key, "value"]);
       if (reply !== "OK") this.#parts.failed(`Without faults, ${node.id} answers SET with ${reply}.`);
     }
+  }
+
+  /** Checks that reads at all nodes, including forwarded ones, are answered while writes wait for the disks of their shard. */
+  async #expectReadsWithoutDisks(members: readonly ShardNode[], key: string): Promise<void> {
+    const callAll = (...words: string[]) => Promise.all(this.#nodes.map((node) => this.#call(node, words)));
+    const repairs = members.map(({ machine }) => machine.pace.hang(() => true));
+    const writes = callAll("SET", key, "later");
+    await this.#pause(10);
+    const replies = await callAll("GET", key);
+    for (const [i, reply] of replies.entries())
+      if (textOf(reply) !== "value")
+        this.#parts.failed(
+          `While writes wait for the disk, ${this.#nodes[i]!.id} answers GET with ${textOf(reply)}.`,
+        );
+    for (const repair of repairs) repair();
+    await writes;
   }
 
   /** Checks that the members of an idle cluster need no log entries to prove their health. */
@@ -182,6 +206,10 @@ export class StallPhase {
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => void this.#parts.world.scheduler.after(ms, resolve));
   }
+}
+
+function textOf(reply: Reply | undefined): string {
+  return reply instanceof ReplyError ? reply.message : String(reply);
 }
 
 /** Returns a key of the node's shard. */

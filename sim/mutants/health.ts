@@ -83,6 +83,15 @@ export const health: readonly Mutant[] = [
     wrong: "if (!this.isBehind) this.#parts.queue.answer(this.#isHeld);",
   },
   {
+    name: "read-timeouts-wait-for-backlog",
+    bug: "A member reports the timeouts of reads only after it has applied all committed entries.",
+    rule: rules.timeout,
+    ...underStalls,
+    file: "replica/pipeline.js",
+    right: "if (!queue.isIdle) {",
+    wrong: "if (!queue.isIdle && !this.loop.isBehind) {",
+  },
+  {
     name: "forwarded-forever",
     bug: "A command for a shard without a majority is retried beyond its timeout.",
     rule: rules.timeout,
