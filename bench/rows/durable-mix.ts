@@ -4,6 +4,7 @@ import { type ClosedLoad, closedLoad, closedLoadCommand } from "../load/closed-l
 import { fill } from "../load/fill.ts";
 import type { MixLatencyMs } from "../load/mix-latency.ts";
 import { valueBytes } from "../load/set-batch.ts";
+import { warmUp } from "../load/warm-up.ts";
 import { type Pairs, pick } from "../pairs.ts";
 import type { Cluster, ClusterKind } from "../peers/cluster.ts";
 import { kvorumVoters, withOptions, withProgram } from "../peers/kvorum-cluster.ts";
@@ -130,7 +131,7 @@ async function measure(bench: Bench, { syncMs, modes, workloads }: Plan): Promis
   const disk = syncMs > 0 ? new SlowDisk(syncMs, bench.dataFolder()) : undefined;
   const start = (kind: ClusterKind, size?: number): Promise<Cluster> =>
     startCluster(bench, disk?.under(kind) ?? kind, size);
-  const { firstWarmUpMs, warmUpMs } = durations[bench.isQuick ? "quick" : "full"];
+  const { runMs, firstWarmUpMs, warmUpMs } = durations[bench.isQuick ? "quick" : "full"];
   const figures: Figure[] = [];
   for (const mode of modes) {
     const voters = withOptions(kvorumVoters, readModes[mode]);
@@ -149,34 +150,15 @@ async function measure(bench: Bench, { syncMs, modes, workloads }: Plan): Promis
       const ms = workload === workloads[0] ? firstWarmUpMs : warmUpMs;
       const runs = await bench.inPairs(
         label,
-        await warmUp(bench, ours, workload, ms),
-        await warmUp(bench, peer, workload, baseline === undefined ? 0 : ms),
+        await warmUp({ ms, runMs, requestsMin }, (requests) => workload.run(ours, requests)),
+        await warmUp({ ms: baseline === undefined ? 0 : ms, runMs, requestsMin }, (requests) =>
+          workload.run(peer, requests),
+        ),
       );
       figures.push(...figuresOf(label, runs, workload));
     }
   }
   return { figures, charts: [] };
-}
-
-/** Runs a workload for at least `ms`, and returns a function that runs it once more, for about `runMs`. */
-async function warmUp(
-  bench: Bench,
-  cluster: Cluster,
-  workload: Workload,
-  ms: number,
-): Promise<() => Promise<Run>> {
-  const { runMs } = durations[bench.isQuick ? "quick" : "full"];
-  let requests = requestsMin;
-  const run = async (): Promise<Run> => {
-    const result = await workload.run(cluster, requests);
-    requests = Math.max(requestsMin, Math.round((result.opsPerSecond * runMs) / 1_000));
-    return result;
-  };
-  const endMs = performance.now() + ms;
-  await run();
-  do await run();
-  while (performance.now() < endMs);
-  return run;
 }
 
 function figuresOf(label: string, runs: Pairs<Run>, { hasFixedRate }: Workload): Figure[] {

@@ -3,6 +3,7 @@ import { closedLoad, closedLoadCommand } from "../load/closed-load.ts";
 import { fill } from "../load/fill.ts";
 import { type Measured, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
+import { warmUp } from "../load/warm-up.ts";
 import { preciseCpuMicros } from "../measure/cpu.ts";
 import { pick } from "../pairs.ts";
 import type { Cluster } from "../peers/cluster.ts";
@@ -72,7 +73,7 @@ function readRow(name: string, commands: string, workloads: readonly Workload[],
 async function measure(bench: Bench, workloads: readonly Workload[], roundTripMs: number): Promise<Findings> {
   await using network = roundTripMs > 0 ? await DelayedNetwork.start(roundTripMs) : undefined;
   const voters = network?.voters ?? kvorumVoters;
-  const { firstWarmUpMs, warmUpMs } = durations[bench.isQuick ? "quick" : "full"];
+  const { runMs, firstWarmUpMs, warmUpMs } = durations[bench.isQuick ? "quick" : "full"];
   const hasBaseline = bench.baseline !== undefined;
   const cases: Case[] = [];
   const details: Figure[] = [];
@@ -87,11 +88,14 @@ async function measure(bench: Bench, workloads: readonly Workload[], roundTripMs
       const label = `${mode} ${command}, ${at}, c${connections}`;
       bench.note(`${label}, warming up`);
       const ms = workload === workloads[0] || command === "SET" ? firstWarmUpMs : warmUpMs;
-      const runOurs = await warmUp(bench, ours, workload, ms);
+      const plan = { runMs, requestsMin: connections === 1 ? requestsMin.single : requestsMin.concurrent };
+      const runOurs = await warmUp({ ...plan, ms }, (requests) => runOnce(bench, ours, workload, requests));
       const runs = await bench.inPairs(
         label,
         runOurs,
-        await warmUp(bench, peer, workload, hasBaseline ? ms : 0),
+        await warmUp({ ...plan, ms: hasBaseline ? ms : 0 }, (requests) =>
+          runOnce(bench, peer, workload, requests),
+        ),
       );
       cases.push({ label, runs });
       if (command === "mix") {
@@ -111,31 +115,6 @@ async function measure(bench: Bench, workloads: readonly Workload[], roundTripMs
   }
   const findings = findingsOf(cases, [sharedCoresRemark(cases, bench.peerName)]);
   return { ...findings, figures: [...findings.figures, ...details] };
-}
-
-/**
- * Runs a workload for at least `ms`, and returns a function that runs it once more. The number of requests follows
- * the measured throughput, which differs by a factor of 100 between workloads.
- */
-async function warmUp(
-  bench: Bench,
-  cluster: Cluster,
-  workload: Workload,
-  ms: number,
-): Promise<() => Promise<Run>> {
-  const { runMs } = durations[bench.isQuick ? "quick" : "full"];
-  const min = workload.connections === 1 ? requestsMin.single : requestsMin.concurrent;
-  let requests: number = min;
-  const run = async (): Promise<Run> => {
-    const result = await runOnce(bench, cluster, workload, requests);
-    requests = Math.max(min, Math.round((result.opsPerSecond * runMs) / 1_000));
-    return result;
-  };
-  const endMs = performance.now() + ms;
-  await run();
-  do await run();
-  while (performance.now() < endMs);
-  return run;
 }
 
 async function runOnce(
