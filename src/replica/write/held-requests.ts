@@ -2,14 +2,14 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Origin, Replica, Request } from "../contract.ts";
 import { notStarted } from "../errors.ts";
 import type { Hold } from "../hold.ts";
+import type { Timeouts } from "../timeouts.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface HeldRequestsParts {
   readonly clock: Clock;
   readonly queue: WriteQueue;
   readonly reads: { backdate(origin: Origin, sinceMs: number): void };
-  /** Returns the age at which a request times out. */
-  readonly timeoutMs: () => number;
+  readonly timeouts: Pick<Timeouts, "ms">;
 }
 
 /** The barrier that tests whether the reads of a client that has been held since `sinceMs` can succeed. */
@@ -32,10 +32,10 @@ export class HeldRequests {
 
   /** See `HoldTimeout`. */
   timeout(sinceMs: number): string | undefined {
-    const { clock, queue, timeoutMs } = this.#parts;
+    const { clock, queue, timeouts } = this.#parts;
     if (this.followsFailure(sinceMs)) return notStarted;
     const nowMs = clock.monotonicMs();
-    if (nowMs - Math.max(sinceMs, queue.writtenMs) < timeoutMs()) return undefined;
+    if (nowMs - Math.max(sinceMs, queue.writtenMs) < timeouts.ms) return undefined;
     queue.failedMs = nowMs;
     return notStarted;
   }
