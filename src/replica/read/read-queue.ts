@@ -143,8 +143,10 @@ export class ReadQueue {
     const batch = writes.open;
     const recentMs = clock.monotonicMs() - pipelineGapMs;
     this.#origins.delete(origin);
+    let sinceMs = Number.NEGATIVE_INFINITY;
     for (let read: QueuedRead | undefined = first; read !== undefined; read = read.next) {
-      const { sinceMs } = read.group;
+      // Another client may have backdated a later group, whose error must not overtake the earlier replies.
+      sinceMs = Math.max(sinceMs, read.group.sinceMs);
       if (sinceMs < recentMs) this.#moved.add({ origin, sinceMs, after, batch, item: batch.count });
       writes.addRead(this.#args, read.group.requests.read(read.offset, this.#args), origin);
       read.group.pending--;

@@ -1,36 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/log/harness.ts";
-import { newWriteQueue } from "../../../test/support/replica/write-queue.ts";
-import { encodeArguments } from "../../engine/executor/transaction.ts";
-import type { Arguments } from "../../protocol/arguments.ts";
-import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { LATER, type Origin } from "../contract.ts";
-import { Hold } from "../hold.ts";
-
-class Caller implements Origin {
-  readonly out: ReplyWriter = new ReplyWriter();
-  readonly hold: Hold = new Hold(() => {});
-  readonly isGone = false;
-  readonly isWaiting = true;
-  answers = 0;
-
-  perform(): void {}
-
-  answered(): void {
-    this.answers++;
-  }
-
-  progressed(): void {}
-
-  get said(): string {
-    return this.out.buffer.toString("latin1", 0, this.out.length);
-  }
-}
-
-function words(line: string): Arguments {
-  return encodeArguments(line.split(" ").map((word) => Buffer.from(word)));
-}
+import { Caller, newWriteQueue, words } from "../../../test/support/replica/write-queue.ts";
+import { LATER } from "../contract.ts";
 
 test("when all writes are aborted, held replies are delivered and writes without a reply are notified", () => {
   const queue = newWriteQueue(new HandClock());

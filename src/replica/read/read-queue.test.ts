@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { HandClock } from "../../../test/support/log/harness.ts";
+import { Caller, newWriteQueue, words } from "../../../test/support/replica/write-queue.ts";
+import { commandOf } from "../../protocol/commands/table.ts";
+import { ReadQueue, type ReadQueueParts } from "./read-queue.ts";
+
+test("a read does not time out before an earlier read of its client", () => {
+  const clock = new HandClock();
+  const writes = newWriteQueue(clock);
+  const host = { turnSoon() {}, expectsCommit: () => false, needsIndex() {}, needsTime() {} };
+  const parts = { clock, writes, host, time: { estimate: () => 0 }, bytesMax: 1e6 };
+  const reads = new ReadQueue(parts as unknown as ReadQueueParts);
+  const [client, held] = [new Caller(), new Caller()];
+  const read = (origin: Caller, line: string): void => {
+    const args = words(line);
+    const options = { readMode: "linearizable", readQuorum: 0, readLagMs: 0, writeQuorum: 0 } as const;
+    const consistency = { mode: "linearizable", quorum: 0, isCurrent: false } as const;
+    reads.add({ command: commandOf(args), args, db: 0, origin, ...options }, consistency, false);
+  };
+  const heldMs = clock.monotonicMs();
+  clock.move(1_000);
+  read(client, "GET first");
+  reads.seal();
+  // The second read shares its group with that of a client which has waited longer than the first read.
+  read(client, "GET second");
+  read(held, "GET other");
+  reads.backdate(held, heldMs);
+  clock.move(1_000);
+  reads.moveToBatch(client);
+  reads.expire(heldMs, false);
+  assert.equal(client.answers, 0);
+  reads.expire(heldMs + 1_000, false);
+  assert.equal(client.answers, 2);
+});
