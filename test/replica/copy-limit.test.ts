@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
+import { limits } from "../../src/base/limits.ts";
 import { applyTransaction } from "../../src/engine/executor/apply-transaction.ts";
 import { encodeTransaction } from "../../src/engine/executor/transaction.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
@@ -104,4 +105,18 @@ test("a transaction with copies is executed or rejected as a whole", () => {
   }
   assert.match(show(decode(out)[2]!), /^-EXECABORT .* OOM /);
   assert.deepEqual([client.reply("DBSIZE"), client.reply("INCR", "n")], [4, 2]);
+});
+
+test("a forwarded script that is logged in parts stops at the hard limit", async (t) => {
+  const run = await DurableRun.start(new SimDisk());
+  t.after(() => run.close());
+  const session = (await run.client().call("SESSION", "OPEN", "60000")).slice(1, -2);
+  const link = Object.assign(run.client(), {
+    scriptMemory: { isLimited: true, limitsDeliveries: true, allowance: () => [none, -1] },
+    sessionPrefix: argumentsOf(["SESSION", "ID", session, "1", "1"]),
+  });
+  const value = "v".repeat(limits.wholeArgumentBytesMax + 1);
+  // Growth in proportion to the request does not count.
+  const script = "for i = 1, 50 do redis.call('SET', i, ARGV[1]) end";
+  assert.match(await link.call("EVAL", script, "0", value), /^-OOM/);
 });

@@ -6,7 +6,7 @@ import { isCostly } from "../../engine/executor/work.ts";
 import { engineVersionMax } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { commandNamed, mayWait } from "../../protocol/commands/table.ts";
+import { commandOf, mayWait } from "../../protocol/commands/table.ts";
 import type { Condition } from "../condition.ts";
 import { DONE, LATER, type Origin, type Request, type Verdict } from "../contract.ts";
 import { outOfMemory, tooFewReplicas } from "../errors.ts";
@@ -107,7 +107,7 @@ export class Writes {
     const isBlocking = mayWait(command, args);
     const { sessionPrefix } = origin;
     const whole = sessionPrefix === undefined ? args : this.#prefixer.join(sessionPrefix, args);
-    const outer = sessionPrefix === undefined ? command : sessionId;
+    const outer = sessionPrefix === undefined ? command : commandOf(whole);
     const logged = isBlocking ? this.#waiting.entryOf(whole, origin) : whole;
     const split = splitOf(outer, logged, this.#engine.version);
     const mayBeSlow = !command.isPlain || isCostly[command.id];
@@ -182,5 +182,3 @@ export class Writes {
     return etcdRefusalWhileUpgrading(this.#engine, command, args);
   }
 }
-
-const sessionId: Command = commandNamed("session|id")!;
