@@ -71,6 +71,25 @@ test("a range in slices returns the keys as of its start, whatever is written me
   }
 });
 
+test("small, large and chunked values are sorted together, as of the start of the range", () => {
+  const c = etcdEngine(engineVersionMax);
+  const values = [5, 1_024, 1_025, 5_000, 200_000].flatMap((n) =>
+    ["", "a", "z"].map((end) => "m".repeat(n) + end),
+  );
+  const stored = values.map((_, i) => values[(i * 7) % values.length]!);
+  for (const [i, value] of stored.entries()) c.run("SET", keyOf(i), value);
+  c.run("SETRANGE", keyOf(stored.length), "1500000", "sparse");
+  const request = encoded("RangeRequest", { ...prefix, sort_target: 4, sort_order: 1, keys_only: true });
+  using _ = lowerLimits(small);
+  let writes = 0;
+  const reply = execute(c, "RANGE", request, () => c.run("SET", keyOf(writes++ % stored.length), "changed"));
+  assert.ok(writes > stored.length);
+  assert.deepEqual(
+    rangeIn(reply).kvs.map(({ key }) => String(key)),
+    [stored.length, ...values.toSorted().map((value) => stored.indexOf(value))].map(keyOf),
+  );
+});
+
 test("a range that cannot use the history starts again until it sees a single revision", () => {
   using _ = lowerLimits(small);
   const withoutHistory = new EngineClient(new Engine([1, 2]));

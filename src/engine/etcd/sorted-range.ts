@@ -29,7 +29,7 @@ export function* writeSorted(
   // Engine versions (rules for applying log entries) before 8 counted all values toward the size limit. Their
   // log entries must fail at the same size when replayed.
   const countsValues = sortTarget === targets.value || !state.rules.largeEtcdRequests;
-  const found = new SortKeys(sortTarget);
+  const found = new SortKeys(sortTarget, reader);
   let bytes = 0;
   yield* reader.forEach(range, false, (key, version) => {
     if (!isWanted(request, version)) return true;
@@ -64,15 +64,21 @@ export function* writeSorted(
 /** Copies of keys, added in key order, each with the field to sort by. There is no object per key. */
 class SortKeys {
   readonly #target: number;
-  /** Each key, followed by its value if that is the field to sort by. */
+  readonly #reader: RangeReader;
+  /** Each key, followed by its value if that is the field to sort by, unless it is in `#uncopied`. */
   readonly #bytes = new ProtobufWriter();
   /** The offset of each key in `#bytes`, and then the end of the last entry. */
   readonly #starts: number[] = [0];
   /** The number to sort by, or else the offset of the key's end. */
   readonly #fields: number[] = [];
+  /** The lengths of the large strings by position. They are compared in the store, because copies would double the memory. */
+  readonly #uncopied = new Map<number, number>();
+  readonly #key = new Span();
+  readonly #version = new KeyVersion();
 
-  constructor(target: number) {
+  constructor(target: number, reader: RangeReader) {
     this.#target = target;
+    this.#reader = reader;
   }
 
   get count(): number {
@@ -92,7 +98,11 @@ class SortKeys {
         target === targets.version ? version : target === targets.created ? created : modified,
       );
     else this.#fields.push(bytes.length);
-    if (target === targets.value) bytes.raw(value.bytes.subarray(value.from, value.to));
+    if (target === targets.value) {
+      if (value.length > copiedBytesMax && value.stepsToFormat() === 0)
+        this.#uncopied.set(this.count - 1, value.length);
+      else bytes.raw(value.bytes.subarray(value.from, value.to));
+    }
     this.#starts.push(bytes.length);
   }
 
@@ -106,8 +116,25 @@ class SortKeys {
     const fields = this.#fields;
     if (this.isByNumber) return fields[a]! - fields[b]!;
     if (this.#target !== targets.value) return a - b;
+    if (this.#uncopied.has(a) || this.#uncopied.has(b)) {
+      const length = Math.min(this.#lengthOf(a), this.#lengthOf(b));
+      return this.#comparable(a, length).compare(this.#comparable(b, length));
+    }
     const { buffer } = this.#bytes;
     return buffer.compare(buffer, fields[b]!, this.#starts[b + 1]!, fields[a]!, this.#starts[a + 1]!);
+  }
+
+  #lengthOf(index: number): number {
+    return this.#uncopied.get(index) ?? this.#starts[index + 1]! - this.#fields[index]!;
+  }
+
+  /** Returns enough of an entry's value to compare it with one of `operandBytes`. */
+  #comparable(index: number, operandBytes: number): Buffer {
+    if (!this.#uncopied.has(index))
+      return this.#bytes.buffer.subarray(this.#fields[index], this.#starts[index + 1]);
+    this.#reader.read(this.readKey(index, this.#key), this.#version);
+    if (this.#version.isValueOmitted) throw compacted();
+    return this.#version.value.comparable(operandBytes);
   }
 }
 
@@ -135,5 +162,7 @@ function* mergeSort(
   return order;
 }
 
+/** Comparing a longer value is charged more than it takes to look up its key. */
+const copiedBytesMax = 1_024;
 /** The values of etcd's SortTarget enum. Any other value sorts by key. */
 const targets = { version: 1, created: 2, modified: 3, value: 4 } as const;
