@@ -70,7 +70,7 @@ test("only a read of an expired key waits for its removal, and it is counted onc
   for (const { out } of readers) assert.deepEqual([out.hits, out.misses], [0, 1]);
 });
 
-test("a leased read does not return a key whose lease has expired", async (context) => {
+test("only a read of its keys waits for an expired lease, also in mode lease", async (context) => {
   const { nodes, hang, resume } = await start(context);
   const leader = nodes.find(({ durable }) => durable.member.leads)!;
   const { engine, durable } = leader;
@@ -84,6 +84,7 @@ test("a leased read does not return a key whose lease has expired", async (conte
     return durable.member.readLease!.isHeld && engine.isDue(durable.member.timeMs!);
   });
   const reply = reader.call("GET", "owner");
+  for (const node of nodes) assert.equal(await node.client().call("GET", "flag"), bulk("on"));
   resume();
   assert.equal(await reply, "$-1\r\n");
 });

@@ -36,8 +36,15 @@ export function mayMissExpiry(
   db: number,
   timeMs: number,
 ): boolean {
-  // The keys of an expired lease have no TTL of their own, and a shard that suspends expiry ignores those of its keys.
-  if (state.leases.earliest <= timeMs || state.shard.suspendsExpiry) return true;
+  const { leases, shard } = state;
+  // A shard that suspends expiry ignores the TTLs of its keys.
+  if (shard.suspendsExpiry) return true;
+  // The keys of a lease have no TTL of their own, and only a plain command is known to read just one key.
+  if (leases.earliest <= timeMs) {
+    if (!command.isPlain) return true;
+    const lease = leases.ownerOf(db, args.bytes, args.start[1]!, args.end[1]!);
+    if (lease !== undefined && (leases.read(lease)?.deadline ?? 0) <= timeMs) return true;
+  }
   // The engine does not execute WATCH, and later time slices see only the time of the last entry.
   return command.route !== "read" || isLongRead(state, command, args, db);
 }
