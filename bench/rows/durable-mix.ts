@@ -25,6 +25,8 @@ const durations = {
   full: { runMs: 2_000, firstWarmUpMs: 8_000, warmUpMs: 2_000 },
   quick: { runMs: 100, firstWarmUpMs: 0, warmUpMs: 0 },
 } as const;
+/** V8 optimizes code by the number of calls, which a fixed rate reaches this much later than a closed loop. */
+const fixedRateWarmUpFactor = 4;
 const requestsMin = 500;
 
 interface Run {
@@ -147,7 +149,9 @@ async function measure(bench: Bench, { syncMs, modes, workloads }: Plan): Promis
       const label = `${mode} ${workload.label}`;
       bench.started(shown(pinned(sharedCores, workload.command(0))).replace("--requests 0", "--requests N"));
       bench.note(`${label}, warming up`);
-      const ms = workload === workloads[0] ? firstWarmUpMs : warmUpMs;
+      const ms =
+        (workload === workloads[0] ? firstWarmUpMs : warmUpMs) *
+        (workload.hasFixedRate ? fixedRateWarmUpFactor : 1);
       const runs = await bench.inPairs(
         label,
         await warmUp({ ms, runMs, requestsMin }, (requests) => workload.run(ours, requests)),
