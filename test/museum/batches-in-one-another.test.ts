@@ -90,7 +90,7 @@ class Line {
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
       ownEntries: { prepareAppend() {} },
-      host: { turnSoon() {}, endTurn() {} },
+      host: { turnSoon() {}, endTurn() {}, sharesCommit: () => false },
     });
     this.proposer.numbering.opened(7, "n1:i:1");
   }

@@ -100,6 +100,10 @@ export class ReadQueue {
     return this.#origins.size > 0 && this.#origins.has(origin);
   }
 
+  hasOthersThan(origin: Origin | undefined): boolean {
+    return this.#origins.size > (origin !== undefined && this.has(origin) ? 1 : 0);
+  }
+
   /** Whether an origin has a read that would delay the log entries after it if it moved into a batch. */
   hasLongRead(origin: Origin): boolean {
     return this.#origins.size > 0 && this.#origins.get(origin)?.hasLongRead === true;
