@@ -99,12 +99,8 @@ export const tooFewAnswers =
 export const notCaughtUp =
   "CLUSTERDOWN this node has not caught up with the leader: nothing was read, try again";
 /** The error for a read whose batch (the commands of one log entry) failed with an unknown outcome. */
-const readAbandoned =
+export const readAbandoned =
   "CLUSTERDOWN the log entry that this read waited for was not applied here: nothing was read, try again";
-/** Returns the error for the reads that fail together with writes. A read changes nothing, so its outcome is never unknown. */
-export function readErrorOf(writeError: string): string {
-  return writeError.startsWith("UNKNOWN_OUTCOME") ? readAbandoned : writeError;
-}
 /** The error for proposed writes whose commit was not confirmed within the write timeout. */
 export const unknownInTime =
   "UNKNOWN_OUTCOME not known to be committed within the write timeout: the write may or may not be applied";
