@@ -11,8 +11,6 @@ import type { Load, Workload } from "./workloads.ts";
 
 /** The simulated time after which a phase counts as stuck. */
 const phaseMsMax = 60_000;
-/** The log is written with O_DSYNC, so a write takes as long as a sync. */
-const diskDelay = { minMs: 1.5, meanMs: 2 };
 
 /** Sockets that count what members send to each other. */
 class CountingSockets extends SimSockets {
@@ -40,7 +38,9 @@ export class CalmCluster implements Disposable {
   #syncs = 0;
   #operations = 0;
 
-  private constructor(size: number, flags: Flags) {
+  private constructor(size: number, flags: Flags, syncMs: number) {
+    // The log is written with O_DSYNC, so a write takes as long as a sync.
+    const diskDelay = { minMs: 0.75 * syncMs, meanMs: syncMs };
     const random = new Prng(1);
     const world = new SimWorld(random, {
       ...drawKnobs(new Prng(1)),
@@ -57,8 +57,8 @@ export class CalmCluster implements Disposable {
   }
 
   /** Starts the nodes that a workload names, and waits until they are ready. */
-  static async start({ nodes: kind, flags = {} }: Workload): Promise<CalmCluster> {
-    const cluster = new CalmCluster(kind === "three members" ? 3 : 1, flags);
+  static async start({ nodes: kind, flags = {}, syncMs = 2 }: Workload): Promise<CalmCluster> {
+    const cluster = new CalmCluster(kind === "three members" ? 3 : 1, flags, syncMs);
     const nodes = cluster.#nodes;
     const founders = nodes.map(({ id, peer }) => `${id}=${peer}`).join(",");
     cluster.#world.scheduler.after(0, () => {

@@ -18,6 +18,8 @@ export interface Load {
 export interface Workload extends Load {
   readonly nodes: "in memory" | "one member" | "three members";
   readonly flags?: Flags;
+  /** The mean duration of a disk sync. The default is 2 ms. */
+  readonly syncMs?: number;
 }
 
 type Operation = Pick<Load, "setup" | "operation">;
@@ -97,6 +99,8 @@ export const clusterWorkloads: Readonly<Record<string, Workload>> = {
   "SET, 50 connections to all members": { ...spread, ...set },
   "10 % SET, 50 connections to all members": { ...spread, ...mix(10) },
   "50 % SET, 50 connections to all members": { ...spread, ...mix(2) },
+  "10 % SET, fast disk, 50 connections to all members": { ...spread, ...mix(10), syncMs: 0.2 },
+  "50 % SET, fast disk, 50 connections to all members": { ...spread, ...mix(2), syncMs: 0.2 },
   "10 % SET with a TTL, 50 connections to all members": { ...spread, ...mix(10, "PX", "30") },
   "10 % SET, leased reads, 50 connections to all members": {
     ...spread,

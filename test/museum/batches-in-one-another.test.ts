@@ -90,7 +90,7 @@ class Line {
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
       ownEntries: { prepareAppend() {} },
-      host: { turnSoon() {}, endTurn() {}, sharesCommit: () => false },
+      host: { turnSoon() {}, endTurn() {}, readersOf: () => 0 },
     });
     this.proposer.numbering.opened(7, "n1:i:1");
   }

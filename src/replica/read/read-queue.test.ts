@@ -8,7 +8,7 @@ import { ReadQueue, type ReadQueueParts } from "./read-queue.ts";
 test("a read does not time out before an earlier read of its client", () => {
   const clock = new HandClock();
   const writes = newWriteQueue(clock);
-  const host = { turnSoon() {}, expectsCommit: () => false, needsIndex() {}, needsTime() {} };
+  const host = { turnSoon() {}, commitWaitMs: () => 0, needsIndex() {}, needsTime() {} };
   const parts = { clock, writes, host, time: { estimate: () => 0 }, bytesMax: 1e6 };
   const reads = new ReadQueue(parts as unknown as ReadQueueParts);
   const [client, held] = [new Caller(), new Caller()];
@@ -32,4 +32,28 @@ test("a read does not time out before an earlier read of its client", () => {
   assert.equal(client.answers, 0);
   reads.expire(heldMs + 1_000, false);
   assert.equal(client.answers, 2);
+});
+
+test("a read asks for its index, without a tick, when the commit that it waits for does not come", () => {
+  const clock = new HandClock();
+  let untilMs = clock.monotonicMs() + 20;
+  let requests = 0;
+  const host = {
+    turnSoon: () => clock.after(0, () => reads.seal()),
+    commitWaitMs: () => Math.max(0, untilMs - clock.monotonicMs()),
+    needsIndex: () => requests++,
+  };
+  const parts = { clock, writes: newWriteQueue(clock), host, time: { estimate: () => 0 } };
+  const reads: ReadQueue = new ReadQueue(parts as unknown as ReadQueueParts);
+  const wait = (ms: number): void => {
+    for (let i = 0; i < ms; i++) clock.move(1);
+  };
+  reads.barrier({ mode: "linearizable", quorum: 0, isCurrent: false }, () => {});
+  wait(10);
+  // One batch is committed, and the read now waits for the next.
+  untilMs += 10;
+  wait(19);
+  assert.equal(requests, 0);
+  wait(2);
+  assert.equal(requests, 1);
 });

@@ -21,8 +21,8 @@ import { type Consistency, isLinearizable, ReadGroup } from "./read-group.ts";
 export interface ReadQueueHost {
   /** Asks for a call of `seal` and `run` at the end of this event loop iteration. */
   turnSoon(): void;
-  /** Whether a commit of this member's own writes is so near that waiting for it is cheaper than asking for a read index. */
-  expectsCommit(): boolean;
+  /** Returns how much longer it is cheaper to wait for a commit of this member's writes than to ask for a read index, or 0. */
+  commitWaitMs(): number;
   /** Obtains the read index of a sealed group. */
   needsIndex(group: ReadGroup): void;
   /** Called when a read waits for a log entry with the current time, which removes expired keys. */
@@ -75,6 +75,7 @@ export class ReadQueue {
   #open: ReadGroup[] = [];
   /** The sealed groups whose read index has not been requested. */
   #deferred: ReadGroup[] = [];
+  #hasDeferralTimer = false;
   #bytes = 0;
   readonly #moved = new MovedReads();
   readonly #args = new Arguments();
@@ -100,8 +101,9 @@ export class ReadQueue {
     return this.#origins.size > 0 && this.#origins.has(origin);
   }
 
-  hasOthersThan(origin: Origin | undefined): boolean {
-    return this.#origins.size > (origin !== undefined && this.has(origin) ? 1 : 0);
+  /** Returns the number of other origins that have queued reads. */
+  countOthersThan(origin: Origin | undefined): number {
+    return this.#origins.size - (origin !== undefined && this.has(origin) ? 1 : 0);
   }
 
   /** Whether an origin has a read that would delay the log entries after it if it moved into a batch. */
@@ -169,18 +171,32 @@ export class ReadQueue {
       }
       this.#open = [];
     }
-    this.requestIndexes();
+    this.#requestIndexes();
   }
 
   /**
    * Requests the read indexes of the sealed groups, unless a commit is near. The reads that arrive until then share one
    * request, or need none because the next batch confirms them.
    */
-  requestIndexes(): void {
+  #requestIndexes(): void {
     const groups = this.#deferred;
-    if (groups.length === 0 || this.#parts.host.expectsCommit()) return;
+    if (groups.length === 0 || this.#waitsForCommit()) return;
     this.#deferred = [];
     for (const group of groups) if (group.needsIndex) this.#parts.host.needsIndex(group);
+  }
+
+  /** Whether a commit is near. If so, a timer ends the wait in case it does not come. */
+  #waitsForCommit(): boolean {
+    const { clock, host } = this.#parts;
+    const waitMs = host.commitWaitMs();
+    if (waitMs > 0 && !this.#hasDeferralTimer) {
+      this.#hasDeferralTimer = true;
+      clock.after(Math.ceil(waitMs), () => {
+        this.#hasDeferralTimer = false;
+        if (this.#deferred.length > 0 && !this.#waitsForCommit()) host.turnSoon();
+      });
+    }
+    return waitMs > 0;
   }
 
   /** Answers the reads that are ready, for at most `sliceMs`. */
@@ -190,7 +206,7 @@ export class ReadQueue {
     let isAnyReady = false;
     for (const group of this.#groups) if (this.#advance(group)) isAnyReady = true;
     if (isAnyReady && !this.#answerOrigins(clock.monotonicMs() + sliceMs)) host.turnSoon();
-    if (this.#deferred.length > 0 && !host.expectsCommit()) host.turnSoon();
+    if (this.#deferred.length > 0 && !this.#waitsForCommit()) host.turnSoon();
     this.#args.release();
     this.#groups = this.#groups.filter((group) => {
       const isNeeded = group.pending > 0 || this.#open.includes(group);
@@ -209,6 +225,7 @@ export class ReadQueue {
   /** Answers all reads with an error. Those that follow a running time-sliced read get it after that reply. */
   failAll(error: string): void {
     this.#open = [];
+    this.#deferred = [];
     for (const group of this.#groups) group.abandon(error);
     this.run(Number.POSITIVE_INFINITY);
   }

@@ -73,7 +73,7 @@ class Node {
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
       ownEntries: { prepareAppend() {} },
-      host: { turnSoon() {}, endTurn() {}, sharesCommit: () => false },
+      host: { turnSoon() {}, endTurn() {}, readersOf: () => 0 },
     });
   }
 
