@@ -46,6 +46,7 @@ export class ReadGroup implements Consistency {
   error: string | undefined = undefined;
   /** Whether a log entry was requested that removes the keys which had expired by `timeMs`. */
   awaitsExpiry = false;
+  isIndexRequested = false;
   #state: "open" | "sealed" | "confirmed" | "abandoned" = "open";
   #nextBatch: Batch | undefined = undefined;
 
@@ -64,6 +65,11 @@ export class ReadGroup implements Consistency {
   /** Whether asking for the read index can still serve a read. */
   get needsIndex(): boolean {
     return this.#state === "sealed" && this.pending > 0 && this.error === undefined;
+  }
+
+  /** Whether the group needs a read index that has not been requested. */
+  get isDeferred(): boolean {
+    return this.needsIndex && !this.isCurrent && !this.isIndexRequested;
   }
 
   /** Closes the group to further reads. `nextBatch` is a batch of this member that has not been proposed yet. */

@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { HandClock } from "../../../test/support/log/harness.ts";
 import { Caller, newWriteQueue, words } from "../../../test/support/replica/write-queue.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
+import { ReadGroup } from "./read-group.ts";
 import { ReadQueue, type ReadQueueParts } from "./read-queue.ts";
 
 test("a read does not time out before an earlier read of its client", () => {
@@ -56,4 +60,26 @@ test("a read asks for its index, without a tick, when the commit that it waits f
   assert.equal(requests, 0);
   wait(2);
   assert.equal(requests, 1);
+});
+
+test("answered reads are not retained while commits follow each other without a gap", async (t) => {
+  const host = { turnSoon() {}, commitWaitMs: () => 20 };
+  const state = {
+    writes: { open: { entry: "applied" } },
+    progress: { applied: { index: 1 } },
+    engine: { now: 0 },
+  };
+  const parts = { clock: new HandClock(), host, time: { estimate: () => 0 }, ...state };
+  const reads = new ReadQueue(parts as unknown as ReadQueueParts);
+  const { mock } = t.mock.method(ReadGroup.prototype, "seal");
+  reads.barrier({ mode: "linearizable", quorum: 0, isCurrent: false }, () => {});
+  reads.seal();
+  reads.run();
+  const group = new WeakRef(mock.calls[0]!.this as ReadGroup);
+  mock.resetCalls();
+  await setImmediate();
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc")();
+  assert.equal(group.deref(), undefined);
+  assert.ok(reads.isIdle);
 });

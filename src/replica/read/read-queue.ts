@@ -73,8 +73,6 @@ export class ReadQueue {
   /** The groups with unanswered reads, oldest first, and those of them that are not sealed. */
   #groups: ReadGroup[] = [];
   #open: ReadGroup[] = [];
-  /** The sealed groups whose read index has not been requested. */
-  #deferred: ReadGroup[] = [];
   #hasDeferralTimer = false;
   #bytes = 0;
   readonly #moved = new MovedReads();
@@ -165,38 +163,33 @@ export class ReadQueue {
     if (this.#open.length > 0) {
       const { time, writes } = this.#parts;
       const timeMs = time.estimate();
-      for (const group of this.#open) {
-        group.seal(timeMs, writes.open);
-        if (!group.isCurrent) this.#deferred.push(group);
-      }
+      for (const group of this.#open) group.seal(timeMs, writes.open);
       this.#open = [];
     }
-    this.#requestIndexes();
+    if (!this.#isIndexDue()) return;
+    for (const group of this.#groups) {
+      if (!group.isDeferred) continue;
+      group.isIndexRequested = true;
+      this.#parts.host.needsIndex(group);
+    }
   }
 
   /**
-   * Requests the read indexes of the sealed groups, unless a commit is near. The reads that arrive until then share one
-   * request, or need none because the next batch confirms them.
+   * Whether a group must request its read index now. While a commit is near, the reads wait to share one request, or need
+   * none because the next batch confirms them. A timer ends that wait in case the commit does not come.
    */
-  #requestIndexes(): void {
-    const groups = this.#deferred;
-    if (groups.length === 0 || this.#waitsForCommit()) return;
-    this.#deferred = [];
-    for (const group of groups) if (group.needsIndex) this.#parts.host.needsIndex(group);
-  }
-
-  /** Whether a commit is near. If so, a timer ends the wait in case it does not come. */
-  #waitsForCommit(): boolean {
+  #isIndexDue(): boolean {
+    if (!this.#groups.some((group) => group.isDeferred)) return false;
     const { clock, host } = this.#parts;
     const waitMs = host.commitWaitMs();
     if (waitMs > 0 && !this.#hasDeferralTimer) {
       this.#hasDeferralTimer = true;
       clock.after(Math.ceil(waitMs), () => {
         this.#hasDeferralTimer = false;
-        if (this.#deferred.length > 0 && !this.#waitsForCommit()) host.turnSoon();
+        if (this.#isIndexDue()) host.turnSoon();
       });
     }
-    return waitMs > 0;
+    return waitMs === 0;
   }
 
   /** Answers the reads that are ready, for at most `sliceMs`. */
@@ -206,7 +199,7 @@ export class ReadQueue {
     let isAnyReady = false;
     for (const group of this.#groups) if (this.#advance(group)) isAnyReady = true;
     if (isAnyReady && !this.#answerOrigins(clock.monotonicMs() + sliceMs)) host.turnSoon();
-    if (this.#deferred.length > 0 && !this.#waitsForCommit()) host.turnSoon();
+    if (this.#isIndexDue()) host.turnSoon();
     this.#args.release();
     this.#groups = this.#groups.filter((group) => {
       const isNeeded = group.pending > 0 || this.#open.includes(group);
@@ -225,7 +218,6 @@ export class ReadQueue {
   /** Answers all reads with an error. Those that follow a running time-sliced read get it after that reply. */
   failAll(error: string): void {
     this.#open = [];
-    this.#deferred = [];
     for (const group of this.#groups) group.abandon(error);
     this.run(Number.POSITIVE_INFINITY);
   }
