@@ -54,6 +54,8 @@ export function injectDiskFault(
       break;
     case "passing error":
       passSoon(disk, nth, random);
+      // A snapshot from the leader is not retried locally: the leader must send it again.
+      if (nth <= 3) disk.inject({ call: "write", path: "received.partial", code: "EIO" });
   }
 }
 

@@ -1,6 +1,7 @@
 import type { RunOptions } from "../run/options.ts";
 import { SeedPool } from "../run/pool.ts";
 import type { RunResult } from "../run/run.ts";
+import { knownRuns } from "./known-runs.ts";
 import type { Mutant } from "./mutant.ts";
 import { Planted } from "./plant.ts";
 
@@ -41,6 +42,14 @@ export async function hunt(
   // Use the lowest failing seed, so that the result does not depend on the number of threads.
   const [found] = failures.sort((a, b) => a.seed - b.seed);
   return found && catchOf(found, first);
+}
+
+/** Like `hunt`, for at most `most` seeds of the bug's known run. Returns undefined if it has none. */
+export async function huntKnown(mutant: Mutant, most: number): Promise<Catch | undefined> {
+  const known = knownRuns[mutant.name];
+  if (known === undefined) return undefined;
+  const { seed: first, ...run } = known;
+  return hunt(mutant, { first, most, threads: 1, run });
 }
 
 function catchOf({ seed, violations }: RunResult, first: number): Catch {

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { testSize } from "../../test/support/test-size.ts";
-import type { RunOptions } from "../run/options.ts";
-import { hunt } from "./hunt.ts";
+import { hunt, huntKnown } from "./hunt.ts";
 import { mutants, mutantsFoundBy } from "./index.ts";
+import { knownRuns } from "./known-runs.ts";
 import { Planted } from "./plant.ts";
 
 /**
@@ -37,62 +37,49 @@ test("there are bugs for all points of the checklist", () => {
   assert.equal(new Set(mutants.map(({ name }) => name)).size, mutants.length);
 });
 
-const noPrograms = { programs: 0, applications: 0 };
-const oneSplit = { shards: 2, voters: 1, faults: [] };
+/** A sample from all areas. The long tests search for every bug that has a known run. */
+const sample = [
+  "vote-forgotten-by-loser",
+  "linearizable-reads-stale",
+  "read-sees-later-write",
+  "read-misses-earlier-write",
+  "read-returns-expired-key",
+  "read-sees-half-a-write",
+  "error-overtakes-reply",
+  "long-read-answered-twice",
+  "log-not-synced",
+  "recovery-includes-the-mistake",
+  "keys-survive-lease",
+  "acknowledged-comes-again",
+  "document-changed-in-part",
+  "served-without-confirmation",
+  "members-share-session-limit",
+  "delayed-write-logs-in-a-loop",
+  "time-behind-log",
+  "stale-map-sweeps-merged-keys",
+  "revision-goes-back",
+  "redirected-in-a-loop",
+  "forwarded-read-not-tracked",
+  "write-after-freeze",
+  "stale-read-at-parent",
+  "session-id-reused",
+  "forwarded-write-applied-twice",
+  "erase-before-cancel",
+];
 
-/** For each bug, a run that is just large enough to show it. The long tests use the usual size instead. */
-const smallRuns: Readonly<Record<string, RunOptions>> = {
-  "vote-forgotten-by-loser": { seconds: 10, clients: 1, ...noPrograms },
-  "linearizable-reads-stale": { seconds: 4 },
-  "read-sees-later-write": { seconds: 4, ...noPrograms },
-  "read-misses-earlier-write": { seconds: 4, ...noPrograms },
-  "read-returns-expired-key": { seconds: 5 },
-  "read-sees-half-a-write": { seconds: 4, faults: [], clients: 1 },
-  "error-overtakes-reply": { voters: 3 },
-  "long-read-answered-twice": { voters: 3 },
-  "log-not-synced": { seconds: 6, clients: 2, ...noPrograms },
-  "recovery-includes-the-mistake": { seconds: 3, ...noPrograms },
-  "keys-survive-lease": { seconds: 5 },
-  "acknowledged-comes-again": { seconds: 5 },
-  "document-changed-in-part": { seconds: 5, faults: [], clients: 1 },
-  "served-without-confirmation": { seconds: 5, voters: 3, faults: [], clients: 1 },
-  "members-share-session-limit": { seconds: 15, voters: 3, faults: ["crash"], clients: 1, ...noPrograms },
-  "delayed-write-logs-in-a-loop": { seconds: 10 },
-  "time-behind-log": { seconds: 12, clients: 1, ...noPrograms },
-  "stale-map-sweeps-merged-keys": { voters: 1, clients: 2 },
-  "revision-goes-back": { voters: 1, clients: 2 },
-  "redirected-in-a-loop": { voters: 1, clients: 0 },
-  "forwarded-read-not-tracked": { ...oneSplit, clients: 0 },
-  "write-after-freeze": oneSplit,
-  "stale-read-at-parent": oneSplit,
-  "session-id-reused": oneSplit,
-  "forwarded-write-applied-twice": { failovers: 2 },
-  "erase-before-cancel": { operations: 2, voters: 1, clients: 0, faults: ["pause"] },
-};
-
-/** Seeds that are known to find a bug in its small run. If a change has moved the bug, all seeds are tried. */
-const knownSeeds: Readonly<Record<string, number>> = {
-  "vote-forgotten-by-loser": 20,
-  "members-share-session-limit": 15,
-  "log-not-synced": 3,
-  "read-returns-expired-key": 17,
-  "revision-goes-back": 5,
-  "keys-survive-lease": 2,
-  "time-behind-log": 5,
-  "delayed-write-logs-in-a-loop": 920236,
-  "erase-before-cancel": 11,
-};
-
-for (const [name, small] of Object.entries(smallRuns)) {
+for (const name of testSize(sample, Object.keys(knownRuns)))
   test(`the simulator finds ${name}`, async () => {
-    const mutant = mutants.find((one) => one.name === name)!;
-    const search = (first: number, most: number) =>
-      hunt(mutant, { first, most, threads: 1, run: testSize(small, {}) });
-    const known = knownSeeds[name];
-    const found = (known === undefined ? undefined : await search(known, 1)) ?? (await search(1, 60));
+    const found = await huntKnown(mutants.find((one) => one.name === name)!, 60);
     assert.ok(found !== undefined, "60 seeds have found nothing");
   });
-}
+
+test("every known run belongs to a planted bug", () => {
+  const names = mutantsFoundBy("simulator").map(({ name }) => name);
+  assert.deepEqual(
+    Object.keys(knownRuns).filter((name) => !names.includes(name)),
+    [],
+  );
+});
 
 test("a harmless change escapes, and a patch that matches nothing is reported", async () => {
   const harmless = {

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../src/base/errors.ts";
-import { type Catch, type HuntOptions, hunt } from "./hunt.ts";
+import { type Catch, type HuntOptions, hunt, huntKnown } from "./hunt.ts";
 import { mutantsFoundBy } from "./index.ts";
 import type { Mutant } from "./mutant.ts";
 
@@ -15,14 +15,16 @@ interface Row {
 }
 
 /**
- * Plants each bug in turn and runs the normal seeds against it. Prints which checker found it, and after how
- * many seeds. Resolves to true if none escaped.
+ * Plants each bug in turn. Tries its known run, unless the options describe another run, and then the normal seeds.
+ * Prints which checker found it, and after how many seeds. Resolves to true if none escaped.
  */
 export async function runMutants(options: MutantsOptions): Promise<boolean> {
   const { print } = options;
+  const isDefaultRun = options.first === 1 && Object.keys(options.run).length === 0;
   const rows: Row[] = [];
   for (const mutant of named(options.names)) {
-    const row = { mutant, found: await hunt(mutant, options) };
+    const known = isDefaultRun ? await huntKnown(mutant, options.most) : undefined;
+    const row = { mutant, found: known ?? (await hunt(mutant, options)) };
     rows.push(row);
     print(describe(row, options.most));
   }

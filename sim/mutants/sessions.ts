@@ -21,6 +21,7 @@ export const sessions: readonly Mutant[] = [
     file: "engine/commands/internal/sessions.js",
     right: "if (replies.has(sequence)) {",
     wrong: "if (false) {",
+    also: { right: "if (replies.has(sequence))\n", wrong: "if (false)\n" },
   },
   {
     name: "forwarded-batch-twice",
