@@ -68,6 +68,19 @@ test("a leader that was given up, or is another one, binds nobody", () => {
   assert.deepEqual(checker.finish(), []);
 });
 
+test("a timeout ends an old confirmation even if the margin grows, but not one of the same step", () => {
+  const violations = (confirmedMs: number): number => {
+    const checker = new PreVotes(stickyMs, tickMs);
+    const process = {};
+    checker.confirmed(process, { leader: "n3", term: 3, atMs: confirmedMs });
+    checker.timedOut(process, 600);
+    checker.asked(process, "n2", 3, last);
+    checker.answered(process, { ...n1, marginMs: 1_500 }, "n2", true, 1_000);
+    return checker.finish().length;
+  };
+  assert.deepEqual([violations(0), violations(600)], [0, 1]);
+});
+
 test("nobody asks for votes without the pre-votes of others", () => {
   const checker = new PreVotes(stickyMs, tickMs);
   checker.campaigned("n2", 4, ["n2"]);

@@ -85,6 +85,15 @@ export class PreVotes implements Checker {
     if (memory !== undefined) memory.confirmation = undefined;
   }
 
+  /**
+   * Records that the process requests pre-votes, so it has given up its leader. A late message in the same step
+   * can restore that leader, but not a confirmation from before the timeout.
+   */
+  timedOut(process: object, atMs: number): void {
+    const confirmedMs = this.#memoryOf(process).confirmation?.atMs ?? atMs;
+    if (atMs - confirmedMs >= this.#stickyMs - 2 * this.#tickMs) this.leaderGone(process);
+  }
+
   asked(process: object, from: NodeId, term: Term, last: EntryId): void {
     const memory = this.#memoryOf(process);
     memory.asked.set(from, { term, last });
