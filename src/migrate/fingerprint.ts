@@ -5,6 +5,7 @@ import { viewOf } from "../base/words.ts";
 import { encodeDocument } from "../json/document.ts";
 import { systemRandom } from "../platform/random.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
+import { hasRoundedNumber } from "./rounding.ts";
 
 /**
  * Computes a short digest of a value: equal values have the same `text`. The element order of sets, hashes
@@ -87,6 +88,10 @@ export class Fingerprint implements ValueSink {
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.unknown(`the JSON document (${error.message})`);
+      return;
+    }
+    if (hasRoundedNumber(text.subarray(from, to))) {
+      this.unknown("all digits of a JSON number");
       return;
     }
     this.begin("document");

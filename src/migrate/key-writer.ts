@@ -10,6 +10,7 @@ import { cannotHold } from "./compare.ts";
 import { documentProblem } from "./documents.ts";
 import type { InFlightWrites } from "./in-flight-writes.ts";
 import type { ImportReport } from "./report.ts";
+import { hasRoundedNumber, roundedNumber } from "./rounding.ts";
 import { type SendPart, StreamParts, wholeStream } from "./stream-parts.ts";
 
 /** The key to which a value is written. */
@@ -132,8 +133,9 @@ export class KeyWriter implements ValueSink {
   document(text: Buffer, from: number, to: number): void {
     const { ask, key, done } = this.#to;
     const payload = encodeDump(9, (value) => value.document(text, from, to));
+    const change = hasRoundedNumber(text.subarray(from, to)) ? roundedNumber : "";
     const write = this.#send([this.#restore(payload)]).then((problem) =>
-      problem === "" ? "" : documentProblem(ask, key, problem),
+      problem === "" ? change : documentProblem(ask, key, problem),
     );
     this.#inFlight.add(payload.length, write.then(done));
   }

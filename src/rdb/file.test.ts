@@ -103,6 +103,9 @@ test("a key is read with its metadata, and non-key records are skipped by name",
         Buffer.from([247]),
         module,
         parts,
+        // RediSearch without dictionaries and without indexes, and then with one index.
+        Buffer.from("f781b1c76dca97b4d001020100f7817edfe29dd7b1d0140201020000", "hex"),
+        Buffer.from("f7817edfe29dd7b1d0140201020100", "hex"),
         Buffer.from([254, 2, 251, 3, 1, 244, 5, 1, 0]),
         // A deadline in seconds, idle for 300 s, used often.
         Buffer.from([253, 10, 0, 0, 0, 248]),
@@ -126,6 +129,7 @@ test("a key is read with its metadata, and non-key records are skipped by name",
   assert.deepEqual(found.others, [
     "#!lua name=stats engine=1\nreturn 1",
     "data of the module ReJSON-RL",
+    "data of the module ft_index0",
     "a value of the module ReJSON-RL",
   ]);
 });

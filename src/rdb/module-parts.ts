@@ -36,11 +36,16 @@ export function* enterPart(input: RdbInput, kind: number): Steps {
   if (found !== kind) input.refuse(`a module's part of the kind ${found} instead of ${kind}`);
 }
 
-/** Skips data written by a Redis module, and returns the name of the module's type. */
-export function* skipModule(input: RdbInput): Steps<string> {
+/**
+ * Skips the data that a module has saved outside keys. Returns the name of the module's type, or undefined if the
+ * record is empty. RediSearch, for example, saves its number of indexes even if that is 0.
+ */
+export function* skipModule(input: RdbInput): Steps<string | undefined> {
   const { name } = yield* readModuleId(input);
-  yield* skipModuleParts(input, `a value of the module ${name}`);
-  return name;
+  // The first part says whether the record precedes or follows the keys.
+  yield* enterPart(input, partKinds.unsigned);
+  yield* readLength(input);
+  return (yield* skipModuleParts(input, `the data of the module ${name}`)) ? name : undefined;
 }
 
 /** Skips the metadata that modules have attached to a key: for each class, a 4-byte ID and module data. */
@@ -51,14 +56,20 @@ export function* skipKeyMetadata(input: RdbInput): Steps {
   }
 }
 
-/** Skips the remaining parts, including the end marker. `where` names the data in an error. */
-export function* skipModuleParts(input: RdbInput, where: string): Steps {
+/**
+ * Skips the remaining parts, including the end marker. Returns whether any is not the integer 0. `where` names the
+ * data in an error.
+ */
+export function* skipModuleParts(input: RdbInput, where: string): Steps<boolean> {
+  let hasData = false;
   for (;;) {
     const kind = yield* readLength(input);
-    if (kind === partKinds.end) return;
-    if (kind <= partKinds.unsigned) yield* readLength(input);
-    else if (kind <= partKinds.double) yield* skipBytes(input, kind === partKinds.float ? 4 : 8);
+    if (kind === partKinds.end) return hasData;
+    if (kind <= partKinds.unsigned) {
+      if ((yield* readLength(input)) === 0) continue;
+    } else if (kind <= partKinds.double) yield* skipBytes(input, kind === partKinds.float ? 4 : 8);
     else if (kind === partKinds.string) yield* skipTexts(input, 1);
     else input.refuse(`a part of the unknown kind ${kind} in ${where}`);
+    hasData = true;
   }
 }

@@ -171,9 +171,11 @@ function* readCode(input: RdbInput, code: number, metadata: KeyMetadata, sink: F
       yield* readText(input, first);
       sink.library(first.bytes, first.from, first.to);
       return;
-    case codes.moduleData:
-      sink.skipped(`data of the module ${yield* skipModule(input)}`);
+    case codes.moduleData: {
+      const name = yield* skipModule(input);
+      if (name !== undefined) sink.skipped(`data of the module ${name}`);
       return;
+    }
     case codes.keyMetadata:
       if (input.dialect === "valkey") {
         yield* skipSlotImport(input);

@@ -166,6 +166,39 @@ test("the JSON commands of an AOF are applied to the documents of its preamble",
   await assertSucceeds(importFrom(file, server.port, "--verify"));
 });
 
+test("an AOF of Valkey keeps emptied documents, and every document that changes is named", async () => {
+  using folder = new TemporaryFolder();
+  const file = join(folder.path, "appendonly.aof");
+  await using server = await LiveServer.start();
+  await using client = connect(server.port);
+  const amount = "123456789012345678901234";
+  const rdb = rdbFile({ cart: asText('{"a":1}'), list: asText("[1]"), wallet: asText(amount) });
+  const version = Buffer.from("\xfa\x0avalkey-ver\x058.1.0", "latin1");
+  const preamble = [rdb.subarray(0, 9), version, rdb.subarray(9, -8), Buffer.alloc(8)];
+  const commands = [
+    "JSON.DEL cart $.a",
+    "JSON.FORGET list [0]",
+    "JSON.ARRAPPEND list $ 2",
+    `JSON.MSET gone $ 1 ${amount} $ [[1]] sum $ ${amount} flags $ [true] product $ 9007199254740993`,
+    "JSON.DEL gone .",
+    `JSON.CLEAR ${amount} $[*]`,
+    "JSON.CLEAR flags $[*]",
+    "JSON.NUMMULTBY product $ 3",
+  ].map((line) => encodeRequest(line.split(" ")));
+  for (const [content, keys] of [
+    [rdb, '"wallet"'],
+    [Buffer.concat([...preamble, ...commands]), '"wallet","sum","flags","product"'],
+  ] as const) {
+    writeFileSync(file, content);
+    for (const mode of [[], ["--verify"]]) {
+      const { code, stderr } = await importFrom(file, server.port, ...mode);
+      assert.deepEqual([code, String(stderr.match(/"\w+"/g))], [1, keys]);
+    }
+  }
+  assert.deepEqual(await client.call("JSON.MGET", "cart", "list", "gone", "."), ["{}", "[2]", null]);
+  assert.equal(await client.pexpiretime("cart"), later);
+});
+
 test("a destination without the JSON type gets the other keys", redis, async () => {
   await using origin = await LiveServer.start();
   await using target = await startRedis();

@@ -15,6 +15,7 @@ import { isTooLarge } from "../pages.ts";
 import type { ImportReport } from "../report.ts";
 import { CommandReader } from "./command-reader.ts";
 import type { ReplayStore } from "./replay-store.ts";
+import { replayValkeyJson } from "./valkey-json.ts";
 
 /** A progress callback, called after each chunk of a file. It may throw to abort the replay. */
 type Progress = (done: number, total: number) => void;
@@ -25,6 +26,7 @@ export class Replay {
   readonly #report: ImportReport;
   readonly #skipsFunctions: boolean;
   #db = 0;
+  #isFromValkey = false;
 
   constructor(store: ReplayStore, report: ImportReport, skipsFunctions: boolean) {
     this.#store = store;
@@ -72,6 +74,7 @@ export class Replay {
     };
     const length = await readRdb(path, sink, onPiece, true);
     await inFlight.end();
+    this.#isFromValkey = sink.isFromValkey;
     for (const code of sink.libraries) await this.#execute([...loadLibrary, code]);
     return length;
   }
@@ -89,13 +92,22 @@ export class Replay {
       return;
     }
     checkDatabase(db);
-    let reply = this.#store.execute(db, name === "XADD" || name === "XTRIM" ? withoutLimit(words) : words);
+    let reply = this.#executeAsSource(name, words);
     if (name === "RESTORE" && isTooLarge(reply)) reply = await this.#restoreInParts(db, words);
     if (!(reply instanceof ReplyError)) return;
     const reason = `${name} in the AOF failed (${reply.message.replace(/^ERR /, "")})`;
     const keys = this.#store.keysOf(words);
     if (keys.length === 0) this.#report.skip(reason);
     for (const key of keys) this.#report.add(reason, db, key);
+  }
+
+  /** Executes a command as the server that has logged it would when it loads the AOF. */
+  #executeAsSource(name: string, words: readonly Buffer[]): Reply {
+    const db = this.#db;
+    const execute = this.#store.execute.bind(this.#store, db);
+    if (this.#isFromValkey && name.startsWith("JSON."))
+      return replayValkeyJson(name, words, execute, (reason, key) => this.#report.add(reason, db, key));
+    return execute(name === "XADD" || name === "XTRIM" ? withoutLimit(words) : words);
   }
 
   /** Executes a RESTORE in several writes, for a value that exceeds the per-command element limit. */

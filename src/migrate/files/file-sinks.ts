@@ -45,6 +45,7 @@ export class FileCheck implements FileSink {
 /** Writes the keys of a file to a store, and collects its function libraries. */
 export class FileCopy extends KeyWriter implements FileSink {
   readonly libraries: Buffer[] = [];
+  isFromValkey = false;
   readonly #call: Call;
   readonly #report: ImportReport;
 
@@ -71,7 +72,9 @@ export class FileCopy extends KeyWriter implements FileSink {
     });
   }
 
-  aux(): void {}
+  aux(name: string): void {
+    this.isFromValkey ||= name === "valkey-ver";
+  }
 
   library(bytes: Buffer, from: number, to: number): void {
     this.libraries.push(Buffer.from(bytes.subarray(from, to)));

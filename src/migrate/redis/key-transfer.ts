@@ -4,11 +4,13 @@ import { dialectOfDump, isRecentDump, isStreamDump } from "../../rdb/dump.ts";
 import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
 import { mirroredDatabases, refusalToEmpty, requireDatabase, totalOf } from "../databases.ts";
+import { documentIn } from "../documents.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, groupsOf } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
 import { isTooLarge } from "../pages.ts";
 import { isModuleDump, readValue } from "../read-value.ts";
+import { hasRoundedNumber } from "../rounding.ts";
 import type { SourceParts } from "../source.ts";
 import { Spool } from "../spool.ts";
 import type { SourceLeases } from "./leased-keys.ts";
@@ -244,7 +246,7 @@ export class KeyTransfer {
   async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
     const ask = this.#askCluster(db);
     const { rdbVersion } = this.#parts.cluster;
-    if (Buffer.isBuffer(dump) && !mayHaveIdempotentIds(dump)) {
+    if (Buffer.isBuffer(dump) && !mayLoseData(dump)) {
       const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
       const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);
       if (!(reply instanceof ReplyError)) return "";
@@ -356,10 +358,12 @@ function shared<T>(items: AsyncGenerator<T, void, undefined>): AsyncIterable<T> 
 }
 
 /**
- * Whether a payload may hold a stream's idempotent IDs (XADD IDMP). The cluster's RESTORE would drop them
- * silently, so such a payload is decoded here in order to report the loss.
+ * Whether RESTORE could silently drop a stream's idempotent IDs (XADD IDMP), or round a number in a document.
+ * Such a payload is decoded here in order to report the loss.
  */
-function mayHaveIdempotentIds(dump: Buffer): boolean {
+function mayLoseData(dump: Buffer): boolean {
+  const document = isModuleDump(dump) ? documentIn(dump) : undefined;
+  if (document !== undefined) return hasRoundedNumber(document);
   return isRecentDump(dump, 0, dump.length) && isStreamDump(dump, 0, dump.length);
 }
 
