@@ -170,6 +170,9 @@ function aboutData(text: MetricsText, server: ServerContext): void {
       [server.budget.etcdBytes],
     )
     .gauge("kvorum_memory_max_bytes", "The maxmemory setting, or 0 for no limit.", [settings.maxmemoryBytes])
+    .gauge("kvorum_memory_evictable", "Whether eviction can free memory for writes.", [
+      server.evictor.canEvict,
+    ])
     .counter("kvorum_keys_expired_total", "Keys removed because they expired.", [
       store.expiredKeys - stats.expiredKeysBefore,
     ])
@@ -294,6 +297,9 @@ function aboutDisk(text: MetricsText, server: ServerContext): void {
       "Earliest time that can be recovered from the data directory, in Unix seconds.",
       [persistence.recoverableFromMs / 1000],
     )
+    .gauge("kvorum_recovery_window_short", "Whether recovery reaches back less far than configured.", [
+      persistence.isRetentionShort,
+    ])
     .gauge("kvorum_snapshot_time_seconds", "When the last snapshot was finished, in Unix seconds.", [
       lastSaveMs(server) / 1000,
     ])

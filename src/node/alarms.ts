@@ -45,6 +45,7 @@ export class LocalAlarms {
       ...differenceAlarms(server),
       backupAlarm(server),
       archiveAlarm(server),
+      retentionAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
       sessionAlarm(server),
@@ -79,18 +80,10 @@ export class LocalAlarms {
       const detail = `Writes were refused with OOM in the last minute (maxmemory-policy ${maxmemoryPolicy}). ${advice}`;
       return { severity: "critical", summary: "memory is full", detail };
     }
-    if (!isNearlyFull || (evictor.isOn && hasEvictionCandidates(this.#server))) return undefined;
+    if (!isNearlyFull || evictor.canEvict) return undefined;
     const detail = `Less than 10 % of maxmemory is free and no key can be evicted, so writes will be refused at the limit. ${advice}`;
     return { severity: "warning", summary: "memory is almost full", detail };
   }
-}
-
-function hasEvictionCandidates({ replica }: ServerContext): boolean {
-  if (replica.store.eviction.policy?.isVolatile !== true) return true;
-  const { etcdDatabase } = replica.store;
-  for (let db = 0; db < replica.store.settings.databases; db++)
-    if ((db === 0 || db !== etcdDatabase) && replica.store.keyspace(db).expires > 0) return true;
-  return false;
 }
 
 function sessionAlarm({ replica }: ServerContext): Alarm | undefined {
@@ -207,9 +200,17 @@ function backupAlarm({ parts: { scheduledBackups } }: ServerContext): Alarm | un
 
 function archiveAlarm({ parts: { logArchive } }: ServerContext): Alarm | undefined {
   if (logArchive === undefined || logArchive.isOk) return undefined;
-  const detail =
-    "Writes continue, but the latest ones cannot be restored from backup-dir. See the member's log for the reason.";
+  const minutes = Math.floor(logArchive.lagMs / 60_000);
+  const lag = minutes > 0 ? `The archive lags by ${minutes} min. ` : "";
+  const detail = `${lag}Writes continue, but the latest ones cannot be restored from backup-dir. See the member's log for the reason.`;
   return { severity: "warning", summary: "log archiving is failing", detail };
+}
+
+function retentionAlarm({ replica }: ServerContext): Alarm | undefined {
+  if (replica.persistence?.isRetentionShort !== true) return undefined;
+  const detail =
+    "Retained log files were deleted early. Free disk space, raise log-retention-size, or lower log-retention.";
+  return { severity: "warning", summary: "the recovery window is shorter than log-retention", detail };
 }
 
 function snapshotAlarm({ replica }: ServerContext): Alarm | undefined {

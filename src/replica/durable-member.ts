@@ -221,6 +221,10 @@ export class DurableMember implements Persistence, FailureHandler {
     return Math.ceil(this.#parts.directory.retention.oldest?.wallMs ?? 0);
   }
 
+  get isRetentionShort(): boolean {
+    return this.history !== undefined && this.#parts.directory.retention.isShort(this.history.wallMs);
+  }
+
   get logWriteTimes(): Histogram | undefined {
     return this.#loader.log?.writeTimes;
   }

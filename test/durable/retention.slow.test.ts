@@ -41,6 +41,7 @@ test("flushed data outlasts snapshots and a restart, until retention is disabled
   assert.ok(fromMs > 0);
   await run.client().call("FLUSHALL");
   await churn(run, 8);
+  assert.equal(run.durable.isRetentionShort, false);
   await run.close(true);
   run = await DurableRun.start(disk, options);
   assert.equal(await oldestMs(run), fromMs);
@@ -50,6 +51,7 @@ test("flushed data outlasts snapshots and a restart, until retention is disabled
   run = await DurableRun.start(disk, { ...options, retention: { windowMs: 0, bytesMax: 0 } });
   await until(() => retainedOn(disk).length === 0);
   assert.ok((await oldestMs(run)) > fromMs);
+  assert.equal(run.durable.isRetentionShort, false);
   await run.close();
 });
 
@@ -58,6 +60,8 @@ test("the files stay within the limit, and expire on an idle member", async () =
   const run = await DurableRun.start(disk, { ...options, retention: { windowMs: 2000, bytesMax: 150_000 } });
   await churn(run, 12);
   assert.ok(retainedOn(disk).length > 0 && retainedOn(disk).length <= 150_000);
+  assert.equal(run.durable.isRetentionShort, true);
+  await until(() => !run.durable.isRetentionShort, 100);
   await until(() => retainedOn(disk).length === 0, 100);
   await run.close();
 });
@@ -72,6 +76,7 @@ test("the files give way to the reserve, and to a write on a full disk, without 
   await churn(run, 8);
   disk.capacityBytes = limits.retentionFreeBytesMin;
   await until(() => retainedOn(disk).length === 0, 100);
+  assert.equal(run.durable.isRetentionShort, true);
   disk.capacityBytes = Number.POSITIVE_INFINITY;
   await churn(run, 8);
   disk.capacityBytes = disk.usedBytes;

@@ -49,6 +49,8 @@ export interface RetentionPlan {
   readonly kept: readonly RetainedFile[];
   /** The oldest remaining base from which the log is complete. */
   readonly oldest: Base | undefined;
+  /** Whether the byte limit has removed a part of the time window. */
+  readonly isTruncated: boolean;
 }
 
 const emptyState: Base = { index: 0, wallMs: Number.NEGATIVE_INFINITY };
@@ -80,15 +82,20 @@ export function planRetention(history: History, bounds: RetentionBounds): Retent
   }
 
   while (bases.length > 1 && bases[1]!.wallMs <= bounds.nowMs - bounds.windowMs) bases.shift();
+  const baseCount = bases.length;
   for (; bases.length > 0; bases.shift()) {
     const chosen: Base[] = [];
     for (const [at, base] of bases.entries())
       if (at === 0 || !isRetained(base) || isUseful(base, chosen.at(-1)!, bases[at + 1])) chosen.push(base);
     const kept = [...chosen.filter(isRetained), ...segmentsAfter(bases[0]!)];
     if (bytesOf(kept) <= bounds.bytesMax)
-      return { kept, oldest: chosen.find(({ index }) => index >= resetIndex) };
+      return {
+        kept,
+        oldest: chosen.find(({ index }) => index >= resetIndex),
+        isTruncated: bases.length < baseCount,
+      };
   }
-  return { kept: [], oldest: undefined };
+  return { kept: [], oldest: undefined, isTruncated: baseCount > 0 };
 }
 
 /** Returns the default byte limit. It does not depend on the current data, which a mistake may have deleted. */

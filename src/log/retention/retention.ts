@@ -50,6 +50,8 @@ export class Retention {
   needsPruning = true;
   /** While this is set, no more files are retained. */
   isLowOnSpace = false;
+  /** Whether files within the time window were lost to the size limit, a full disk or a disk error since startup. */
+  #wasTruncated = false;
   readonly #settings: RetentionSettings;
   readonly #parts: RetentionParts;
   readonly #folder: string;
@@ -69,12 +71,21 @@ export class Retention {
     this.#folder = join(parts.directory, retainedFolder);
   }
 
+  /** Whether recovery reaches back less far than configured, for another reason than the age of the directory. */
+  isShort(nowMs: number): boolean {
+    return this.#wasTruncated && (this.oldest?.wallMs ?? nowMs) > nowMs - this.#settings.windowMs;
+  }
+
   /**
    * Tries to move a segment or snapshot to the retained files. The caller then removes `path` if it still exists.
    * Call this no later than the file disappears from `LiveState`.
    */
   retain(path: string, resetIndex: number = 0): Promise<void> {
-    if (this.#settings.windowMs === 0 || this.isLowOnSpace || this.#hasFailed) return Promise.resolve();
+    if (this.#settings.windowMs === 0) return Promise.resolve();
+    if (this.isLowOnSpace || this.#hasFailed) {
+      this.#wasTruncated = true;
+      return Promise.resolve();
+    }
     const { disk, trash } = this.#parts;
     const to = join(this.#folder, basename(path));
     return this.#enqueue(async () => {
@@ -111,7 +122,7 @@ export class Retention {
   }
 
   /** Deletes all retained files and frees their space immediately. Returns undefined if there are none. */
-  clear(reason: string): Promise<void> | undefined {
+  clear(reason: "the disk is full" | "their snapshots may contain corrupt data"): Promise<void> | undefined {
     if (!this.#mayHaveFiles) return undefined;
     const { disk, trash, logger } = this.#parts;
     return this.#enqueue(async () => {
@@ -120,6 +131,7 @@ export class Retention {
         if (names.length === 0) return;
         this.oldest = undefined;
         this.bytes = 0;
+        this.#wasTruncated ||= reason === "the disk is full";
         for (const name of names) await removeIfExists(disk, join(this.#folder, name));
         await Promise.all([disk.syncDirectory(this.#folder), trash.flush()]);
         logger.info(`log retention: deleted the retained files, because ${reason}`);
@@ -145,7 +157,7 @@ export class Retention {
       if (file !== undefined) files.push(file);
     }
     const resetIndex = Math.max(log.resetIndex, await this.#readResetIndex());
-    const { kept, oldest } = planRetention(
+    const { kept, oldest, isTruncated } = planRetention(
       { files, log, snapshots: snapshots.map(baseOf), resetIndex },
       { nowMs, windowMs: this.#settings.windowMs, bytesMax: await this.#bytesMax(files, reserveBytes) },
     );
@@ -157,6 +169,7 @@ export class Retention {
       this.oldest =
         this.#firstCommandMs === undefined ? undefined : { index: 0, wallMs: this.#firstCommandMs };
     } else this.oldest = oldest;
+    this.#wasTruncated = (isTruncated && this.#settings.windowMs > 0) || this.isShort(nowMs);
     for (const name of names.filter((found) => !this.#files.has(found))) {
       const path = join(this.#folder, name);
       await trash.discard(path, async () => {

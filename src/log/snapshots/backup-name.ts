@@ -1,17 +1,34 @@
 export const backupExtension = ".kvorum";
 
-/**
- * Returns the name of a scheduled backup, such as "n1-2026-12-23T03-15-00.123Z.kvorum". Not every file system
- * allows colons.
- */
-export function backupName(nodeId: string, ms: number): string {
-  return `${nodeId}-${new Date(ms).toISOString().replaceAll(":", "-")}${backupExtension}`;
+/** The history to which a backup or an archive file belongs: a cluster, and the Raft group of one of its shards. */
+export interface Owner {
+  readonly clusterId: string;
+  readonly group: number;
 }
 
-/** Returns the node ID and the time in the name of a scheduled backup, or undefined for any other name. */
-export function parseBackupName(name: string): { readonly nodeId: string; readonly ms: number } | undefined {
-  const [, nodeId = "", day, hour, minute, second] =
-    /^(.+)-(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.kvorum$/.exec(name) ?? [];
+export interface BackupName {
+  readonly nodeId: string;
+  readonly ms: number;
+  /** Absent in the names that releases up to 0.3.0 have written. */
+  readonly owner?: Owner;
+}
+
+/**
+ * Returns the name of a scheduled backup, such as "n1-2026-12-23T03-15-00.123Z-CLUSTER-GROUP.kvorum". Not every file
+ * system allows colons.
+ */
+export function backupName(nodeId: string, ms: number, owner?: Owner): string {
+  const suffix = owner === undefined ? "" : `-${owner.clusterId}-${owner.group}`;
+  return `${nodeId}-${new Date(ms).toISOString().replaceAll(":", "-")}${suffix}${backupExtension}`;
+}
+
+/** Parses the name of a scheduled backup. Returns undefined for any other name. */
+export function parseBackupName(name: string): BackupName | undefined {
+  const [, nodeId = "", day, hour, minute, second, clusterId, group] =
+    /^(.+)-(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3}Z)(?:-([0-9a-f]{32})-(\d{1,16}))?\.kvorum$/.exec(
+      name,
+    ) ?? [];
   const ms = Date.parse(`${day}T${hour}:${minute}:${second}`);
-  return Number.isNaN(ms) ? undefined : { nodeId, ms };
+  if (Number.isNaN(ms)) return undefined;
+  return { nodeId, ms, ...(clusterId !== undefined && { owner: { clusterId, group: Number(group) } }) };
 }

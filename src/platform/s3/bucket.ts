@@ -8,6 +8,11 @@ import { ObjectReader } from "./object-reader.ts";
 import { S3Requests } from "./requests.ts";
 import { valuesOf } from "./xml.ts";
 
+interface ListedObject {
+  readonly name: string;
+  readonly isEmpty: boolean;
+}
+
 /**
  * A client for one bucket on AWS, MinIO or another S3-compatible server. Its promises reject with
  * KvorumError.
@@ -34,15 +39,29 @@ export class S3Bucket {
   }
 
   /** Lists the objects directly in a folder, whose `prefix` is empty or ends with "/". */
-  async listFolder(prefix: string): Promise<{ readonly name: string; readonly isEmpty: boolean }[]> {
-    const objects = [];
-    for await (const xml of this.#pages({ prefix, delimiter: "/" }))
+  async listFolder(prefix: string): Promise<ListedObject[]> {
+    const all = [];
+    for await (const { objects } of this.folderPages(prefix)) all.push(...objects);
+    return all;
+  }
+
+  /** Lists the objects in a folder whose names start with `prefix` and sort after `after`, one request at a time. */
+  async *folderPages(
+    folder: string,
+    prefix: string = "",
+    after: string = "",
+  ): AsyncGenerator<{ readonly objects: ListedObject[]; readonly hasMore: boolean }> {
+    const start = after !== "" && { "start-after": `${folder}${after}` };
+    for await (const xml of this.#pages({ prefix: `${folder}${prefix}`, delimiter: "/", ...start })) {
+      const objects = [];
       for (const [object] of xml.matchAll(/<Contents>.*?<\/Contents>/gs)) {
-        const name = valuesOf(object, "Key")[0]?.slice(prefix.length) ?? "";
-        // Consoles create a folder as an object whose key is the prefix.
-        if (/^[^/]+$/.test(name)) objects.push({ name, isEmpty: valuesOf(object, "Size")[0] === "0" });
+        const name = valuesOf(object, "Key")[0]?.slice(folder.length) ?? "";
+        // Consoles create a folder as an object whose key is the prefix, and some servers ignore start-after.
+        if (/^[^/]+$/.test(name) && name > after)
+          objects.push({ name, isEmpty: valuesOf(object, "Size")[0] === "0" });
       }
-    return objects;
+      yield { objects, hasMore: Boolean(valuesOf(xml, "NextContinuationToken")[0]) };
+    }
   }
 
   async *#pages(filter: Readonly<Record<string, string>>): AsyncGenerator<string, void, undefined> {

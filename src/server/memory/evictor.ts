@@ -90,6 +90,16 @@ export class Evictor {
     if (this.isBehind) this.#clock.nextTurn(() => this.#release());
   }
 
+  /** Whether eviction is enabled and, under a volatile policy, some key has a TTL. */
+  get canEvict(): boolean {
+    const { store } = this.#replica;
+    if (!this.isOn) return false;
+    if (store.eviction.policy?.isVolatile !== true) return true;
+    for (let db = 0; db < store.settings.databases; db++)
+      if ((db === 0 || db !== store.etcdDatabase) && store.keyspace(db).expires > 0) return true;
+    return false;
+  }
+
   /**
    * Whether eviction is enabled: maxmemory is set, and both this member and the leader have an evicting
    * policy.
