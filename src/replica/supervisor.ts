@@ -256,9 +256,12 @@ export class Supervisor implements SnapshotInstaller {
 
   // Implementation of SnapshotInstaller
 
-  async install({ index }: Snapshot): Promise<void> {
+  suspend(): void {
     this.guard.check.cancel();
     this.member.install();
+  }
+
+  async install({ index }: Snapshot): Promise<void> {
     await this.snapshotter.abort("a newer state came from the leader");
     const state = await this.#parts.loader.loadReceived(index);
     if (this.isCorrupt) {
@@ -282,8 +285,7 @@ export class Supervisor implements SnapshotInstaller {
     const isWanted = this.isCorrupt ? index >= this.member.appliedIndex : this.#catchUp.wants(index);
     if (!isWanted || this.#parts.loader.isAborted) return undefined;
     // Stop applying now, so that the state does not pass the snapshot.
-    this.guard.check.cancel();
-    this.member.install();
+    this.suspend();
     this.#repairing = this.snapshotter
       .abort("a newer state came from the leader")
       .then(adopt)

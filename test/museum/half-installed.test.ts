@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { diskFailed, unknownOutcome } from "../../src/replica/errors.ts";
+import { Supervisor } from "../../src/replica/supervisor.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
@@ -10,7 +11,7 @@ import { until } from "../support/until.ts";
  * not say that the write was refused. Found by the simulator when its clients stayed with their nodes (seed
  * 501656 at the time).
  */
-test("a member whose disk fails while loading the leader's snapshot reports that, and serves nothing", async () => {
+test("a member whose disk fails while loading the leader's snapshot reports that, and serves nothing", async (context) => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
   const { late } = await cluster.leaveBehind();
   // No chunk of the snapshot arrives before the test checks.
@@ -19,13 +20,18 @@ test("a member whose disk fails while loading the leader's snapshot reports that
   const back = await cluster.startNode(late);
   const { durable } = back;
   const { member } = durable;
-  const [install, installed] = [member.install.bind(member), member.installed.bind(member)];
+  const [{ install }, installed] = [Supervisor.prototype, member.installed.bind(member)];
   let [meanwhile, isLoaded]: [string | undefined, boolean] = [undefined, false];
-  member.install = () => {
-    install();
-    member.fail(diskFailed("EIO"), unknownOutcome("EIO"));
-    meanwhile = member.unavailability?.everything;
-  };
+  context.mock.method(
+    Supervisor.prototype,
+    "install",
+    function (this: Supervisor, ...args: Parameters<typeof install>) {
+      const loaded = install.apply(this, args);
+      member.fail(diskFailed("EIO"), unknownOutcome("EIO"));
+      meanwhile = member.unavailability?.everything;
+      return loaded;
+    },
+  );
   member.installed = (state) => {
     installed(state);
     isLoaded = true;

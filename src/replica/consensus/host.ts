@@ -35,6 +35,8 @@ export interface ConsensusHost {
 
 /** Replaces the engine's state with snapshots from the leader. */
 export interface SnapshotInstaller {
+  /** Stops applying entries, so that the log can be discarded. `install` must follow. */
+  suspend(): void;
   /** Loads a received snapshot, which is the newest in the directory. Resolves when the engine has its state. */
   install(snapshot: Snapshot): Promise<void>;
   /** Whether the engine's state differs from the majority's. If so, this member must not send snapshots. */

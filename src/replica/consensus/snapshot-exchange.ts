@@ -84,6 +84,7 @@ export class SnapshotExchange {
     assert(this.#loading === undefined, "one snapshot is loaded at a time");
     this.#loading = "install";
     await this.receiver.adopt(snapshot);
+    if (!this.#isClosed) installer.suspend();
     log.reset(snapshot);
     await log.sync();
     if (!this.#isClosed) await installer.install(snapshot);
