@@ -18,7 +18,10 @@ const pollMs = 50;
 export class Machines {
   readonly #parts: ShardParts;
   readonly #record: ControlRecord;
-  readonly #reports = new Map<string, { readonly report: MachineReport; readonly atMs: number }>();
+  readonly #reports = new Map<
+    string,
+    { readonly report: MachineReport; readonly atMs: number; readonly seeds: readonly string[] | undefined }
+  >();
   /** Callbacks that make the held reports check their assignments again. */
   readonly #held = new Set<() => void>();
   #refusal: string | undefined;
@@ -109,6 +112,11 @@ export class Machines {
     return this.get(machine)?.members.find((member) => member.shard === shard);
   }
 
+  /** Whether a machine is up, and its supervisor has the address of only one member of shard 0. */
+  hasOneSeed(id: string): boolean {
+    return this.get(id) !== undefined && this.#reports.get(id)!.seeds?.length === 1;
+  }
+
   /** Executes the action "report". `known` is the last reply that the supervisor has acted on. */
   async receive(report: MachineReport, known: unknown): Promise<Assignments> {
     const { clock } = this.#parts.server;
@@ -119,7 +127,8 @@ export class Machines {
         "ERR",
         `${report.id} is running at ${other.peer}: give this machine another --id`,
       );
-    const entry = { report, atMs: clock.monotonicMs() };
+    const seeds = (known as Assignments | undefined)?.seeds ?? this.#reports.get(report.id)?.seeds;
+    const entry = { report, atMs: clock.monotonicMs(), seeds };
     this.#reports.set(report.id, entry);
     for (;;) {
       const assignments = await this.#assignmentsOf(report);
