@@ -298,7 +298,7 @@ function aboutDisk(text: MetricsText, server: ServerContext): void {
       [persistence.recoverableFromMs / 1000],
     )
     .gauge("kvorum_recovery_window_short", "Whether recovery reaches back less far than configured.", [
-      persistence.isRetentionShort,
+      persistence.isRetentionShort || [scheduledBackups, logArchive].some((one) => one?.isWindowShort),
     ])
     .gauge("kvorum_snapshot_time_seconds", "When the last snapshot was finished, in Unix seconds.", [
       lastSaveMs(server) / 1000,

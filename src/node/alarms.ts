@@ -46,6 +46,7 @@ export class LocalAlarms {
       backupAlarm(server),
       archiveAlarm(server),
       retentionAlarm(server),
+      backupWindowAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
       sessionAlarm(server),
@@ -211,6 +212,17 @@ function retentionAlarm({ replica }: ServerContext): Alarm | undefined {
   const detail =
     "Retained log files were deleted early. Free disk space, raise log-retention-size, or lower log-retention.";
   return { severity: "warning", summary: "the recovery window is shorter than log-retention", detail };
+}
+
+function backupWindowAlarm({ parts: { scheduledBackups, logArchive } }: ServerContext): Alarm | undefined {
+  if (!scheduledBackups?.isWindowShort && !logArchive?.isWindowShort) return undefined;
+  const cause = scheduledBackups?.isWindowShort ? "Backups were deleted early" : "The archived log has a gap";
+  const detail = `${cause}. kvorum check shows what can be restored. See docs/operations/log-retention.md, "A short recovery window".`;
+  return {
+    severity: "warning",
+    summary: "the recovery window in backup-dir is shorter than configured",
+    detail,
+  };
 }
 
 function snapshotAlarm({ replica }: ServerContext): Alarm | undefined {

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import { listIfExists, removeIfExists, writeTo } from "../log/file-helpers.ts";
+import { isCode, removeIfExists, writeTo } from "../log/file-helpers.ts";
 import { writeNewFile } from "../log/new-file.ts";
 import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
@@ -12,9 +12,20 @@ import { parseS3Location, type S3Access, s3KeysMissing } from "../platform/s3/lo
 import type { HeldSnapshot } from "../replica/contract.ts";
 import { readBackup, verifyBackup } from "../server/take-backup.ts";
 
+/** The first names of a listing, in order. */
+interface NamePage {
+  readonly names: readonly string[];
+  readonly hasMore: boolean;
+  /** The last name of the whole listing, unless that would need more requests. Partial files do not count. */
+  readonly last: string | undefined;
+}
+
 /** The directory or bucket where a node stores its backups. Other files there are left alone. */
 export interface BackupDestination {
-  names(): Promise<string[]>;
+  /** A bucket is billed per request. Unlike a directory, it can start a listing at any name without extra work. */
+  readonly isBucket: boolean;
+  /** Lists the names that start with `prefix` and sort after `after`. Memory use does not depend on their number. */
+  list(prefix: string, after: string): Promise<NamePage>;
   /**
    * Writes and verifies a backup atomically. Calls `throwIfClosed` periodically, which throws if the node is
    * stopping. `isOwn` returns whether a name belongs to one of this node's backups.
@@ -46,7 +57,21 @@ export function backupDestinationOf(
   return new BackupBucket(new S3Bucket(location.bucket, access, clock), folder);
 }
 
+/** Yields all names that start with `prefix` and sort after `after`, in order. */
+export async function* namesIn(
+  destination: BackupDestination,
+  prefix: string,
+  after: string = "",
+): AsyncGenerator<string> {
+  let page: NamePage | undefined;
+  do {
+    page = await destination.list(prefix, page?.names.at(-1) ?? after);
+    yield* page.names;
+  } while (page.hasMore);
+}
+
 class BackupDirectory implements BackupDestination {
+  readonly isBucket = false;
   readonly #path: string;
   readonly #disk: Disk;
 
@@ -55,8 +80,28 @@ class BackupDirectory implements BackupDestination {
     this.#disk = disk;
   }
 
-  names(): Promise<string[]> {
-    return listIfExists(this.#disk, this.#path);
+  /** Reads the whole directory, because its entries have no order. */
+  async list(prefix: string, after: string): Promise<NamePage> {
+    const names: string[] = [];
+    let last: string | undefined;
+    let firstOmitted: string | undefined;
+    const trim = (): void => {
+      firstOmitted = names.sort().splice(limits.archivePageNames)[0] ?? firstOmitted;
+    };
+    try {
+      for await (const batch of this.#disk.scan?.(this.#path) ?? [this.#disk.list(this.#path)]) {
+        for (const name of batch) {
+          if (!name.startsWith(prefix) || name <= after) continue;
+          if (name > (last ?? "") && !name.endsWith(".partial")) last = name;
+          if (firstOmitted === undefined || name < firstOmitted) names.push(name);
+        }
+        if (names.length >= 2 * limits.archivePageNames) trim();
+      }
+    } catch (error) {
+      if (!isCode(error, "ENOENT")) throw error;
+    }
+    trim();
+    return { names, hasMore: firstOmitted !== undefined, last };
   }
 
   async write(
@@ -68,7 +113,7 @@ class BackupDirectory implements BackupDestination {
     const disk = this.#disk;
     await disk.makeDirectory(this.#path);
     // Remove partial files left by a crash, because no later backup overwrites them.
-    for (const found of await this.names())
+    for await (const found of namesIn(this, ""))
       if (found.endsWith(".partial") && isOwn(found.slice(0, -".partial".length))) await this.remove(found);
     return writeNewFile({
       disk,
@@ -102,6 +147,7 @@ class BackupDirectory implements BackupDestination {
 }
 
 class BackupBucket implements BackupDestination {
+  readonly isBucket = true;
   readonly #bucket: S3Bucket;
   /** The key prefix of all backups: empty, or ending with "/". */
   readonly #folder: string;
@@ -111,10 +157,13 @@ class BackupBucket implements BackupDestination {
     this.#folder = folder;
   }
 
-  async names(): Promise<string[]> {
-    // An empty object must not count as one of the backups to keep, whatever its name.
-    const objects = await this.#bucket.listFolder(this.#folder);
-    return objects.filter(({ isEmpty }) => !isEmpty).map(({ name }) => name);
+  async list(prefix: string, after: string): Promise<NamePage> {
+    for await (const { objects, hasMore } of this.#bucket.folderPages(this.#folder, prefix, after)) {
+      // An empty object must not count as one of the backups to keep, whatever its name.
+      const names = objects.filter(({ isEmpty }) => !isEmpty).map(({ name }) => name);
+      if (names.length > 0) return { names, hasMore, last: hasMore ? undefined : names.at(-1) };
+    }
+    return { names: [], hasMore: false, last: undefined };
   }
 
   /** Verifies the snapshot, then uploads it. The S3 server verifies the checksum of each part. */

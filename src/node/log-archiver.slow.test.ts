@@ -30,6 +30,7 @@ class Archiving {
       logger: silentLogger,
       replica: run.durable.replica,
       nodeId: "n1",
+      history: () => run.durable.history,
     };
     this.run = run;
     this.disk = disk;
@@ -37,7 +38,6 @@ class Archiving {
     this.archiver = new LogArchiver(plan, 200, {
       ...parts,
       backups: this.backups,
-      history: () => run.durable.history,
     });
   }
 
@@ -130,12 +130,12 @@ test("beyond the limit, a gap causes a new backup, and files are pruned with the
   const rounds = Math.ceil(one.run.engine.residentBytes / 50_000) + 5;
   await one.outage(rounds);
   assert.deepEqual(
-    [one.has("early"), one.gaps, one.archiver.gaps, one.backups.names!.length],
+    [one.has("early"), one.gaps, one.archiver.gaps, one.backups.catalog.all.length],
     [true, 1, 1, 2],
   );
   await one.outage(rounds);
   await until(() => !one.has("early"));
-  assert.equal(one.backups.names!.length, 2);
+  assert.equal(one.backups.catalog.all.length, 2);
 });
 
 for (const isCompacted of [false, true])
@@ -153,7 +153,7 @@ for (const isCompacted of [false, true])
     await until(() => !one.archiver.isOk);
     await one.complete();
     assert.deepEqual(
-      [one.archiver.gaps, one.has("deleted"), one.backups.names!.length],
+      [one.archiver.gaps, one.has("deleted"), one.backups.catalog.all.length],
       [1, !isCompacted, isCompacted ? 2 : 1],
     );
   });

@@ -1,21 +1,22 @@
 import { limits } from "../base/limits.ts";
 import { isChanging } from "../engine/state/shard/ownership.ts";
 import { archivedBytes } from "../log/archive/archive-file.ts";
+import type { ArchiveWriter } from "../log/archive/archive-name.ts";
 import { ownershipOf } from "../log/check/shard-set.ts";
+import { entryKinds } from "../log/entry.ts";
 import { baseOf } from "../log/retention/retained-files.ts";
-import { backupName } from "../log/snapshots/backup-name.ts";
 import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Entry, EntryId } from "../raft/types.ts";
 import { catchUp } from "../replica/caller.ts";
 import type { LogHistory } from "../replica/snapshots/log-history.ts";
 import type { ArchiveState } from "../server/context.ts";
+import { ArchiveScan } from "./archive-scan.ts";
 import { ArchiveStore } from "./archive-store.ts";
 import type { BackupParts, BackupPlan, ScheduledBackups } from "./scheduled-backups.ts";
 
 export interface ArchiverParts extends BackupParts {
   readonly backups: ScheduledBackups;
-  readonly history: () => LogHistory | undefined;
 }
 
 /** The last archived entry, and the time up to which the archive is complete. */
@@ -29,6 +30,11 @@ const retryMs = 1000;
 const overdueMs = 60_000;
 /** How long a shutdown waits for a linearizable read, which cannot succeed once most members have stopped. */
 const confirmMsMax = 300;
+/** A scan lists one more page for this many new files, so that a busy member's larger archive is checked in time. */
+const filesPerScanPage = 4;
+/** The pause after a scan as a multiple of its duration, and its limit. Reading a large directory takes seconds. */
+const scanRestFactor = 100;
+const scanRestMsMax = 3_600_000;
 
 /**
  * Copies a member's applied entries to the backup destination. Each member writes its own sequence of files, so
@@ -40,6 +46,7 @@ export class LogArchiver implements ArchiveState {
   readonly #everyMs: number;
   readonly #parts: ArchiverParts;
   readonly #store: ArchiveStore;
+  readonly #scan: ArchiveScan;
   readonly #timer: Timer;
   /** Undefined until the archive has been read, and while it waits for a backup to start from. */
   #position: Position | undefined;
@@ -47,8 +54,12 @@ export class LogArchiver implements ArchiveState {
   #isInGap = false;
   /** Whether files may be missing, so that the archive must be listed before it counts as complete. */
   #isSuspect = false;
-  /** When the last periodic listing ended, in monotonic ms; infinite during one. */
-  #scannedMs: number;
+  /** When the last scan began and when the next is due, in monotonic ms. None is due during a scan. */
+  #scannedMs = Number.NEGATIVE_INFINITY;
+  #scanDueMs = 0;
+  #filesSinceScan = 0;
+  /** When the last file was written, in monotonic ms. */
+  #writtenMs = Number.NEGATIVE_INFINITY;
   /** When the last successful linearizable read began. Every entry that was committed by then has been applied. */
   #confirmed: { readonly wallMs: number; readonly monotonicMs: number } | undefined;
   /** When the archive was last complete, and when the next attempt is due, in monotonic ms. */
@@ -70,7 +81,7 @@ export class LogArchiver implements ArchiveState {
     this.#parts = parts;
     this.#store = new ArchiveStore(plan, parts);
     this.#completeMs = parts.clock.monotonicMs();
-    this.#scannedMs = this.#completeMs;
+    this.#scan = new ArchiveScan(this.#store, parts.backups.catalog, parts.clock, everyMs);
     this.#timer = parts.clock.every(pollMs, () => this.#poll());
   }
 
@@ -80,6 +91,10 @@ export class LogArchiver implements ArchiveState {
 
   get isOk(): boolean {
     return this.#failedMs === undefined && !this.#isInGap && this.lagMs <= this.#everyMs + overdueMs;
+  }
+
+  get isWindowShort(): boolean {
+    return this.#scan.isWindowShort;
   }
 
   /** Lets the last file cover the time up to the shutdown. Call this while the member still serves reads. */
@@ -94,7 +109,7 @@ export class LogArchiver implements ArchiveState {
     const history = this.#history;
     this.#timer.cancel();
     if (flushes && history !== undefined) {
-      const flushed = Promise.resolve(this.#work).then(() => this.#archive(history));
+      const flushed = Promise.resolve(this.#work).then(() => this.#archive(history, true));
       await waitAtMost(
         clock,
         limits.archiveCloseMsMax,
@@ -115,11 +130,22 @@ export class LogArchiver implements ArchiveState {
     return history === undefined || this.#parts.backups.isJoiningSplit() ? undefined : history;
   }
 
+  get #writer(): ArchiveWriter {
+    const { clusterId, group } = this.#parts.history()!;
+    return { nodeId: this.#parts.nodeId, clusterId, group };
+  }
+
+  /** An idle member alternates between a file that records the time and a scan, and pauses after each. */
+  get #isIdleFileDue(): boolean {
+    const pauseMs = this.#store.idlePauseMs;
+    const dueMs = Math.max(this.#writtenMs + 2 * pauseMs, this.#scannedMs + pauseMs);
+    return this.#parts.clock.monotonicMs() >= Math.min(dueMs, this.#writtenMs + 3 * pauseMs);
+  }
+
   #poll(): void {
     const { clock, backups } = this.#parts;
     const nowMs = clock.monotonicMs();
-    const scanMs = Math.max(limits.archiveScanMsMin, this.#store.listedFiles * limits.archiveScanMsPerFile);
-    if (nowMs >= this.#scannedMs + scanMs) void this.#scan();
+    if (nowMs >= this.#scanDueMs) void this.#continueScan();
     const isDue = nowMs >= this.#dueMs || (this.#parts.history()?.appendedBytes ?? 0) >= this.#dueBytes;
     if (this.#work !== undefined || !isDue) return;
     const history = this.#history;
@@ -130,7 +156,8 @@ export class LogArchiver implements ArchiveState {
     this.#work = this.#attempt(history).finally(() => {
       this.#work = undefined;
     });
-    if (backups.names?.[0] !== this.#prunedFor && !this.#isPruning) void this.#prune();
+    if (this.#hasResumed && backups.catalog.all[0]?.name !== this.#prunedFor && !this.#isPruning)
+      void this.#prune();
   }
 
   async #attempt(history: LogHistory): Promise<void> {
@@ -139,7 +166,7 @@ export class LogArchiver implements ArchiveState {
     this.#dueBytes = history.appendedBytes + limits.archiveFileBytes;
     try {
       const isCurrent = await this.#confirm(history);
-      await this.#archive(history);
+      await this.#archive(history, this.#isIdleFileDue);
       if (isCurrent) await this.#requestBackupIfNeeded(history);
       if (this.#isInGap) this.#dueMs = startMs + retryMs;
       if (this.#position === undefined) return;
@@ -162,8 +189,8 @@ export class LogArchiver implements ArchiveState {
     return true;
   }
 
-  /** Writes the applied entries that the archive lacks, or else a file that only extends its coverage. */
-  async #archive(history: LogHistory): Promise<void> {
+  /** Writes the applied entries that the archive lacks. If only time has passed, `recordsTime` decides. */
+  async #archive(history: LogHistory, recordsTime: boolean): Promise<void> {
     const confirmed = this.#confirmed;
     // A restarted member may not yet have applied the entries that it has archived.
     if (confirmed === undefined) return;
@@ -178,12 +205,15 @@ export class LogArchiver implements ArchiveState {
     while (this.#position.index < appliedIndex && !this.#isClosed) {
       const entries = await readForFile(history, this.#position.index + 1, appliedIndex);
       if (entries.length === 0) return this.#beginGap(history, notInLog(this.#position));
-      await this.#append(history, entries, entries.at(-1)!.index === appliedIndex ? confirmed.wallMs : 0);
+      const isLast = entries.at(-1)!.index === appliedIndex;
+      if (isLast && isIdle(entries) && !recordsTime) break;
+      await this.#append(history, entries, isLast ? confirmed.wallMs : 0);
     }
     if (this.#isClosed) return;
-    if (this.#position.coveredWallMs < confirmed.wallMs) await this.#append(history, [], confirmed.wallMs);
+    if (recordsTime && this.#position.coveredWallMs < confirmed.wallMs)
+      await this.#append(history, [], confirmed.wallMs);
     if (this.#isSuspect) {
-      const loss = await this.#findLoss(history, this.#position);
+      const loss = await this.#findLoss(this.#position);
       this.#isSuspect = false;
       if (loss !== undefined) return this.#beginGap(history, loss);
     }
@@ -207,40 +237,52 @@ export class LogArchiver implements ArchiveState {
       coveredWallMs,
       skipped: history.skipped,
     };
-    if (!(await this.#store.append({ header, entries }))) this.#isSuspect = true;
+    const pauseMs = isIdle(entries) ? this.#store.idlePauseMs : 0;
+    if (!(await this.#store.append({ header, entries }, pauseMs === 0))) this.#isSuspect = true;
+    this.#writtenMs = this.#parts.clock.monotonicMs();
+    this.#scanDueMs = Math.max(this.#scanDueMs, this.#writtenMs + pauseMs);
+    this.#filesSinceScan++;
     this.#position = { index, term, coveredWallMs };
     history.archivedIndex = index;
   }
 
-  /** Looks for missing files concurrently with the archiving, because listing a large bucket is slow. */
-  async #scan(): Promise<void> {
+  /** Looks for missing files concurrently with the archiving, because listings can be slow. */
+  async #continueScan(): Promise<void> {
+    const { clock } = this.#parts;
     const history = this.#history;
-    if (history === undefined || this.#position === undefined) return;
-    this.#scannedMs = Number.POSITIVE_INFINITY;
-    const problem = await this.#findLoss(history, this.#position).catch(String);
-    this.#scannedMs = this.#parts.clock.monotonicMs();
-    if (problem === undefined) return;
+    if (history === undefined || this.#position === undefined || this.#isSuspect) return;
+    const startMs = clock.monotonicMs();
+    const pages = 1 + Math.floor(this.#filesSinceScan / filesPerScanPage);
+    this.#scanDueMs = Number.POSITIVE_INFINITY;
+    this.#scannedMs = startMs;
+    this.#filesSinceScan = 0;
+    const isIntact = await this.#scan.advance(this.#writer, this.#position.index, pages).catch(() => false);
+    const restMs = Math.min(scanRestFactor * (clock.monotonicMs() - startMs), scanRestMsMax);
+    this.#scanDueMs =
+      clock.monotonicMs() + Math.max(limits.archiveScanMsMin, 2 * this.#store.idlePauseMs, restMs);
+    if (isIntact) return;
     // The next attempt confirms the problem and reports it.
     this.#isSuspect = true;
     this.#dueMs = 0;
   }
 
   /** Describes what the destination lacks for a recovery from the newest backup up to `end`, if anything. */
-  async #findLoss({ clusterId, group }: LogHistory, end: EntryId): Promise<string | undefined> {
-    // The files are listed first, so that any that were pruned meanwhile precede the backup.
-    const files = await this.#store.list(clusterId, group);
-    await this.#parts.backups.refresh();
+  async #findLoss(end: EntryId): Promise<string | undefined> {
+    await this.#parts.backups.catalog.refresh();
     const backup = await this.#newestBackup();
-    if (backup?.clusterId !== clusterId) return "its backup is missing";
-    let { index } = backup;
-    for (const file of files) if (file.previousIndex <= index) index = Math.max(index, file.lastIndex);
-    return index < end.index ? `the file with entry ${index + 1} is missing` : undefined;
+    if (backup === undefined) return "its backup is missing";
+    const index = await this.#store.coveredIndex(this.#writer, backup.index, end.index);
+    if (index >= end.index) return undefined;
+    // A new backup may have caused the files to be pruned meanwhile.
+    return backup === (await this.#newestBackup())
+      ? `the file with entry ${index + 1} is missing`
+      : this.#findLoss(end);
   }
 
   /** Finds the end of the archive, or else a backup, from which the log continues. */
   async #findPosition(history: LogHistory): Promise<Position | undefined> {
     if (!this.#hasResumed) {
-      const last = await this.#store.resume(history.clusterId, history.group);
+      const last = await this.#store.resume(this.#writer, history.appliedIndex);
       this.#hasResumed = true;
       if (last !== undefined) {
         const end = { index: last.lastIndex, term: last.lastTerm, coveredWallMs: last.coveredWallMs };
@@ -248,9 +290,9 @@ export class LogArchiver implements ArchiveState {
         this.#beginGap(history, notInLog(end));
       }
     }
-    if (this.#isInGap) await this.#parts.backups.refresh();
+    if (this.#isInGap) await this.#parts.backups.catalog.refresh();
     const backup = await this.#newestBackup();
-    if (backup?.clusterId !== history.clusterId || !history.continuesAfter(backup)) return undefined;
+    if (backup === undefined || !history.continuesAfter(backup)) return undefined;
     history.archivedIndex = backup.index;
     this.#isSuspect = true;
     return { index: backup.index, term: backup.term, coveredWallMs: Math.floor(baseOf(backup).wallMs) };
@@ -271,28 +313,35 @@ export class LogArchiver implements ArchiveState {
     const { backups, replica } = this.#parts;
     const { lastMs } = backups;
     const backup = await this.#newestBackup();
-    // The schedule takes the first backup by itself, but is slow to replace a lost one.
-    if (backups.lastMs === 0 && this.#isInGap) backups.request();
-    if (backup === undefined || backups.lastMs !== lastMs) return;
+    if (backups.lastMs !== lastMs) return;
+    if (backup === undefined) {
+      // The schedule takes the first backup by itself, but is slow to replace a lost or damaged one.
+      if (this.#isInGap || lastMs > 0) backups.request();
+      return;
+    }
     const { ownership } = replica.store.shard;
     const { first, last } = ownershipOf(backup);
     const hasOtherSlots = !isChanging(ownership) && (first !== ownership.first || last !== ownership.last);
     const isTooOld = this.#position === undefined && !history.continuesAfter(backup);
-    if (backup.clusterId !== history.clusterId || isTooOld || hasOtherSlots) backups.request();
+    if (isTooOld || hasOtherSlots) backups.request();
   }
 
   async #newestBackup(): Promise<SnapshotMeta | undefined> {
-    const { backups, nodeId } = this.#parts;
-    return backups.lastMs === 0 ? undefined : this.#store.metaOf(backupName(nodeId, backups.lastMs));
+    const { catalog } = this.#parts.backups;
+    const { newest } = catalog;
+    return newest && catalog.metaOf(newest.name);
   }
 
   /** Runs beside the archiving, because deleting the files of a whole day from a bucket takes minutes. */
   async #prune(): Promise<void> {
     const { backups, logger } = this.#parts;
     this.#isPruning = true;
-    this.#prunedFor = backups.names?.[0];
+    this.#prunedFor = backups.catalog.all[0]?.name;
     await this.#store
-      .prune(() => backups.refresh())
+      .prune(this.#writer, async () => {
+        await backups.catalog.refresh();
+        return (await backups.catalog.bases())[0]?.index ?? 0;
+      })
       .catch(({ message }: Error) => {
         if (!this.#isClosed)
           logger.error(
@@ -309,6 +358,11 @@ export class LogArchiver implements ArchiveState {
     this.#failedMs = clock.monotonicMs();
     logger.error(`cannot archive the log in ${this.#directory}: ${(error as Error).message}; retrying`);
   }
+}
+
+/** While keys have TTLs, a cluster logs the time every second even without writes. */
+function isIdle(entries: readonly Entry[]): boolean {
+  return entries.every(({ kind }) => kind === entryKinds.time);
 }
 
 function notInLog(lastArchived: EntryId): string {

@@ -137,15 +137,17 @@ export async function startNode(
       throw error;
     })
     .finally(() => opening.cancel());
-  const backupParts = { ...platform, logger, replica: storage.replica, nodeId: config.id };
+  const backupParts = {
+    ...platform,
+    logger,
+    replica: storage.replica,
+    nodeId: config.id,
+    history: storage.history,
+  };
   const backups = config.backups && new ScheduledBackups(config.backups, backupParts);
   const archiver =
     backups && config.backups?.logEveryMs !== undefined
-      ? new LogArchiver(config.backups, config.backups.logEveryMs, {
-          ...backupParts,
-          backups,
-          history: storage.history,
-        })
+      ? new LogArchiver(config.backups, config.backups.logEveryMs, { ...backupParts, backups })
       : undefined;
   const server = new Server(
     {

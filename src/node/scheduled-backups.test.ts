@@ -7,7 +7,7 @@ import { until } from "../../test/support/until.ts";
 import { type Clock, systemClock } from "../platform/clock.ts";
 import type { Disk } from "../platform/disk/disk.ts";
 import { silentLogger } from "../platform/logger.ts";
-import type { Replica } from "../replica/contract.ts";
+import type { DurableMember } from "../replica/durable-member.ts";
 import { takeBackup } from "../server/take-backup.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 
@@ -28,12 +28,13 @@ class Schedule {
   #check = (): void => {};
   #checked = (): void => {};
 
-  constructor(replica: Replica, files: readonly string[] = []) {
+  constructor({ member: replica, history }: DurableMember, names: readonly string[] = []) {
+    const files = names.map((name) => name.replace("CLUSTER", history!.clusterId));
     this.#disk = SimDisk.fromFiles(new Map(files.map((name) => [`/backups/${name}`, Buffer.alloc(1)])));
     const disk = new Proxy(this.#disk, {
       get: (target, name: keyof Disk & keyof SimDisk) => {
         if (name === this.failing) return () => Promise.reject(new Error("no access"));
-        const call = target[name].bind(target) as (...args: unknown[]) => unknown;
+        const call = target[name]?.bind(target) as (...args: unknown[]) => unknown;
         const { slow } = this;
         return name === slow?.call ? (...args: unknown[]) => slow.wait().then(() => call(...args)) : call;
       },
@@ -49,7 +50,14 @@ class Schedule {
     };
     const logger = { ...silentLogger, error: (line: string) => void this.errors.push(line) };
     const plan = { directory: "/backups", everyMs: dayMs, keep: 2 };
-    this.backups = new ScheduledBackups(plan, { disk, clock, logger, replica, nodeId: "n1" });
+    this.backups = new ScheduledBackups(plan, {
+      disk,
+      clock,
+      logger,
+      replica,
+      nodeId: "n1",
+      history: () => history,
+    });
   }
 
   /** Runs the next check after `elapsedMs`. Resolves with the status and the dates of the files. */
@@ -64,16 +72,13 @@ class Schedule {
   }
 }
 
-const nameAt = (date: string): string => `n1-${date}T00-00-00.000Z.kvorum`;
+const nameAt = (date: string): string => `n1-${date}T00-00-00.000Z-CLUSTER-0.kvorum`;
 
 test("a partitioned member writes and deletes no backup until it has caught up", async (t) => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 300 });
   t.after(() => cluster.close());
   const id = await cluster.leader();
-  const schedule = new Schedule(
-    cluster.nodes.get(id)!.durable.member,
-    ["2029-12-29", "2029-12-30"].map(nameAt),
-  );
+  const schedule = new Schedule(cluster.nodes.get(id)!.durable, ["2029-12-29", "2029-12-30"].map(nameAt));
   cluster.loses = ({ from, to }) => from === id || to === id;
   assert.equal(await schedule.check(0), "err 2029-12-29 2029-12-30");
   assert.match(schedule.errors[0]!, /cannot confirm that its data is current \(no leader is known\)/);
@@ -90,7 +95,7 @@ test("a member whose disk has failed writes no backup", async (t) => {
   t.after(() => cluster.close());
   const { durable } = cluster.nodes.get("n1")!;
   durable.failed(new Error("EIO"));
-  const schedule = new Schedule(durable.member, [nameAt("2029-12-30")]);
+  const schedule = new Schedule(durable, [nameAt("2029-12-30")]);
   assert.equal(await schedule.check(0), "err 2029-12-30");
   assert.match(schedule.errors[0]!, /the disk of this node failed/);
 });
@@ -98,7 +103,7 @@ test("a member whose disk has failed writes no backup", async (t) => {
 test("the status recovers with the next retry, also if no backup is due", async (t) => {
   const run = await DurableRun.start(new SimDisk());
   t.after(() => run.close());
-  const schedule = new Schedule(run.durable.member, ["2029-12-29", "2029-12-30"].map(nameAt));
+  const schedule = new Schedule(run.durable, ["2029-12-29", "2029-12-30"].map(nameAt));
   for (const [call, failed, recovered] of [
     ["rename", "err 2029-12-29 2029-12-30", "ok 2029-12-30 2030-01-01"],
     ["remove", "err 2029-12-30 2030-01-01", "ok 2030-01-01 2030-01-02"],
@@ -120,7 +125,7 @@ test("backups dated in the future and partial files do not displace good backups
   const run = await DurableRun.start(new SimDisk());
   t.after(() => run.close());
   const files = [...["2029-12-30", "2040-01-01"].map(nameAt), `${nameAt("2029-12-31")}.partial`];
-  const schedule = new Schedule(run.durable.member, files);
+  const schedule = new Schedule(run.durable, files);
   assert.equal(await schedule.check(0), "ok 2029-12-30 2030-01-01 2040-01-01");
   assert.equal(await schedule.check(60_000), "ok 2029-12-30 2030-01-01 2040-01-01");
 });
@@ -131,7 +136,7 @@ test("a member whose data differs deletes no backup, and writes one only with ST
   const node = cluster.nodes.get(await cluster.leader())!;
   const { member } = node.durable;
   await node.client().call("SET", "key", "good");
-  const schedule = new Schedule(member, ["2029-12-29", "2029-12-30"].map(nameAt));
+  const schedule = new Schedule(node.durable, ["2029-12-29", "2029-12-30"].map(nameAt));
   const diverge = (): Promise<void> => {
     flipBit(node);
     return until(() => node.durable.stateCheck.alarm === "mismatch");
@@ -147,7 +152,7 @@ test("a member whose data differs deletes no backup, and writes one only with ST
 test("the first check runs at startup, and an attempt that hangs is reported", async (t) => {
   const run = await DurableRun.start(new SimDisk());
   t.after(() => run.close());
-  const schedule = new Schedule(run.durable.member, [nameAt("2029-12-31")]);
+  const schedule = new Schedule(run.durable, [nameAt("2029-12-31")]);
   assert.equal(schedule.delayMs, 1_000);
   const statuses: boolean[] = [];
   const hang = async (): Promise<void> => {

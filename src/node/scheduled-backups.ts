@@ -1,6 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import { backupName, parseBackupName } from "../log/snapshots/backup-name.ts";
+import { backupName } from "../log/snapshots/backup-name.ts";
+import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { decodeAbout } from "../peers/about.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Disk } from "../platform/disk/disk.ts";
@@ -8,8 +9,10 @@ import type { Logger } from "../platform/logger.ts";
 import type { S3Access } from "../platform/s3/location.ts";
 import type { Replica } from "../replica/contract.ts";
 import { loading } from "../replica/errors.ts";
+import type { LogHistory } from "../replica/snapshots/log-history.ts";
 import type { BackupState } from "../server/context.ts";
 import { isNotCurrent, refuseDivergent, takeBackup } from "../server/take-backup.ts";
+import { BackupCatalog } from "./backup-catalog.ts";
 import { type BackupDestination, backupDestinationOf } from "./backup-destination.ts";
 
 export interface BackupPlan {
@@ -31,6 +34,8 @@ export interface BackupParts {
   readonly logger: Logger;
   readonly replica: Replica;
   readonly nodeId: string;
+  /** Returns the applied log; undefined until the node has loaded its data and belongs to a cluster. */
+  readonly history: () => LogHistory | undefined;
 }
 
 /**
@@ -38,9 +43,7 @@ export interface BackupParts {
  * when the last one was made, so a restart neither skips a backup nor adds one.
  */
 export class ScheduledBackups implements BackupState {
-  lastMs = 0;
-  /** The names of this node's backups after the last check, oldest first; undefined before the first listing. */
-  names: readonly string[] | undefined;
+  readonly catalog: BackupCatalog;
   #isRequested = false;
   /** Whether the last periodic check failed to list the destination, write a backup or delete one. */
   #hasFailed = false;
@@ -51,8 +54,8 @@ export class ScheduledBackups implements BackupState {
   readonly #destination: BackupDestination;
   #timer: Timer;
   #work: Promise<void> | undefined;
-  /** The name of the backup just written, while older ones still have to be pruned; otherwise undefined. */
-  #unpruned: string | undefined;
+  /** The backup just written, while older ones still have to be pruned; otherwise undefined. */
+  #unpruned: { readonly name: string; readonly isEarly: boolean } | undefined;
   /**
    * The number of failed state checks (comparisons of the members' data) when the newest backup began. If it
    * increases, that backup may contain corrupt data.
@@ -68,8 +71,17 @@ export class ScheduledBackups implements BackupState {
     this.#plan = plan;
     this.#parts = parts;
     this.#destination = backupDestinationOf(plan.directory, plan.access, parts);
+    this.catalog = new BackupCatalog(plan, parts, this.#destination);
     this.#startedMs = parts.clock.wallMs();
     this.#timer = this.#checkWhenServing(Math.min(checkMs, plan.everyMs));
+  }
+
+  get lastMs(): number {
+    return this.catalog.newest?.atMs ?? 0;
+  }
+
+  get isWindowShort(): boolean {
+    return this.catalog.isWindowShort;
   }
 
   /**
@@ -82,7 +94,7 @@ export class ScheduledBackups implements BackupState {
     return !this.#hasFailed && this.#parts.clock.wallMs() - dueMs <= Math.max(everyMs, checkMs);
   }
 
-  /** Makes a backup due now. Does nothing during a check, so callers repeat it until `names` has a suitable one. */
+  /** Makes a backup due now. Does nothing during a check, so callers repeat it until `catalog` has a suitable one. */
   request(): void {
     if (this.#work !== undefined || this.#isRequested || this.#isClosed) return;
     this.#isRequested = true;
@@ -90,17 +102,6 @@ export class ScheduledBackups implements BackupState {
     if (this.#hasFailed) return;
     this.#timer.cancel();
     this.#timer = this.#checkAfter(0);
-  }
-
-  /** Updates `names` and `lastMs` from the destination, and resolves with the names. */
-  async refresh(): Promise<string[]> {
-    const { lastMs } = this;
-    const all = await this.#backups();
-    // Ignore backups dated far in the future: they were created while the clock was wrong.
-    const last = all.findLast(({ atMs }) => atMs - this.#parts.clock.wallMs() < this.#plan.everyMs);
-    // The listing may lack a backup that has finished meanwhile.
-    if (this.lastMs === lastMs) this.lastMs = last?.atMs ?? 0;
-    return all.map(({ name }) => name);
   }
 
   /** Stops the schedule, aborts a backup in progress and waits for it to end. */
@@ -139,7 +140,7 @@ export class ScheduledBackups implements BackupState {
   async #check(): Promise<void> {
     const { clock, logger } = this.#parts;
     const { directory, everyMs } = this.#plan;
-    if (this.isJoiningSplit()) {
+    if (this.#parts.history() === undefined || this.isJoiningSplit()) {
       this.#startedMs = clock.wallMs();
       this.#timer = this.#checkAfter(startPollMs);
       return;
@@ -179,33 +180,39 @@ export class ScheduledBackups implements BackupState {
     logger.error(`the backup into ${this.#plan.directory} failed: ${textOf(error)}; retrying`);
   }
 
+  get #isOnSchedule(): boolean {
+    return this.lastMs > 0 && this.#parts.clock.wallMs() - this.lastMs < this.#plan.everyMs;
+  }
+
   async #backUpIfDue(): Promise<void> {
-    const { clock, logger, nodeId, replica } = this.#parts;
-    const { everyMs } = this.#plan;
-    const nowMs = clock.wallMs();
-    await this.refresh();
-    if (this.lastMs > 0 && nowMs - this.lastMs < everyMs && !this.#isRequested) return;
-    const name = backupName(nodeId, nowMs);
-    const keys = await this.#write(name).catch((error: unknown) => {
+    const { clock, logger, nodeId, replica, history } = this.#parts;
+    // The log archiver also lists the backups periodically.
+    if (this.#plan.logEveryMs === undefined || this.#hasFailed || !this.#isOnSchedule)
+      await this.catalog.refresh();
+    const isEarly = this.#isOnSchedule;
+    if (isEarly && !this.#isRequested) return;
+    // The new backup must become the newest one, even if the clock was set back.
+    const atMs = Math.max(clock.wallMs(), this.lastMs + 1);
+    const name = backupName(nodeId, atMs, history()!);
+    const meta = await this.#write(name).catch((error: unknown) => {
       if (!isNotCurrent(error)) this.#retryMs = retryMsFor(replica.store.residentBytes);
       throw error;
     });
-    this.lastMs = nowMs;
+    this.catalog.add({ name, atMs }, meta);
     this.#isRequested = false;
-    this.#unpruned = name;
-    logger.info(`backup ${name}: ${keys.reduce((sum, count) => sum + count, 0)} keys`);
+    this.#unpruned = { name, isEarly };
+    logger.info(`backup ${name}: ${meta.keys.reduce((sum, count) => sum + count, 0)} keys`);
   }
 
-  /** Writes a backup, and resolves with the number of keys in each database. */
-  async #write(name: string): Promise<readonly number[]> {
+  async #write(name: string): Promise<SnapshotMeta> {
     this.#failedChecks = this.#parts.replica.persistence!.stateCheck.failed;
     const snapshot = await takeBackup(this.#parts.replica);
-    const isOwn = (found: string): boolean => timeIn(found, this.#parts.nodeId) !== undefined;
+    const isOwn = (found: string): boolean => this.catalog.isOwnName(found);
     try {
       // The node may have become a learner of a split while it waited for the snapshot.
-      if (this.isJoiningSplit()) throw new KvorumError("CLUSTERDOWN", "this node's shard has no slots yet");
-      const { keys } = await this.#destination.write(name, snapshot, () => this.#throwIfAborted(), isOwn);
-      return keys;
+      if (this.isJoiningSplit() || !isOwn(name))
+        throw new KvorumError("CLUSTERDOWN", "this node's shard has no slots yet");
+      return await this.#destination.write(name, snapshot, () => this.#throwIfAborted(), isOwn);
     } finally {
       await snapshot.release();
     }
@@ -233,29 +240,21 @@ export class ScheduledBackups implements BackupState {
   async #prune(): Promise<void> {
     if (this.#unpruned === undefined) return;
     const { keep, everyMs, logEveryMs } = this.#plan;
-    const all = await this.#backups();
-    const old = all.slice(0, all.findIndex(({ name }) => name === this.#unpruned) + 1).slice(0, -keep);
-    for (const [at, { name, atMs }] of old.entries()) {
+    const { name: written, isEarly } = this.#unpruned;
+    await this.catalog.refresh();
+    const { all } = this.catalog;
+    const old = all.slice(0, all.findIndex(({ name }) => name === written) + 1).slice(0, -keep);
+    for (const [at, backup] of old.entries()) {
       // Up to `keep` backups that the archive has requested do not shorten the period that the schedule covers.
-      if (logEveryMs !== undefined && old.length - at <= keep && this.lastMs - atMs < keep * everyMs) break;
+      const isNeeded =
+        this.lastMs - all[at + 1]!.atMs < (keep - 1) * everyMs || this.lastMs - backup.atMs < keep * everyMs;
+      if (logEveryMs !== undefined && old.length - at <= keep && isNeeded) break;
       this.#throwIfSuspect();
-      await this.#destination.remove(name).catch((error: unknown) => {
-        throw new Error(`${this.#unpruned} was written, but ${name} cannot be deleted: ${textOf(error)}`);
+      await this.catalog.remove(backup, isEarly).catch((error: unknown) => {
+        throw new Error(`${written} was written, but ${backup.name} cannot be deleted: ${textOf(error)}`);
       });
-      this.names = this.names?.filter((other) => other !== name);
     }
     this.#unpruned = undefined;
-  }
-
-  /** Returns this node's backups, oldest first. */
-  async #backups(): Promise<{ readonly name: string; readonly atMs: number }[]> {
-    const found = (await this.#destination.names()).flatMap((name) => {
-      const atMs = timeIn(name, this.#parts.nodeId);
-      return atMs === undefined ? [] : [{ name, atMs }];
-    });
-    found.sort((a, b) => a.atMs - b.atMs);
-    this.names = found.map(({ name }) => name);
-    return found;
   }
 }
 
@@ -266,12 +265,6 @@ export class ScheduledBackups implements BackupState {
 function retryMsFor(storeBytes: number): number {
   const delayMs = limits.backupRetryMsMin + storeBytes / limits.backupRetryBytesPerMs;
   return Math.min(delayMs, limits.backupRetryMsMax);
-}
-
-/** Returns the time in the name of a scheduled backup, or undefined if it is not one of this node's. */
-function timeIn(name: string, nodeId: string): number | undefined {
-  const parsed = parseBackupName(name);
-  return parsed?.nodeId === nodeId ? parsed.ms : undefined;
 }
 
 function textOf(error: unknown): string {

@@ -168,9 +168,13 @@ export interface BackupState {
   readonly lastMs: number;
   /** Whether the last attempt succeeded and no backup is overdue by more than one interval. */
   readonly isOk: boolean;
+  /** Whether the oldest backups were deleted before their time. */
+  readonly isWindowShort: boolean;
 }
 
 export interface ArchiveState {
+  /** Whether the period that the backups should cover has a gap that no member's archive fills. */
+  readonly isWindowShort: boolean;
   /** The time since the archive last contained every acknowledged write, or since startup if it has not yet. */
   readonly lagMs: number;
   /** False after a failed attempt, during a gap, and while the archive is overdue. */

@@ -31,7 +31,9 @@ test("a split causes backups of both shards, and status reports the range and an
   assert.equal(await client.call("SET", "b", "1"), "OK");
   assert.match(String(await client.call("INFO", "persistence")), /log_archive_status:err/);
   rmSync(log);
-  await cluster.until(async () => (await status()).includes("All 2 shards are healthy"));
+  await cluster.until(async () => !(await status()).includes("log archiving is failing"));
+  // The log between the two backups of shard 0 is still missing.
+  await cluster.until(async () => /WARNING Shard 0: .*recovery window in backup-dir/.test(await status()));
   assert.deepEqual([backupsOf("n1"), backupsOf("n1.1")], [2, 1]);
 });
 

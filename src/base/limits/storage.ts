@@ -238,8 +238,10 @@ export const storageLimits = {
   archiveBacklogBytes: 1_073_741_824, // 1 GiB
   /** The minimum interval at which the log archive is listed to detect missing files. */
   archiveScanMsMin: 10_000,
-  /** The interval between listings of a large archive, per file: one S3 request in 10 seconds on average. */
-  archiveScanMsPerFile: 10,
+  /** How many names of a backup directory are held in memory. It exceeds one day of files at one in 5 seconds. */
+  archivePageNames: 20_000,
+  /** The pause after each pair of requests that an idle member sends to a bucket, which is billed per request. */
+  archiveIdlePauseMs: 75_000,
   /** How long a shutdown waits for the archive. It is half of the time that Docker allows by default. */
   archiveCloseMsMax: 5_000,
   /** A file of the log archive ends with the entry that reaches this size. It is built and read in memory. */

@@ -17,8 +17,19 @@ export interface ArchiveName {
 
 /** Returns the name of an archive file. The names of one member and Raft group sort by log index. */
 export function archiveName(file: ArchiveName): string {
-  const range = [file.previousIndex, file.lastIndex].map((index) => String(index).padStart(15, "0"));
-  return `${[file.nodeId, file.clusterId, file.group, ...range, file.coveredWallMs].join("-")}.kvlog`;
+  return `${archivePrefix(file, file.previousIndex)}-${padded(file.lastIndex)}-${file.coveredWallMs}.kvlog`;
+}
+
+/** Identifies the sequence of files that one member writes for one Raft group. */
+export type ArchiveWriter = Pick<ArchiveName, "nodeId" | "clusterId" | "group">;
+
+/** Returns how the names of a writer's files begin, or of those with the given `previousIndex`. */
+export function archivePrefix({ nodeId, clusterId, group }: ArchiveWriter, previousIndex?: number): string {
+  return `${nodeId}-${clusterId}-${group}-${previousIndex === undefined ? "" : padded(previousIndex)}`;
+}
+
+function padded(index: number): string {
+  return String(index).padStart(15, "0");
 }
 
 /** Parses the name of an archive file. Returns undefined for any other name. */
