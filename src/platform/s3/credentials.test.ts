@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer, type ServerResponse } from "node:http";
+import http, { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,12 +12,20 @@ import { s3AccessOf } from "./location.ts";
 
 type Respond = (response: ServerResponse) => void;
 
-/** Starts a server for both STS and S3. It issues numbered keys that are valid for an hour. */
+/** Starts a server for STS, container credentials and S3. It issues numbered keys that are valid for an hour. */
 async function setUp(t: TestContext, variables: Readonly<Record<string, string>> = {}) {
   const state = { minute: 0, revoked: "", failure: undefined as Respond | undefined };
   const forms: Record<string, string>[] = [];
   let issued = 0;
   const server = createServer(async (request, response) => {
+    const Expiration = new Date((state.minute + 60) * 60_000).toISOString();
+    if (request.url === "/container") {
+      if (state.failure !== undefined) return state.failure(response);
+      const Token = request.headers.authorization ?? "anonymous";
+      return response.end(
+        JSON.stringify({ AccessKeyId: `key${++issued}`, SecretAccessKey: "secret", Token, Expiration }),
+      );
+    }
     if (request.url !== "/sts/") {
       const signer = `${/Credential=(\w+)/.exec(request.headers.authorization!)![1]} ${request.headers["x-amz-security-token"]}`;
       return signer === state.revoked
@@ -27,7 +35,7 @@ async function setUp(t: TestContext, variables: Readonly<Record<string, string>>
     forms.push(Object.fromEntries(new URLSearchParams(await text(request))));
     if (state.failure !== undefined) return state.failure(response);
     return response.end(`<AccessKeyId>key${++issued}</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
-      <SessionToken>session${issued}</SessionToken><Expiration>${new Date((state.minute + 60) * 60_000).toISOString()}</Expiration>`);
+      <SessionToken>session${issued}</SessionToken><Expiration>${Expiration}</Expiration>`);
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const folder = mkdtempSync(join(tmpdir(), "kvorum-"));
@@ -43,6 +51,9 @@ async function setUp(t: TestContext, variables: Readonly<Record<string, string>>
     AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile,
     AWS_ENDPOINT_URL: endpoint,
     AWS_ENDPOINT_URL_STS: `${endpoint}/sts`,
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: `${endpoint}/container`,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: tokenFile,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN: "fixed",
     ...variables,
   });
   const bucket = new S3Bucket("backups", access!, {
@@ -133,4 +144,41 @@ test("closing the bucket aborts a request to STS", async (t) => {
   const { state, bucket, signerAt } = await setUp(t);
   state.failure = () => bucket.close();
   await assert.rejects(signerAt(0), /aborted/);
+});
+
+const container = { AWS_ROLE_ARN: "" };
+
+test("container keys are refreshed with the rotated token file", async (t) => {
+  const { tokenFile, signerAt } = await setUp(t, container);
+  await signerAt(0);
+  writeFileSync(tokenFile, "second");
+  assert.deepEqual([await signerAt(54), await signerAt(56)], ["key1 first+jwt", "key2 second"]);
+});
+
+test("a container without a token file sends the token variable, if it is set", async (t) => {
+  for (const token of ["fixed", ""]) {
+    const { signerAt } = await setUp(t, {
+      ...container,
+      AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: "",
+      AWS_CONTAINER_AUTHORIZATION_TOKEN: token,
+    });
+    assert.equal(await signerAt(0), `key1 ${token || "anonymous"}`);
+  }
+});
+
+test("container credentials follow no redirect, and avoid the global agent, which may use a proxy", async (t) => {
+  const { state, tokenFile, signerAt } = await setUp(t, container);
+  const { mock } = t.mock.method(http.globalAgent as unknown as { addRequest(): void }, "addRequest");
+  for (const [status, body] of [
+    [307, ""],
+    [401, "first+jwt"],
+    [200, "null"],
+    [200, '{"Token":1}'],
+  ] as const) {
+    state.failure = (response) => response.writeHead(status, { location: "/elsewhere" }).end(body);
+    await assert.rejects(signerAt(0), new RegExp(`no valid credentials \\(status ${status}\\): check`));
+  }
+  assert.equal(mock.callCount(), 0);
+  writeFileSync(tokenFile, "two\nlines");
+  await assert.rejects(signerAt(0), /TOKEN_FILE: the token must be one line/);
 });

@@ -1,8 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../clock.ts";
-import { stsUrl } from "./endpoints.ts";
+import { requestContainerKeys } from "./container.ts";
+import { containerUrl, stsUrl } from "./endpoints.ts";
 import type { S3Access, S3Keys } from "./location.ts";
-import { assumeRole, type TemporaryKeys } from "./sts.ts";
+import { assumeRole } from "./sts.ts";
+import type { TemporaryKeys } from "./temporary-keys.ts";
 
 /** Supplies the keys that sign S3 requests. */
 export interface Credentials {
@@ -11,13 +13,17 @@ export interface Credentials {
   discard(keys: S3Keys): boolean;
 }
 
-/** `signal` aborts requests to STS. Throws `KvorumError` if the STS endpoint is invalid. */
+/** `signal` aborts requests for temporary keys. Throws `KvorumError` if their endpoint is invalid. */
 export function credentialsOf(
   { identity, region }: S3Access,
   clock: Clock,
   signal: AbortSignal,
 ): Credentials {
   if ("keyId" in identity) return { keys: async () => identity, discard: () => false };
+  if ("fullUri" in identity) {
+    const url = containerUrl(identity.relativeUri, identity.fullUri);
+    return new RefreshingCredentials(() => requestContainerKeys(url, identity, signal), clock);
+  }
   const url = stsUrl(identity.endpoint, region);
   return new RefreshingCredentials(() => assumeRole(url, identity, signal), clock);
 }
@@ -56,7 +62,7 @@ class RefreshingCredentials implements Credentials {
       const halfwayMs = (this.#clock.wallMs() + expiresAtMs) / 2;
       this.#refreshAtMs = Math.max(halfwayMs, expiresAtMs - limits.stsRefreshMarginMs);
     } catch (error) {
-      // The previous keys bridge an outage of STS until they expire.
+      // The previous keys bridge an outage of the service until they expire.
       const nowMs = this.#clock.wallMs();
       if (this.#keys === undefined || nowMs >= this.#keys.expiresAtMs) throw error;
       this.#refreshAtMs = Math.min(nowMs + limits.stsRetryMs, this.#keys.expiresAtMs);

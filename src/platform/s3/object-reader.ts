@@ -1,11 +1,12 @@
 import type { IncomingMessage } from "node:http";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import type { ReadableFile } from "../disk/disk.ts";
 import { isS3Code } from "./errors.ts";
 import type { S3Requests } from "./requests.ts";
 
 /**
- * Reads an S3 object like a file. Sequential reads share one response; after a lost connection the download resumes where it
+ * Reads an S3 object like a file. Sequential reads need at most two requests; after a lost connection the download resumes where it
  * stopped. Reads fail if the object was replaced meanwhile.
  */
 export class ObjectReader implements ReadableFile {
@@ -27,7 +28,12 @@ export class ObjectReader implements ReadableFile {
 
   /** Starts downloading the object `key`. `path` identifies it in error messages. */
   static async open(requests: S3Requests, key: string, path: string): Promise<ReadableFile> {
-    const request = { method: "GET", key, headers: { range: "bytes=0-" } } as const;
+    // Many callers read only a header, and abandoning the rest of a response would close its connection.
+    const request = {
+      method: "GET",
+      key,
+      headers: { range: `bytes=0-${limits.snapshotReadBytes - 1}` },
+    } as const;
     try {
       return new ObjectReader(requests, key, path, await requests.retrying(() => requests.send(request)));
     } catch (error) {
@@ -60,13 +66,24 @@ export class ObjectReader implements ReadableFile {
   }
 
   async close(): Promise<void> {
-    this.#download?.response.destroy();
+    const download = this.#download;
+    if (download === undefined) return;
     this.#download = undefined;
+    const { response, chunks, chunk, offset, end } = download;
+    // A connection is reused only after its response was read to the end.
+    if (response.complete || offset + chunk.length === end)
+      while (
+        await chunks.next().then(
+          ({ done }) => !done,
+          () => false,
+        )
+      );
+    response.destroy();
   }
 
   /** Resolves with at least one byte of the object, starting at `position`. */
   async #bytesAt(position: number): Promise<Buffer> {
-    if (this.#download === undefined || this.#download.offset > position) {
+    if (this.#download === undefined || position < this.#download.offset || position >= this.#download.end) {
       await this.close();
       const headers = { range: `bytes=${position}-`, "if-match": this.#etag };
       this.#download = downloadOf(await this.#requests.send({ method: "GET", key: this.#key, headers }));
@@ -88,12 +105,21 @@ interface Download {
   /** The last received chunk, and its offset in the object. */
   chunk: Buffer;
   offset: number;
+  /** The offset in the object at which the response ends. */
+  readonly end: number;
 }
 
 function downloadOf(response: IncomingMessage): Download {
   // A server that ignores the range sends the whole object.
-  const offset = Number(/\d+/.exec(response.headers["content-range"] ?? "0"));
-  return { response, chunks: response[Symbol.asyncIterator](), chunk: Buffer.alloc(0), offset };
+  const [offset = 0, last = Number.POSITIVE_INFINITY] =
+    response.headers["content-range"]?.match(/\d+/g)?.map(Number) ?? [];
+  return {
+    response,
+    chunks: response[Symbol.asyncIterator](),
+    chunk: Buffer.alloc(0),
+    offset,
+    end: last + 1,
+  };
 }
 
 function sizeOf(response: IncomingMessage, path: string): number {

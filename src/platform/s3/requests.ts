@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import type { KvorumError } from "../../base/errors.ts";
@@ -34,6 +35,8 @@ export class S3Requests {
     this.#bucket = bucket;
     this.#region = access.region;
     this.#clock = clock;
+    // Each concurrent request adds a listener.
+    setMaxListeners(0, this.#closing.signal);
     this.#root = bucketUrl(bucket, access.endpoint, access.region);
     this.#credentials = credentialsOf(access, clock, this.#closing.signal);
   }

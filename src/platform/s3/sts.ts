@@ -1,27 +1,19 @@
-import type { IncomingMessage } from "node:http";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { systemFiles } from "../disk/files.ts";
 import { textBody } from "./body.ts";
 import { connectionError, parseError, TransientError } from "./errors.ts";
 import { exchange } from "./exchange.ts";
-import type { S3Keys, WebIdentity } from "./location.ts";
+import type { WebIdentity } from "./location.ts";
+import { parseKeys, readBody, readToken, type TemporaryKeys } from "./temporary-keys.ts";
 import { valuesOf } from "./xml.ts";
 
-export interface TemporaryKeys extends S3Keys {
-  readonly expiresAtMs: number;
-}
-
-/**
- * Exchanges a web identity token for temporary keys at the Security Token Service. Reads the token file each
- * time, because Kubernetes rotates it. Rejects with `KvorumError`.
- */
+/** Exchanges a web identity token for temporary keys at the Security Token Service. Rejects with `KvorumError`. */
 export async function assumeRole(
   url: URL,
   identity: WebIdentity,
   signal: AbortSignal,
 ): Promise<TemporaryKeys> {
-  const token = readToken(identity.tokenFile);
+  const token = readToken("AWS_WEB_IDENTITY_TOKEN_FILE", identity.tokenFile);
   const form = new URLSearchParams({
     Action: "AssumeRoleWithWebIdentity",
     Version: "2011-06-15",
@@ -37,7 +29,7 @@ export async function assumeRole(
       { method: "POST", headers, signal, timeout: limits.stsIdleMsMax },
       body,
     );
-    const xml = await readBody(response, url);
+    const xml = await readBody(response);
     if (response.statusCode === 200) return keysIn(xml, url);
     const { text, isTransient } = parseError(response.statusCode!, xml, advice);
     // The message is logged, and a server may quote the token.
@@ -48,46 +40,10 @@ export async function assumeRole(
   }
 }
 
-function readToken(path: string): string {
-  try {
-    const token = systemFiles.readText(path, limits.stsMessageBytesMax).trim();
-    if (token === "") throw new Error(`${path} is empty`);
-    return token;
-  } catch (error) {
-    // The file may be in the middle of a rotation.
-    throw new TransientError("ERR", `AWS_WEB_IDENTITY_TOKEN_FILE: ${(error as Error).message}`, {
-      cause: error,
-    });
-  }
-}
-
-async function readBody(response: IncomingMessage, url: URL): Promise<string> {
-  let xml = "";
-  for await (const chunk of response.setEncoding("utf8")) {
-    xml += chunk;
-    if (xml.length > limits.stsMessageBytesMax) throw invalidResponse(url);
-  }
-  return xml;
-}
-
 function keysIn(xml: string, url: URL): TemporaryKeys {
-  const field = (name: string): string => {
-    const value = valuesOf(xml, name)[0]?.trim();
-    if (!value) throw invalidResponse(url);
-    return value;
-  };
-  const expiresAtMs = Date.parse(field("Expiration"));
-  if (Number.isNaN(expiresAtMs)) throw invalidResponse(url);
-  return {
-    keyId: field("AccessKeyId"),
-    secret: field("SecretAccessKey"),
-    sessionToken: field("SessionToken"),
-    expiresAtMs,
-  };
-}
-
-function invalidResponse(url: URL): KvorumError {
-  return new KvorumError(
+  const keys = parseKeys((name) => valuesOf(xml, name)[0], "SessionToken");
+  if (keys !== undefined) return keys;
+  throw new KvorumError(
     "ERR",
     `${url.origin} returned no valid credentials: set AWS_ENDPOINT_URL_STS to an STS server`,
   );
