@@ -1,7 +1,6 @@
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { UsageError } from "../base/errors.ts";
-import { archiveFolder, parseArchiveName } from "../log/archive/archive-name.ts";
-import { isCode } from "../log/file-helpers.ts";
+import { isCode, removeIfExists } from "../log/file-helpers.ts";
 import { backupExtension } from "../log/snapshots/backup-name.ts";
 import { systemClock } from "../platform/clock.ts";
 import type { FileSource } from "../platform/disk/disk.ts";
@@ -9,6 +8,7 @@ import { systemDisk } from "../platform/disk/disk-system.ts";
 import { S3Bucket } from "../platform/s3/bucket.ts";
 import { isS3Code } from "../platform/s3/errors.ts";
 import { isS3, parseS3Location, s3AccessOf, s3KeysMissing } from "../platform/s3/location.ts";
+import { type ArchiveListing, archiveInBucket, archiveInDirectory } from "./archive-listing.ts";
 import { filesOfSet, isFileOfSet } from "./set-names.ts";
 
 /** A path or S3 URL that names a backup or a directory of backups. */
@@ -19,43 +19,31 @@ export interface BackupLocation {
   readonly source: FileSource;
   /** The paths or URLs in the directory or set, or undefined if the location is a single file. */
   readonly files: readonly string[] | undefined;
-  /** The paths or URLs of the archived log files, if the location is a directory. */
-  readonly archive?: readonly string[];
+  /** Present if the location is a directory with an archived log. */
+  readonly archive?: ArchiveListing | undefined;
+}
+
+export interface WritableLocation extends BackupLocation {
+  /** Deletes a backup or an archived file, if it exists. */
+  readonly remove: (file: string) => Promise<void>;
 }
 
 /** Determines whether a path or S3 URL names a directory or a set of shard backups, and lists it if so. */
-export async function locateBackups(path: string): Promise<BackupLocation> {
+export async function locateBackups(path: string): Promise<WritableLocation> {
   if (isS3(path)) return locateInBucket(path);
+  const local = { path, source: systemDisk, remove: (file: string) => removeIfExists(systemDisk, file) };
   try {
-    return { path, source: systemDisk, files: await pathsIn(path), archive: await archiveIn(path) };
+    const files = (await systemDisk.list(path)).map((name) => join(path, name));
+    return { ...local, files, archive: await archiveInDirectory(path) };
   } catch (error) {
     const set = isCode(error, "ENOENT") ? await filesOfSet(path) : [];
-    if (set.length > 0) return { path, source: systemDisk, files: set };
+    if (set.length > 0) return { ...local, files: set };
     if (!isCode(error, "ENOTDIR")) throw error;
-    return { path, source: systemDisk, files: undefined };
+    return { ...local, files: undefined };
   }
 }
 
-async function pathsIn(directory: string): Promise<string[]> {
-  return (await systemDisk.list(directory)).map((name) => join(directory, name));
-}
-
-async function archiveIn(directory: string): Promise<string[]> {
-  try {
-    return (await pathsIn(join(directory, archiveFolder))).filter(isArchiveFile);
-  } catch (error) {
-    // Another program may own a file or folder with that name.
-    if (isCode(error, "ENOENT", "ENOTDIR", "EACCES")) return [];
-    throw error;
-  }
-}
-
-function isArchiveFile(path: string): boolean {
-  return parseArchiveName(basename(path)) !== undefined;
-}
-
-/** Objects are streamed from the bucket, so no disk space is needed for a local copy. */
-async function locateInBucket(path: string): Promise<BackupLocation> {
+async function locateInBucket(path: string): Promise<WritableLocation> {
   const location = parseS3Location(path);
   if (location === undefined)
     throw new UsageError(`expected s3://BUCKET/FOLDER or s3://BUCKET/FOLDER/NAME.kvorum, got ${path}`);
@@ -65,10 +53,19 @@ async function locateInBucket(path: string): Promise<BackupLocation> {
   const root = `s3://${location.bucket}/`;
   const source: FileSource = { open: (url) => bucket.open(url.slice(root.length)) };
   const urlOf = (key: string): string => `${root}${key}`;
-  if (location.key.endsWith(backupExtension))
-    return { path, source, files: (await keysOfSet(bucket, location.key))?.map(urlOf) };
-  const folder = await keysInFolder(bucket, location.key);
-  return { path, source, files: folder?.files.map(urlOf), archive: folder?.archive.map(urlOf) ?? [] };
+  const remote = { path, source, remove: (url: string) => bucket.remove(url.slice(root.length)) };
+  const { key } = location;
+  if (key.endsWith(backupExtension)) return { ...remote, files: (await keysOfSet(bucket, key))?.map(urlOf) };
+  const isFolder = key === "" || key.endsWith("/");
+  const prefix = isFolder ? key : `${key}/`;
+  const objects = await bucket.listFolder(prefix).catch((error: unknown) => {
+    // Credentials that may read an object need not be allowed to list the bucket.
+    if (!isFolder && isS3Code(error, "AccessDenied")) return [];
+    throw error;
+  });
+  const archive = await archiveInBucket(bucket, root, prefix);
+  if (!isFolder && objects.length === 0 && archive === undefined) return { ...remote, files: undefined };
+  return { ...remote, files: objects.map(({ name }) => urlOf(`${prefix}${name}`)), archive };
 }
 
 /** Returns the keys of the shards of the backup `key`, or undefined if `key` is to be read as an object. */
@@ -77,24 +74,4 @@ async function keysOfSet(bucket: S3Bucket, key: string): Promise<string[] | unde
   const keys = await bucket.list(key.slice(0, -backupExtension.length)).catch((): string[] => []);
   const set = keys.filter((found) => isFileOfSet(found, key));
   return set.length === 0 || keys.includes(key) ? undefined : set;
-}
-
-/** Returns the keys in the folder `key` and in its log archive, or undefined if `key` is to be read as an object. */
-async function keysInFolder(
-  bucket: S3Bucket,
-  key: string,
-): Promise<Record<"files" | "archive", string[]> | undefined> {
-  const isFolder = key === "" || key.endsWith("/");
-  const prefix = isFolder ? key : `${key}/`;
-  async function keysIn(folder: string, mayBeDenied: boolean): Promise<string[]> {
-    const objects = await bucket.listFolder(folder).catch((error: unknown) => {
-      if (mayBeDenied && isS3Code(error, "AccessDenied")) return [];
-      throw error;
-    });
-    return objects.map(({ name }) => `${folder}${name}`);
-  }
-  // Credentials that may read an object need not be allowed to list the bucket.
-  const files = await keysIn(prefix, !isFolder);
-  const archive = (await keysIn(`${prefix}${archiveFolder}/`, true)).filter(isArchiveFile);
-  return isFolder || files.length + archive.length > 0 ? { files, archive } : undefined;
 }

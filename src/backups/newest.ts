@@ -13,6 +13,7 @@ import { backupExtension, parseBackupName } from "../log/snapshots/backup-name.t
 import { readSnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import type { FileSource } from "../platform/disk/disk.ts";
 import { isS3Code } from "../platform/s3/errors.ts";
+import { chooseCluster, clusterIdInName, oldestFirst, type StoredCluster } from "./clusters.ts";
 import { formatOf } from "./format.ts";
 import type { BackupLocation } from "./locate.ts";
 
@@ -21,31 +22,64 @@ interface UnreadableBackup {
   readonly error: Error;
 }
 
-/**
- * Returns the files that a location names. For a directory, that is its newest backup, or the newest complete set
- * of a sharded cluster, which is described to `report`. Rejects with `KvorumError` if there is none, or if
- * an unreadable backup may be newer: falling back to an older one would lose writes unnoticed.
- */
+interface BackedUpCluster extends StoredCluster {
+  /** The unreadable backups that belong to this cluster, or may do so. */
+  readonly unreadable: readonly UnreadableBackup[];
+}
+
+/** Groups the backups of a location by cluster, oldest first. Rejects with `KvorumError` if there is none. */
+export async function readClusters({
+  path,
+  source,
+  files = [path],
+}: BackupLocation): Promise<BackedUpCluster[]> {
+  const found = await inspectBackups(source, files);
+  const [backups, unreadable] = [found.filter((one) => "meta" in one), found.filter((one) => "error" in one)];
+  if (backups.length === 0)
+    throw (
+      unreadable[0]?.error ??
+      new KvorumError("ERR", `there is no backup in ${path}; subdirectories are not searched`)
+    );
+  const ids = found.flatMap((one) =>
+    "meta" in one ? one.meta.clusterId : (clusterIdInName(one.file) ?? []),
+  );
+  return oldestFirst(
+    Array.from(new Set(ids), (clusterId) => ({
+      clusterId,
+      backups: backups.filter(({ meta }) => meta.clusterId === clusterId),
+      unreadable: unreadable.filter(({ file }) => (clusterIdInName(file) ?? clusterId) === clusterId),
+    })),
+  );
+}
+
+/** Returns the file that a location names, or the newest backups of its only or chosen cluster. */
 export async function chooseBackups(
-  { path, source, files }: BackupLocation,
+  location: BackupLocation,
+  report: (lines: string[]) => Promise<void>,
+  clusterId?: string,
+): Promise<string[]> {
+  if (location.files === undefined && clusterId === undefined) return [location.path];
+  return newestBackups(location.path, chooseCluster(await readClusters(location), clusterId), report);
+}
+
+/**
+ * Returns a cluster's newest backup, or its newest complete set of shards, which is described to `report`. Rejects
+ * with `KvorumError` if there is none, or if an unreadable backup may be newer: falling back to an older one would
+ * lose writes unnoticed.
+ */
+export async function newestBackups(
+  path: string,
+  { backups, unreadable }: BackedUpCluster,
   report: (lines: string[]) => Promise<void>,
 ): Promise<string[]> {
-  if (files === undefined) return [path];
-  const found = await inspectBackups(source, files);
-  const backups = found.filter((one) => "meta" in one);
-  const candidates = ofLatestCluster(backups);
-  const set = newestSet(candidates);
-  for (const one of found) if ("error" in one) refuseIfNewer(one, set);
-  if (backups.length === 0)
-    throw new KvorumError("ERR", `there is no backup in ${path}; subdirectories are not searched`);
-  if (set === undefined) throw incomplete(path, candidates);
-  const clusters = new Set(backups.map(({ meta }) => meta.clusterId)).size;
-  const among = `${backups.length} in ${path}${clusters > 1 ? `, which are from ${clusters} different clusters` : ""}`;
+  const set = newestSet(backups);
+  for (const one of unreadable) refuseIfNewer(one, set);
+  if (set === undefined) throw incomplete(path, backups);
   const lines = set.map(({ file, meta }) => {
-    const role = set.length === 1 ? `the newest backup of ${among}` : shardText(meta);
+    const role = set.length === 1 ? `the newest backup of ${backups.length} in ${path}` : shardText(meta);
     return `using ${basename(file)}, taken ${new Date(meta.createdWallMs).toISOString()}: ${role}`;
   });
-  const skipped = candidates.find((one) => isNewerThanSet(one, set));
+  const skipped = backups.find((one) => isNewerThanSet(one, set));
   if (skipped !== undefined)
     lines.push(
       `warning: ${basename(skipped.file)} is newer, but is not part of a complete set: backups of other shards are missing`,
@@ -94,12 +128,6 @@ async function inspect(source: FileSource, file: string): Promise<Backup | Unrea
       isS3Code(error, "AccessDenied", "InvalidObjectState", "InvalidRequest");
     return isGone || (isDenied && !hasExtension) ? undefined : { file, error: error as Error };
   }
-}
-
-/** Returns the backups of the cluster that was backed up last. */
-function ofLatestCluster(backups: readonly Backup[]): Backup[] {
-  const latest = backups.toSorted((a, b) => a.meta.createdWallMs - b.meta.createdWallMs).at(-1);
-  return backups.filter(({ meta }) => meta.clusterId === latest?.meta.clusterId);
 }
 
 function refuseIfNewer({ file, error }: UnreadableBackup, set: readonly Backup[] | undefined): void {

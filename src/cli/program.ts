@@ -60,6 +60,7 @@ const commands: readonly (readonly [names: string, load: () => Promise<AddComman
   ["config", async () => (await import("./commands/config.ts")).addConfigCommand],
   ["backup", async () => (await import("./commands/backup.ts")).addBackupCommand],
   ["restore", async () => (await import("./commands/restore.ts")).addRestoreCommand],
+  ["remove-backups", async () => (await import("./commands/remove-backups.ts")).addRemoveBackupsCommand],
   ["import", async () => (await import("./commands/import.ts")).addImportCommand],
   ["export", async () => (await import("./commands/export.ts")).addExportCommand],
   ["recover", async () => (await import("./commands/recover.ts")).addRecoverCommand],

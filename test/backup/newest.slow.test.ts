@@ -28,12 +28,15 @@ before(async () => {
 });
 
 /** Writes the files into a new directory and restores it. A failed restore must not create the data directory. */
-async function restore(files: Readonly<Record<string, Buffer | string>>): Promise<Ending> {
+async function restore(
+  files: Readonly<Record<string, Buffer | string>>,
+  ...args: readonly string[]
+): Promise<Ending> {
   using folder = new TemporaryFolder();
   const [directory, data] = [join(folder.path, "backups"), join(folder.path, "data")];
   mkdirSync(join(directory, "subdirectory"), { recursive: true });
   for (const [name, content] of Object.entries(files)) writeFileSync(join(directory, name), content);
-  const ending = await runKvorum(["restore", directory, "--data", data]);
+  const ending = await runKvorum(["restore", directory, "--data", data, ...args]);
   assert.equal(existsSync(data), ending.code === 0);
   return ending;
 }
@@ -52,10 +55,26 @@ test("restore picks the newest backup, regardless of names, modification times a
   assert.match(stderr, /^kvorum: using a\.bak, taken \S+: the newest backup of 2 in \S+\n$/);
 });
 
-test("restore says so if the backups are from different clusters", async () => {
-  const { stdout, stderr } = await restore({ "a.kvorum": backups[2]!, "b.kvorum": backups[1]! });
-  assert.match(stdout, /^restored 1 keys/);
-  assert.match(stderr, /from 2 different clusters/);
+test("restore lists different clusters, and requires a choice", async () => {
+  const files = { "a.kvorum": backups[2]!, "b.kvorum": backups[1]!, "c.kvorum": backups[0]! };
+  const { code, stderr } = await restore(files);
+  const listed = [...stderr.matchAll(/^ {2}- (\w{32}): (\d) keys .* from 20\S+ to 20\S+$/gm)];
+  assert.deepEqual([code, listed.map((match) => match[2])], [1, ["6", "1"]], stderr);
+  const [former, current] = listed.map((match) => match[1]!);
+  const unreadable = (year: number, id?: string) => ({
+    [`n1-${year}-01-01T00-00-00.000Z-${id}-0.kvorum`]: "",
+  });
+  const chosen = await restore(
+    { ...files, ...unreadable(2999, current) },
+    "--cluster-id",
+    former!.slice(0, 8),
+  );
+  assert.match(chosen.stdout, /^restored 6 keys/);
+  assert.match(
+    (await restore({ "a.kvorum": backups[2]!, ...unreadable(2020, former) })).stderr,
+    /2 clusters/,
+  );
+  assert.equal((await restore({ "a.kvorum": backups[2]! }, "--cluster-id", former!)).code, 2);
 });
 
 test("restore never falls back to an older backup", async () => {

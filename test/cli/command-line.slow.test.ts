@@ -38,6 +38,7 @@ const commands = [
   "info",
   "backup",
   "restore",
+  "remove-backups",
   "check",
   "dump-log",
   "bench",

@@ -3,7 +3,7 @@ import { readBatchTime } from "../../engine/executor/batch.ts";
 import { entryKinds } from "../../log/entry.ts";
 import { decodeWallAhead } from "../../replica/apply/wall-time-entry.ts";
 import { type Base, type History, isoTime } from "./history.ts";
-import { readAllEntries } from "./read-entries.ts";
+import { readLandmarks } from "./landmarks.ts";
 
 /** Rejects with KvorumError if the clock was set back across `wallMs`, so that two states have that time. */
 export async function refuseAmbiguousTime(history: History, wallMs: number): Promise<void> {
@@ -12,17 +12,17 @@ export async function refuseAmbiguousTime(history: History, wallMs: number): Pro
     const next = history.bases[at + 1];
     if (next !== undefined && !mayHaveStep(base, next, wallMs, covering?.lastIndex)) continue;
     let aheadMs = base.meta.wallAheadMs ?? 0;
-    for await (const batch of readAllEntries(history, base.meta.index, next?.meta.index))
-      for (const { index, payload } of batch.filter(({ kind }) => kind === entryKinds.wallTime)) {
-        const fromMs = readBatchTime(payload) + aheadMs;
-        aheadMs = decodeWallAhead(payload);
-        const toMs = readBatchTime(payload) + aheadMs;
-        if (toMs <= wallMs && wallMs < fromMs)
-          throw new KvorumError(
-            "ERR",
-            `${isoTime(wallMs)} is ambiguous, because the clock was set back from ${isoTime(fromMs)} to ${isoTime(toMs)} at entry ${history.shard > 0 ? `${history.shard}:` : ""}${index}: specify --before, with an entry of each shard`,
-          );
-      }
+    for await (const { index, kind, payload } of readLandmarks(history, base.meta.index, next?.meta.index)) {
+      if (kind !== entryKinds.wallTime) continue;
+      const fromMs = readBatchTime(payload) + aheadMs;
+      aheadMs = decodeWallAhead(payload);
+      const toMs = readBatchTime(payload) + aheadMs;
+      if (toMs <= wallMs && wallMs < fromMs)
+        throw new KvorumError(
+          "ERR",
+          `${isoTime(wallMs)} is ambiguous, because the clock was set back from ${isoTime(fromMs)} to ${isoTime(toMs)} at entry ${history.shard > 0 ? `${history.shard}:` : ""}${index}: specify --before, with an entry of each shard`,
+        );
+    }
   }
 }
 

@@ -1,21 +1,10 @@
-import { loggedCommands } from "../../engine/executor/logged-commands.ts";
-import { entryKinds } from "../../log/entry.ts";
-import type { Entry } from "../../raft/types.ts";
-import { lookUp, sentWords } from "./command-filter.ts";
 import { EntryTimes } from "./entry-times.ts";
 import type { History } from "./history.ts";
-import { readAllEntries } from "./read-entries.ts";
+import { type CrossShardCommand, crossShardCommands, readLandmarks } from "./landmarks.ts";
 import type { Replayed } from "./replay.ts";
 
 /** How far apart two shards may log the same command. It allows for an election and for clock skew. */
 const spreadMs = 10_000;
-
-/** A command that each shard logs separately, such as FLUSHALL. */
-interface CrossShardCommand {
-  readonly name: string;
-  /** Equal in all shards. */
-  readonly signature: string;
-}
 
 /**
  * Describes a cross-shard command that a shard named by `--before` has dropped but another has replayed, and the
@@ -50,31 +39,20 @@ async function findNearest(
 ): Promise<number | undefined> {
   // The replay itself may have started from a snapshot that already includes the command.
   const start = history.bases.findLast(({ wallMs }) => wallMs < atMs - spreadMs);
-  const times = new EntryTimes(history.bases);
+  const end = history.bases[history.bases.findLastIndex(({ wallMs }) => wallMs < atMs + spreadMs) + 1];
+  let base = start;
+  let times = new EntryTimes(start === undefined ? history.bases : [start]);
   let index: number | undefined;
   let distanceMs = spreadMs;
-  for await (const batch of readAllEntries(history, start?.meta.index ?? 0))
-    for (const entry of batch) {
-      const wallMs = times.next(entry);
-      if (wallMs === undefined || wallMs <= atMs - distanceMs) continue;
-      if (wallMs >= atMs + distanceMs) return index;
-      if (!crossShardCommands(entry).some(({ signature }) => signature === command.signature)) continue;
-      index = entry.index;
-      distanceMs = Math.abs(wallMs - atMs);
-    }
+  for await (const entry of readLandmarks(history, start?.meta.index ?? 0, end?.meta.index)) {
+    // Each base has the offset of wall time, which may have changed in a gap before it.
+    const latest = history.bases.findLast(({ meta }) => meta.index < entry.index);
+    if (latest !== base) [base, times] = [latest, new EntryTimes([latest!])];
+    const offsetMs = Math.abs(times.next(entry)! - atMs);
+    if (offsetMs >= distanceMs) continue;
+    if (!crossShardCommands(entry).some(({ signature }) => signature === command.signature)) continue;
+    index = entry.index;
+    distanceMs = offsetMs;
+  }
   return index;
-}
-
-function crossShardCommands({ kind, payload }: Entry): CrossShardCommand[] {
-  if (kind !== entryKinds.commands) return [];
-  return [...loggedCommands(payload)].flatMap(({ db, words }) => {
-    const sent = sentWords(words);
-    const command = lookUp(sent);
-    if (!command?.isWrite || command.sharding.request !== "all_shards") return [];
-    const name = command.fullName.replace("|", " ").toUpperCase();
-    return {
-      name,
-      signature: [name, command.sharding.scope === "database" ? db : 0, ...sent.slice(1)].join(" "),
-    };
-  });
 }

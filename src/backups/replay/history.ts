@@ -69,17 +69,20 @@ export function baseOf(file: string | undefined, meta: SnapshotMeta): Base {
 /** Returns the ranges that the undamaged bases and extents cover, oldest first. */
 export function rangesOf({ bases, extents, damage }: History): RecoverableRange[] {
   const ranges: RecoverableRange[] = [];
-  for (const { meta, wallMs } of bases.filter((base) => !damage.has(base))) {
-    const previous = meta.index <= (ranges.at(-1)?.lastIndex ?? -1) ? ranges.pop() : undefined;
+  const intact = bases.filter((base) => !damage.has(base));
+  let end = 0;
+  for (const { meta, wallMs } of intact) {
+    if (meta.index <= (ranges.at(-1)?.lastIndex ?? -1)) continue;
+    const start = end;
     let lastIndex = meta.index;
-    let untilMs = wallMs;
-    for (const extent of extents) {
-      if (extent.previousIndex > lastIndex) break;
-      if (extent.lastIndex < meta.index || damage.has(extent)) continue;
-      lastIndex = Math.max(lastIndex, extent.lastIndex);
-      untilMs = Math.max(untilMs, extent.coveredWallMs);
-    }
-    ranges.push({ firstIndex: meta.index, fromMs: wallMs, ...previous, lastIndex, untilMs });
+    for (; end < extents.length && extents[end]!.previousIndex <= lastIndex; end++)
+      if (!damage.has(extents[end]!)) lastIndex = Math.max(lastIndex, extents[end]!.lastIndex);
+    const newest = intact.findLast((base) => base.meta.index <= lastIndex)!;
+    let untilMs = newest.wallMs;
+    for (const extent of extents.slice(start, end))
+      if (extent.lastIndex >= newest.meta.index && !damage.has(extent))
+        untilMs = Math.max(untilMs, extent.coveredWallMs);
+    ranges.push({ firstIndex: meta.index, fromMs: wallMs, lastIndex, untilMs });
   }
   return ranges;
 }

@@ -1,24 +1,48 @@
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { Extent, History } from "./history.ts";
 
-/** The extents that are requested before they are needed, to hide the latency of S3. */
-const readAhead = 4;
+export type ReadResult = readonly Entry[] | Error;
+type ReadExtent = (extent: Extent) => Promise<ReadResult>;
+
+/** Each entry that is read ahead is an object on the JavaScript heap. */
+const entriesAheadMax = 4 * limits.archiveFileEntriesMax;
+
+/** Yields each extent with its content, and requests the following ones meanwhile. */
+export async function* readAhead(
+  extents: readonly Extent[],
+  read: ReadExtent,
+): AsyncGenerator<[Extent, ReadResult]> {
+  const reads: Promise<ReadResult>[] = [];
+  let entries = 0;
+  for (const [at, extent] of extents.entries()) {
+    for (const next of extents.slice(at + reads.length, at + limits.archiveRequestsMax)) {
+      if (entries >= entriesAheadMax) break;
+      entries += next.lastIndex - next.previousIndex;
+      reads.push(read(next));
+    }
+    yield [extent, await reads.shift()!];
+    entries -= extent.lastIndex - extent.previousIndex;
+  }
+}
 
 /**
  * Yields each entry after `previousIndex` once, in order and in batches, up to the first gap. Unreadable extents are
  * recorded in `history.damage`, and are a gap unless others have their entries. Rejects if two extents disagree.
  */
-export async function* readEntries(history: History, previousIndex: number): AsyncGenerator<Entry[]> {
+export async function* readEntries(
+  history: History,
+  previousIndex: number,
+  read: ReadExtent = tryRead,
+): AsyncGenerator<Entry[]> {
   const extents = history.extents.filter((one) => one.lastIndex >= previousIndex && !history.damage.has(one));
-  const reads = extents.slice(0, readAhead).map(tryRead);
   // Entries are held back until they have been compared with all their copies.
   const pending: Entry[] = [];
   let yieldedIndex = previousIndex;
-  for (const [at, extent] of extents.entries()) {
+  let count = 0;
+  for await (const [extent, entries] of readAhead(extents, read)) {
     if (extent.previousIndex > yieldedIndex) return;
-    reads.push(...extents.slice(at + readAhead, at + readAhead + 1).map(tryRead));
-    const entries = await reads.shift()!;
     if (entries instanceof Error) history.damage.set(extent, entries.message);
     else
       for (const entry of entries.slice(yieldedIndex - extent.previousIndex)) {
@@ -26,7 +50,7 @@ export async function* readEntries(history: History, previousIndex: number): Asy
         if (copy === undefined) pending.push(entry);
         else if (!areEqual(entry, copy)) throw disagreement(history, extent, entry.index);
       }
-    const nextIndex = extents[at + 1]?.previousIndex ?? Number.POSITIVE_INFINITY;
+    const nextIndex = extents[++count]?.previousIndex ?? Number.POSITIVE_INFINITY;
     const batch = pending.splice(0, nextIndex - yieldedIndex);
     yieldedIndex += batch.length;
     if (batch.length > 0) yield batch;
@@ -51,7 +75,7 @@ export async function* readAllEntries(
   }
 }
 
-function tryRead(extent: Extent): Promise<readonly Entry[] | Error> {
+export function tryRead(extent: Extent): Promise<ReadResult> {
   return extent.read().catch((error: Error) => error);
 }
 

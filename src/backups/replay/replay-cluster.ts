@@ -1,22 +1,12 @@
-import { basename } from "node:path";
 import { KvorumError, UsageError } from "../../base/errors.ts";
 import { phaseOf } from "../../engine/state/shard/ownership.ts";
 import { firstGap, isTentative, ownershipOf, setProblem } from "../../log/check/shard-set.ts";
-import { parseBackupName } from "../../log/snapshots/backup-name.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { writtenMsOf } from "../../replica/snapshots/state-meta.ts";
 import { crossShardProblem } from "./cross-shard.ts";
-import {
-  describeDamage,
-  describeGaps,
-  describeRanges,
-  type History,
-  isoTime,
-  isSharded,
-  rangesOf,
-} from "./history.ts";
+import { describeDamage, describeGaps, describeRanges, type History, isoTime, isSharded } from "./history.ts";
 import { type Replayed, replayTo, type Target } from "./replay.ts";
-import { clusterIdsOf, requireOneCluster } from "./source.ts";
+import { ofCluster } from "./source.ts";
 
 /** A log entry. Its shard may be omitted in a cluster that has only one. */
 export interface Position {
@@ -37,7 +27,7 @@ export async function replayCluster(
   clock: Clock,
   onProgress: (part: number) => void,
 ): Promise<Replayed[]> {
-  const histories = chooseCluster(all, point);
+  const histories = ofCluster(all);
   const remaining = new Set(histories);
   const states: Replayed[] = [];
   async function replayEach(chosen: readonly History[], target: Target): Promise<number> {
@@ -77,41 +67,6 @@ export async function replayCluster(
 }
 
 const notCovered = "the source does not cover that point";
-
-/** Gaps are ignored here, so that a missing file cannot select another cluster's data. */
-function chooseCluster(all: readonly History[], point: RecoveryPoint): readonly History[] {
-  if (clusterIdsOf(all).length === 1) return all;
-  const ids = clusterIdsOf(all.filter((history) => spans(history, point)));
-  const histories = all.filter(({ clusterId }) => ids.includes(clusterId));
-  // A restored cluster starts with an old state, and so spans times at which only its original was running.
-  const isTooNew = "untilMs" in point && histories.length > 0 && firstBackupMs(histories) > point.untilMs;
-  requireOneCluster(isTooNew ? all : histories);
-  return histories;
-}
-
-function firstBackupMs(histories: readonly History[]): number {
-  const bases = histories.flatMap((history) => history.bases);
-  return Math.min(
-    ...bases.map(({ file = "", meta }) => parseBackupName(basename(file))?.ms ?? meta.createdWallMs),
-  );
-}
-
-function spans(history: History, point: RecoveryPoint): boolean {
-  const ranges = rangesOf(history);
-  const { extents } = history;
-  const isWithin = (value: number, ends: readonly number[]): boolean =>
-    ends.some((end) => end <= value) && ends.some((end) => end >= value);
-  if ("untilMs" in point)
-    return isWithin(point.untilMs, [
-      ...ranges.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs]),
-      ...extents.map(({ coveredWallMs }) => coveredWallMs),
-    ]);
-  const indexes = [
-    ...ranges.map(({ firstIndex }) => firstIndex),
-    ...extents.flatMap(({ previousIndex, lastIndex }) => [previousIndex, lastIndex]),
-  ];
-  return point.before.some(({ shard = 0, index }) => shard === history.shard && isWithin(index - 1, indexes));
-}
 
 /** Returns the last wall time at which a shard is known to have had this state. */
 function lastInstantOf({ next, meta }: Replayed): number {

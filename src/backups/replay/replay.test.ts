@@ -239,26 +239,19 @@ test("a file without entries covers no time if it is damaged, but a running memb
   assert.equal(await keysAt(listed, until(40)), 3);
 });
 
-test("a restored cluster is not chosen for a time before its first backup", async () => {
-  const archive = await Archive.withBackup();
-  const other = "f".repeat(32);
-  archive.add(writes(2, 5));
-  await archive.backUp(2, other, 20);
-  archive.add([], { clusterId: other, lastIndex: 2, coveredWallMs: second(30) });
-  await assert.rejects(archive.keysAt(until(10)), /choose one with --cluster-id/);
-  assert.equal(await archive.keysAt(until(25)), 2);
-});
-
 test("the histories of two clusters are never joined", async () => {
   const archive = await Archive.withBackup();
   const other = "f".repeat(32);
   archive.add(writes(2, 5));
   await archive.backUp(3, other);
   archive.add([write(4, 1, ["FLUSHALL"]), ...writes(5, 8)], { clusterId: other });
-  assert.deepEqual([await archive.keysAt(until(2)), await archive.keysAt(until(7))], [2, 3]);
-  for (const point of [until(4), before(5)])
-    await assert.rejects(archive.keysAt(point), /choose one with --cluster-id/);
+  for (const point of [until(2), until(4), until(7), before(5)])
+    await assert.rejects(
+      archive.keysAt(point),
+      /choose one with --cluster-id\n.*0011\w+: 1 keys.*05.500Z\n.*f: 3 keys/,
+    );
   assert.equal(await keysAt(ofCluster(await archive.histories(), "0011"), until(4)), 4);
+  assert.equal(await keysAt(ofCluster(await archive.histories(), "FF"), until(7)), 3);
 });
 
 test("a shard that kvorum recover has forked uses the group that was active at the target", async () => {

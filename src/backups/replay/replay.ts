@@ -8,6 +8,7 @@ import { replayedMetaOf } from "../../replica/snapshots/state-meta.ts";
 import { refuseAmbiguousTime } from "./clock-steps.ts";
 import { EntryTimes } from "./entry-times.ts";
 import { type Base, entriesText, type History, isoTime, rangesOf } from "./history.ts";
+import { readAndCache } from "./landmarks.ts";
 import { readEntries } from "./read-entries.ts";
 
 /** Where a replay stops: before the first entry that is later than a wall time, or before an index. */
@@ -31,15 +32,17 @@ export async function replayTo(
   clock: Clock,
   onProgress: (part: number) => void = () => {},
 ): Promise<Replayed | undefined> {
-  const loaded = await loadBase(history, target, clock);
+  const loaded = await loadBase(history, target, clock, (part) => onProgress(part / 2));
   if (loaded === undefined) return undefined;
   const { base, engine } = loaded;
   const applier = new Applier(engine, clock, history.skipped);
   const times = new EntryTimes([base]);
   let last: EntryId = base.meta;
   let next: Replayed["next"];
+  const end = history.extents.find((one) => isPast(target, one.lastIndex, one.coveredWallMs));
+  const entryCount = Math.max(1, (end?.lastIndex ?? lastIndexOf(history)) - last.index);
   applier.beginTurn();
-  for await (const batch of readEntries(history, last.index)) {
+  for await (const batch of readEntries(history, last.index, readAndCache)) {
     for (const entry of batch) {
       const wallMs = times.next(entry);
       if (isPast(target, entry.index, wallMs)) {
@@ -50,7 +53,7 @@ export async function replayTo(
       last = entry;
     }
     if (next !== undefined) break;
-    onProgress((last.index - base.meta.index) / (lastIndexOf(history) - base.meta.index));
+    onProgress((1 + Math.min(1, (last.index - base.meta.index) / entryCount)) / 2);
   }
   const { index, term } = last;
   const warnings = next === undefined ? checkEnd(history, target, index) : [];
@@ -75,13 +78,14 @@ async function loadBase(
   { bases, source, damage }: History,
   target: Target,
   clock: Clock,
+  onProgress: (part: number) => void,
 ): Promise<{ readonly base: Base; readonly engine: Engine } | undefined> {
   for (const base of bases.toReversed()) {
     const { file, meta, wallMs } = base;
     if (damage.has(base) || isPast(target, meta.index, wallMs)) continue;
     if (file === undefined) return { base, engine: new Engine(meta.hashKey) };
     try {
-      return { base, engine: await loadState(source, { file, meta }, clock) };
+      return { base, engine: await loadState(source, { file, meta }, clock, onProgress) };
     } catch (error) {
       damage.set(base, (error as Error).message);
     }

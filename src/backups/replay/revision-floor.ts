@@ -1,11 +1,7 @@
-import { raisedRevisionMax } from "../../engine/commands/etcd/import.ts";
-import { loggedCommands } from "../../engine/executor/logged-commands.ts";
 import { restoredRevision } from "../../log/check/restore.ts";
-import { entryKinds } from "../../log/entry.ts";
 import type { Clock } from "../../platform/clock.ts";
-import { sentWords } from "./command-filter.ts";
 import type { History } from "./history.ts";
-import { readAllEntries } from "./read-entries.ts";
+import { raisedRevision, readLandmarks } from "./landmarks.ts";
 
 /**
  * Returns a revision above all that the clusters in a source can have issued. It does not depend on the target, so
@@ -26,13 +22,6 @@ export async function revisionFloor(histories: readonly History[], clock: Clock)
 /** Returns the highest revision that an import has set with ETCD RAISE after `index`, which elapsed time does not bound. */
 async function highestRaise(history: History, index: number): Promise<number> {
   let highest = 0;
-  for await (const batch of readAllEntries(history, index))
-    for (const { kind, payload } of batch) {
-      if (kind !== entryKinds.commands || !/\nraise(?:shard)?\r/i.test(payload.toString("latin1"))) continue;
-      for (const { words } of loggedCommands(payload)) {
-        const revision = /^etcd raise(?:shard)? (\d+)$/i.exec(sentWords(words).slice(0, 3).join(" "))?.[1];
-        if (Number(revision) <= raisedRevisionMax) highest = Math.max(highest, Number(revision));
-      }
-    }
+  for await (const entry of readLandmarks(history, index)) highest = Math.max(highest, raisedRevision(entry));
   return highest;
 }

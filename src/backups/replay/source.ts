@@ -1,12 +1,12 @@
 import { basename } from "node:path";
-import { KvorumError, UsageError } from "../../base/errors.ts";
 import { verifySnapshot } from "../../log/snapshots/verify-snapshot.ts";
 import type { Disk, DiskLock } from "../../platform/disk/disk.ts";
 import { isS3 } from "../../platform/s3/location.ts";
+import { chooseCluster } from "../clusters.ts";
 import type { BackupLocation } from "../locate.ts";
 import { readArchiveHistories } from "./archive-history.ts";
 import { readDirectoryHistory } from "./directory-history.ts";
-import { describeRanges, type History, rangesOf } from "./history.ts";
+import { type History, rangesOf } from "./history.ts";
 import { readAllEntries } from "./read-entries.ts";
 
 /** The directory of a machine's member of one shard. */
@@ -62,23 +62,20 @@ export async function withHistories<T>(
   });
 }
 
-/** Returns the histories of the cluster whose ID starts with `prefix`, or all if it is undefined. */
-export function ofCluster(histories: readonly History[], prefix: string | undefined): readonly History[] {
-  if (prefix === undefined) return histories;
-  const found = histories.filter(({ clusterId }) => clusterId.startsWith(prefix.toLowerCase()));
-  if (clusterIdsOf(found).length === 1) return found;
-  throw new UsageError(`--cluster-id: expected one of ${clusterIdsOf(histories).join(", ")}`);
-}
-
-export function clusterIdsOf(histories: readonly History[]): string[] {
-  return [...new Set(histories.map(({ clusterId }) => clusterId))];
-}
-
-/** Throws unless the histories are of at most one cluster. A restored cluster reuses the indexes of its original. */
-export function requireOneCluster(histories: readonly History[]): void {
-  if (clusterIdsOf(histories).length <= 1) return;
-  const problem = "the source has the histories of several clusters: choose one with --cluster-id";
-  throw new KvorumError("ERR", [problem, ...describeRanges(histories)].join("; "));
+/** Returns the histories of the only cluster, or of the one whose ID starts with `prefix`. Otherwise throws. */
+export function ofCluster(all: readonly History[], prefix?: string): readonly History[] {
+  if (all.length === 0) return all;
+  const clusters = Array.from(new Set(all.map(({ clusterId }) => clusterId)), (clusterId) => {
+    const histories = all.filter((history) => history.clusterId === clusterId);
+    const backups = histories
+      .flatMap(({ bases }) => bases)
+      .flatMap(({ file, meta }) => (file ? { file, meta } : []));
+    const ends = histories.map(({ extents }) =>
+      extents.reduce((ms, one) => Math.max(ms, one.coveredWallMs), 0),
+    );
+    return { clusterId, histories, backups, archivedMs: Math.max(...ends) };
+  });
+  return chooseCluster(clusters, prefix).histories;
 }
 
 /** Reads all files of a history, so that `history.damage` is complete. */

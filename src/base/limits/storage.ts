@@ -248,6 +248,10 @@ export const storageLimits = {
   archiveFileBytes: 4_194_304, // 4 MiB
   /** Maximum number of entries in one such file, each of which is an object on the JavaScript heap. */
   archiveFileEntriesMax: 65_536,
+  /** The number of archive files that a command reads or deletes at once, to hide the latency of S3. */
+  archiveRequestsMax: 16,
+  /** A cluster with a more recent file may still be running. This is twice the default backup interval. */
+  formerClusterMsMin: 172_800_000, // 2 days
 
   /** Maximum number of concurrent RDB transfers from a member. A write may have to copy an old value for each. */
   rdbExportsMax: 16,

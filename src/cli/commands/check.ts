@@ -1,8 +1,9 @@
 import { basename } from "node:path";
 import type { Command } from "commander";
+import { describeCluster } from "../../backups/clusters.ts";
 import { refuseOtherFormat } from "../../backups/format.ts";
 import { type BackupLocation, locateBackups } from "../../backups/locate.ts";
-import { chooseBackups, inspectBackups } from "../../backups/newest.ts";
+import { chooseBackups, inspectBackups, newestBackups, readClusters } from "../../backups/newest.ts";
 import {
   describeDamage,
   describeGaps,
@@ -10,7 +11,7 @@ import {
   isoTime,
   rangesOf,
 } from "../../backups/replay/history.ts";
-import { isDataDirectory, verifyHistory, withHistories } from "../../backups/replay/source.ts";
+import { isDataDirectory, ofCluster, verifyHistory, withHistories } from "../../backups/replay/source.ts";
 import { contentsOf, verifyWithProgress } from "../../backups/verify.ts";
 import { KvorumError, UsageError } from "../../base/errors.ts";
 import {
@@ -28,6 +29,7 @@ import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { isS3 } from "../../platform/s3/location.ts";
 import { withDirectory } from "../data-directory.ts";
 import { ReportedError } from "../failure.ts";
+import { BackupProgress } from "../print/backup-progress.ts";
 import { colorsFor, printNotes, write } from "../print/output.ts";
 import { PhaseBars, progressBar } from "../print/progress.ts";
 
@@ -36,6 +38,7 @@ export function addCheckCommand(program: Command): void {
     .command("check <path>")
     .description("Check a data directory or a backup for corruption, without changing it")
     .option("--repair", "only truncate a torn write at the end of the log, as startup does")
+    .option("--cluster-id <ID>", "check only this cluster of a backup directory")
     .option("--json", "print as JSON")
     .addHelpText("after", "\nExamples:\n  kvorum check ./kvorum-data/n1\n  kvorum check monday.kvorum")
     .action(check);
@@ -43,6 +46,7 @@ export function addCheckCommand(program: Command): void {
 
 interface CheckCommandOptions {
   readonly repair?: true;
+  readonly clusterId?: string;
   readonly json?: true;
 }
 
@@ -57,22 +61,39 @@ async function check(path: string, options: CheckCommandOptions): Promise<void> 
 
 /** Whether a location is a file, is in a bucket, or is a directory with backups and no files of a node. */
 async function isBackupLocation(location: BackupLocation): Promise<boolean> {
-  const { path, source, files, archive = [] } = location;
+  const { path, source, files, archive } = location;
   if (files === undefined || isS3(path)) return true;
   return (
-    !isDataDirectory(location) && (archive.length > 0 || (await inspectBackups(source, files)).length > 0)
+    !isDataDirectory(location) && (archive !== undefined || (await inspectBackups(source, files)).length > 0)
   );
 }
 
-/** Verifies a backup, or the newest set in a directory, as `kvorum restore` does before it writes anything. */
-async function checkBackup(location: BackupLocation, { repair, json }: CheckCommandOptions): Promise<void> {
+/** Verifies a backup, or each cluster's newest set in a directory, as `kvorum restore` does. */
+async function checkBackup(
+  location: BackupLocation,
+  { repair, json, clusterId }: CheckCommandOptions,
+): Promise<void> {
   if (repair) throw new UsageError("--repair applies only to a data directory: a backup cannot be repaired");
-  const recovery = location.archive?.length ? await checkRecovery(location) : undefined;
+  const progress = new BackupProgress();
+  const recovery =
+    location.archive &&
+    (await progress.during("checking", () => checkRecovery(progress.watch(location), clusterId)));
   if (recovery !== undefined)
     await write(process.stdout, `${json ? JSON.stringify(recovery.json) : recovery.lines.join("\n")}\n`);
-  for (const file of await chooseBackups(location, printNotes))
+  for await (const file of backupsToCheck(location, clusterId))
     await checkFile(location, file, json === true);
   if (recovery !== undefined) refuseDamage(recovery);
+}
+
+async function* backupsToCheck(
+  location: BackupLocation,
+  clusterId: string | undefined,
+): AsyncGenerator<string> {
+  if (location.files === undefined || clusterId !== undefined)
+    return yield* await chooseBackups(location, printNotes, clusterId);
+  const clusters = await readClusters(location);
+  if (clusters.length > 1) await printNotes(clusters.map((one) => `cluster ${describeCluster(one)}`));
+  for (const cluster of clusters) yield* await newestBackups(location.path, cluster, printNotes);
 }
 
 interface RecoveryReport {
@@ -90,8 +111,9 @@ function refuseDamage({ damage }: RecoveryReport): void {
 }
 
 /** Verifies all files that point-in-time recovery can use, and reports the ranges that they cover. */
-function checkRecovery(location: BackupLocation): Promise<RecoveryReport> {
-  return withHistories(systemDisk, location, async (histories) => {
+function checkRecovery(location: BackupLocation, prefix?: string): Promise<RecoveryReport> {
+  return withHistories(systemDisk, location, async (all) => {
+    const histories = prefix === undefined ? all : ofCluster(all, prefix);
     for (const history of histories) await verifyHistory(history);
     const damage = [...describeDamage(histories), ...describeGaps(histories, (gap) => gap.blocksReplay)];
     const recoverable = histories.flatMap((history) =>
@@ -128,6 +150,7 @@ async function checkFile({ source }: BackupLocation, file: string, json: boolean
 
 /** Checks a data directory, and those of the other shards in it. */
 async function checkDataDirectory(location: BackupLocation, options: CheckCommandOptions): Promise<void> {
+  if (options.clusterId !== undefined) throw new UsageError("--cluster-id applies only to backups");
   const { path, files = [] } = location;
   const reports: (readonly [directory: string, report: DirectoryReport])[] = [];
   for (const directory of [path, ...(await shardDirectories(files))])

@@ -10,7 +10,6 @@ import {
   isDataDirectory,
   type MemberDirectory,
   ofCluster,
-  requireOneCluster,
   withMembers,
 } from "../../backups/replay/source.ts";
 import { KvorumError } from "../../base/errors.ts";
@@ -67,15 +66,15 @@ async function dumpLog(path: string, options: DumpOptions): Promise<void> {
   if (!isS3(path)) await assertDirectoryExists(path);
   const location = await locateBackups(path);
   refuseLogFolder(location);
-  if (isS3(path) || (location.archive?.length && !isDataDirectory(location)))
+  if (isS3(path) || (location.archive !== undefined && !isDataDirectory(location)))
     await dumpArchive(location, selection, options.clusterId);
   else await withMembers(disk, location, (members) => dumpMembers(path, members, selection));
 }
 
 /** An archive is read through its backup directory, because the backups are needed to compute wall times. */
 function refuseLogFolder(location: BackupLocation): void {
-  const { path, files = [], archive = [] } = location;
-  if (isDataDirectory(location) || archive.length > 0) return;
+  const { path, files = [], archive } = location;
+  if (isDataDirectory(location) || archive !== undefined) return;
   if (!files.some((file) => parseArchiveName(basename(file)) !== undefined)) return;
   const parent = isS3(path) ? dirname(path) : join(path, "..");
   throw new KvorumError("ERR", `${path} is the log folder of an archive: specify its parent, ${parent}`);
@@ -146,14 +145,13 @@ async function dumpArchive(
   selection: LogSelection,
   clusterId: string | undefined,
 ): Promise<void> {
-  const all = ofCluster(await readArchiveHistories(location), clusterId);
-  const histories = all.filter(({ extents }) => extents.length > 0);
+  const archived = (await readArchiveHistories(location)).filter(({ extents }) => extents.length > 0);
+  const histories = ofCluster(archived, clusterId);
   if (histories.length === 0)
     throw new KvorumError(
       "ERR",
       `${location.path} has no archived log: members write it with --backup-log-interval`,
     );
-  requireOneCluster(histories);
   const gaps: string[] = [];
   const printers: LogPrinter[] = [];
   for (const history of ofShard(histories, selection)) {

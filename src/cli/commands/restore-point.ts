@@ -1,7 +1,13 @@
 import { resolve, sep } from "node:path";
 import type { BackupLocation } from "../../backups/locate.ts";
 import { commandsOf } from "../../backups/replay/entry-commands.ts";
-import { describeDamage, describeGaps, isoTime, isSharded } from "../../backups/replay/history.ts";
+import {
+  describeDamage,
+  describeGaps,
+  type History,
+  isoTime,
+  isSharded,
+} from "../../backups/replay/history.ts";
 import type { Replayed } from "../../backups/replay/replay.ts";
 import { type RecoveryPoint, replayCluster } from "../../backups/replay/replay-cluster.ts";
 import { revisionFloor } from "../../backups/replay/revision-floor.ts";
@@ -14,9 +20,9 @@ import { listIfExists } from "../../log/file-helpers.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { parsePosition, parseTime } from "../log-options.ts";
+import { BackupProgress } from "../print/backup-progress.ts";
 import { textLines } from "../print/log-lines.ts";
 import { printNotes } from "../print/output.ts";
-import { progressBar } from "../print/progress.ts";
 
 /** The options of `kvorum restore` that point-in-time recovery uses. */
 export interface PointOptions {
@@ -27,13 +33,10 @@ export interface PointOptions {
 }
 
 /** Returns the point that `--until` or `--before` names, or undefined if neither is given. */
-export function recoveryPointOf({ until, before, clusterId }: PointOptions): RecoveryPoint | undefined {
+export function recoveryPointOf({ until, before }: PointOptions): RecoveryPoint | undefined {
   if (until !== undefined && before !== undefined) throw new UsageError("specify either --until or --before");
   if (until !== undefined) return { untilMs: parseTime("--until", until) };
-  if (before === undefined) {
-    if (clusterId !== undefined) throw new UsageError("--cluster-id requires --until or --before");
-    return undefined;
-  }
+  if (before === undefined) return undefined;
   const positions = before.flatMap((list) => list.split(",")).map((text) => parsePosition("--before", text));
   if (new Set(positions.map(({ shard = 0 }) => shard)).size < positions.length)
     throw new UsageError("--before: specify at most one entry for each shard");
@@ -42,36 +45,45 @@ export function recoveryPointOf({ until, before, clusterId }: PointOptions): Rec
   return { before: positions };
 }
 
+interface ReplayedSource {
+  readonly states: Replayed[];
+  readonly revisionMin: number;
+}
+
 /** Rebuilds the shards in memory and describes them on standard error. Writes no file. */
 export async function replaySource(
   location: BackupLocation,
   point: RecoveryPoint,
   { data, clusterId }: PointOptions,
-): Promise<{ readonly states: Replayed[]; readonly revisionMin: number }> {
+): Promise<ReplayedSource> {
   if (isDataDirectory(location) && `${resolve(data)}${sep}`.startsWith(`${resolve(location.path)}${sep}`))
     throw new UsageError(`--data must be outside ${location.path}, which a restore does not change`);
   // Fail before a long replay. The shards of an unfinished restore are checked afterwards.
   const names = await listIfExists(systemDisk, data);
   if (names.length > 0) await requireEmptyDirectory(systemDisk, data, names);
-  return withHistories(systemDisk, location, async (all) => {
+  const progress = new BackupProgress();
+  let notes: string[] = [];
+  async function replay(all: readonly History[]): Promise<ReplayedSource> {
     if (all.length === 0)
       throw new KvorumError("ERR", `${location.path} contains neither a member's data nor backups`);
     const histories = ofCluster(all, clusterId);
-    const bar = await progressBar("replaying");
-    const states = await replayCluster(histories, point, systemClock, (part) => bar.update(part, 1)).finally(
-      bar.stop,
-    );
+    const states = await replayCluster(histories, point, systemClock, progress.update);
     const revisionMin = await revisionFloor(all, systemClock);
     const descriptions: string[][] = [];
     for (const state of states) descriptions.push(await describe(state, point, isSharded(histories)));
     const problems = [...describeDamage(histories), ...describeGaps(histories, (gap) => gap.blocksReplay)];
-    await printNotes([
+    notes = [
       ...problems.map((text) => `warning: ${text}; this restore does not need that data`),
       ...descriptions.flat(),
       ...(states.length > 1 ? [noCommonInstant] : []),
-    ]);
+    ];
     return { states, revisionMin };
-  });
+  }
+  const replayed = await progress.during("replaying", () =>
+    withHistories(systemDisk, progress.watch(location), replay),
+  );
+  await printNotes(notes);
+  return replayed;
 }
 
 const noCommonInstant =

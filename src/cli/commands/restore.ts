@@ -3,8 +3,8 @@ import { refuseOtherFormat } from "../../backups/format.ts";
 import { locateBackups } from "../../backups/locate.ts";
 import { chooseBackups, inspectBackups } from "../../backups/newest.ts";
 import { isDataDirectory } from "../../backups/replay/source.ts";
-import { withStagedBackups } from "../../backups/replay/staging.ts";
 import { restoreMerged } from "../../backups/restore-merged.ts";
+import { withDownloads, withStagedBackups } from "../../backups/staging.ts";
 import { keysText } from "../../backups/verify.ts";
 import { UsageError } from "../../base/errors.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
@@ -18,10 +18,11 @@ import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { expandPath } from "../../platform/disk/files.ts";
 import { systemRandom } from "../../platform/random.ts";
+import { isS3 } from "../../platform/s3/location.ts";
 import { repeated } from "../log-options.ts";
+import { BackupProgress } from "../print/backup-progress.ts";
 import { ownCommand } from "../print/banner.ts";
 import { printNotes, write } from "../print/output.ts";
-import { progressBar } from "../print/progress.ts";
 import { shellQuote } from "../print/shell-quote.ts";
 import { type PointOptions, recoveryPointOf, replaySource } from "./restore-point.ts";
 
@@ -43,7 +44,7 @@ export function addRestoreCommand(program: Command): void {
       "replay the log, and stop before this entry; with shards, SHARD:INDEX,…",
       repeated,
     )
-    .option("--cluster-id <ID>", "the cluster to replay, if the source has several")
+    .option("--cluster-id <ID>", "the cluster to restore, if the source has several")
     .option("--shards <COUNT>", "1 merges all shards of the backup into an unsplit cluster")
     .option("--json", "print what was restored as JSON")
     .addHelpText("after", examples)
@@ -76,22 +77,46 @@ async function restore(path: string, command: RestoreCommandOptions): Promise<vo
   const point = recoveryPointOf(command);
   const location = await locateBackups(path);
   const { source, files: listed } = location;
-  const options = { disk: systemDisk, clock: systemClock, random: systemRandom, directory: data, nodeId: id };
+  const progress = new BackupProgress();
+  const options = {
+    disk: systemDisk,
+    clock: systemClock,
+    random: systemRandom,
+    directory: data,
+    nodeId: id,
+    onProgress: progress.update,
+  };
+  async function run(task: () => Promise<Restored>): Promise<void> {
+    const { output, conflicts = [] } = await progress.during("restoring", task);
+    await printNotes(conflicts);
+    await write(process.stdout, `${output}\n`);
+  }
   if (listed === undefined) await refuseOtherFormat(source, path);
   if (point !== undefined) {
     const { states, revisionMin } = await replaySource(location, point, command);
     checkShardCount(command, states.length);
-    return withStagedBackups(options, states, (files) =>
-      restoreFiles({ ...options, files, revisionMin }, command, path),
+    return run(() =>
+      withStagedBackups(options, states, (files) =>
+        restoreFiles({ ...options, files, revisionMin }, command, path),
+      ),
     );
   }
   if (isDataDirectory(location) && (await inspectBackups(source, listed!)).length === 0)
     throw new UsageError(`${path} is a data directory: specify --until TIME or --before INDEX`);
-  const files = await chooseBackups(location, printNotes);
+  const files = await chooseBackups(location, printNotes, command.clusterId);
   checkShardCount(command, files.length);
-  if (location.archive?.length)
+  if (location.archive !== undefined)
     await printNotes(["the archived log may have later writes: to replay it, specify --until or --before"]);
-  return restoreFiles({ ...options, source, files }, command);
+  if (!isS3(path)) return run(() => restoreFiles({ ...options, files }, command));
+  const half = (index: number) => ({
+    ...options,
+    onProgress: (part: number) => progress.update((index + part) / 2),
+  });
+  return run(() =>
+    withDownloads(half(0), source, files, (copies) =>
+      restoreFiles({ ...half(1), source: copies, files }, command),
+    ),
+  );
 }
 
 function checkShardCount({ shards }: RestoreCommandOptions, count: number): void {
@@ -101,39 +126,38 @@ function checkShardCount({ shards }: RestoreCommandOptions, count: number): void
     );
 }
 
-/** Restores one backup of each shard and prints the result. For temporary files, `origin` is reported instead. */
+interface Restored {
+  readonly output: string;
+  readonly conflicts?: readonly string[];
+}
+
+/** Restores one backup of each shard and describes the result. For temporary files, `origin` is reported instead. */
 async function restoreFiles(
-  backups: RestoreShardsOptions,
+  options: RestoreShardsOptions,
   { data, id, shards: count, json }: RestoreCommandOptions,
   origin?: string,
-): Promise<void> {
-  const { files } = backups;
+): Promise<Restored> {
+  const { files } = options;
   const file = files[0]!;
   const jsonOf = ({ meta, ...member }: RestoredShard): object => ({
     ...member,
     file: origin ?? member.file,
     ...meta,
   });
-  const bar = await progressBar("restoring");
-  const options = { ...backups, onProgress: (part: number) => bar.update(part, 1) };
   const start = `start it: ${ownCommand()} start --data ${shellQuote(data)}${id === "n1" ? "" : ` --id ${id}`}`;
   if (files.length > 1 && count !== "1") {
-    const shards = await restoreShards(options).finally(bar.stop);
+    const shards = await restoreShards(options);
     const keys = keysText(shards.map(({ meta }) => meta));
     const text = `restored ${keys} of ${shards.length} shards into ${data}, as a new cluster\n${start} --shards ${shards.length}`;
-    await write(process.stdout, `${json ? JSON.stringify({ shards: shards.map(jsonOf) }) : text}\n`);
-    return;
+    return { output: json ? JSON.stringify({ shards: shards.map(jsonOf) }) : text };
   }
   const conflicts: string[] = [];
   const restored =
     files.length > 1
       ? restoreMerged({ ...options, onConflict: (text) => conflicts.push(text) })
       : restoreBackup({ ...options, file });
-  const meta = await restored.finally(bar.stop);
-  await printNotes(conflicts);
+  const meta = await restored;
   const text = `restored ${keysText([meta])} into ${data}, as a new cluster; revisions continue after ${meta.revision}\n${start}`;
-  await write(
-    process.stdout,
-    `${json ? JSON.stringify(jsonOf({ file, directory: data, nodeId: id, meta })) : text}\n`,
-  );
+  const output = json ? JSON.stringify(jsonOf({ file, directory: data, nodeId: id, meta })) : text;
+  return { output, conflicts };
 }
