@@ -1,9 +1,11 @@
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
+import { KvorumError } from "../../base/errors.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import { type ClusterStatus, clusterStatus } from "../../remote/cluster-status.ts";
 import { ShardClient } from "../../remote/shard-client.ts";
 import type { Target } from "../../remote/target.ts";
-import { shardsJson, shardsText, statusOfShards } from "../cluster/shard-status.ts";
+import { type ShardStatus, shardsJson, shardsText, statusOfShards } from "../cluster/shard-status.ts";
+import { type CheckScope, checkFailures, checkScopes } from "../cluster/status-check.ts";
 import { healthOf, statusText } from "../cluster/status-text.ts";
 import { colorsFor, write } from "../print/output.ts";
 import { type Activity, activityLines, activityOf } from "../shards/activity.ts";
@@ -14,6 +16,15 @@ export function addStatusCommand(program: Command): void {
     .description("Show the members of a cluster: roles, term, indexes, lag, disk, versions and problems")
     .option("--json", "print as JSON")
     .option("--watch", "refresh every second, until Ctrl-C")
+    .addOption(
+      new Option(
+        "--check [scope]",
+        "exit with 1 unless every member is up, ready, caught up and without problems; availability ignores warnings such as failing backups",
+      )
+        .choices(checkScopes)
+        .preset("all")
+        .conflicts("watch"),
+    )
     .addHelpText("after", "\nExamples:\n  kvorum status\n  kvorum status -c 127.0.0.1:6380 --watch")
     .action((options: Record<string, unknown>) => status(options));
 }
@@ -26,16 +37,30 @@ async function status(options: Readonly<Record<string, unknown>>): Promise<void>
   const target = targetOf(options);
   const isJson = options.json === true;
   if (options.watch === true) return watch(target, isJson);
-  await write(process.stdout, await report(target, isJson));
+  const report = await collect(target);
+  await write(process.stdout, format(report, isJson));
+  if (options.check === undefined) return;
+  const failures = checkFailures(report.cluster, report.shards, options.check as CheckScope);
+  if (failures.length > 0) throw new KvorumError("ERR", `the check failed: ${failures.join("; ")}`);
 }
 
-async function report(target: Target, isJson: boolean): Promise<string> {
+interface Report {
+  readonly cluster: ClusterStatus;
+  readonly shards: readonly ShardStatus[] | undefined;
+  readonly activity: Activity;
+}
+
+async function collect(target: Target): Promise<Report> {
   const cluster = await clusterStatus(target);
-  const colors = colorsFor(process.stdout);
   const [shards, activity] = await Promise.all([
     cluster.sharding && statusOfShards(target, cluster),
     askActivity(target, cluster),
   ]);
+  return { cluster, shards, activity };
+}
+
+function format({ cluster, shards, activity }: Report, isJson: boolean): string {
+  const colors = colorsFor(process.stdout);
   if (isJson) {
     const fields = shards ? shardsJson(shards) : { ...cluster, health: healthOf(cluster) };
     return `${JSON.stringify({ ...fields, ...activity })}\n`;
@@ -66,7 +91,8 @@ async function watch(target: Target, isJson: boolean): Promise<void> {
     });
   if (isTerminal) await write(process.stdout, hideCursor + clearAll);
   while (!isOver) {
-    const text = await report(target, isJson).catch(
+    const text = await collect(target).then(
+      (report) => format(report, isJson),
       (error: unknown) => `${error instanceof Error ? error.message : String(error)}\n`,
     );
     if (isOver) break;
