@@ -20,6 +20,7 @@ ENV NODE_ENV=production \
   KVORUM_DEFAULT_ETCD_LISTEN=0.0.0.0:2379 \
   KVORUM_DEFAULT_HTTP_LISTEN=0.0.0.0:8379
 EXPOSE 6379 16379 2379 8379
-HEALTHCHECK --start-period=30s CMD wget -qO /dev/null http://127.0.0.1:8379/healthz
+# The wget of BusyBox ignores no_proxy.
+HEALTHCHECK --start-period=30s CMD wget -Y off -qO /dev/null http://127.0.0.1:8379/healthz
 ENTRYPOINT ["kvorum"]
 CMD ["start"]

@@ -4,7 +4,7 @@
 name: kvorum
 
 x-member: &member
-  image: kvorum
+  # Each service gets its own image name, because concurrent builds of one name fail. The images share their layers.
   build:
     context: ..
     dockerfile: deploy/Dockerfile

@@ -105,6 +105,8 @@ topologySpreadConstraints: []
 priorityClassName: ""
 # Whether voluntary disruptions are limited to one member at a time.
 podDisruptionBudget: true
+# Whether an upgrade is refused if it would stop a member while another is down.
+checkUpdates: true
 
 # A ServiceMonitor for the Prometheus Operator.
 serviceMonitor: false

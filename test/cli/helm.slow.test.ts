@@ -233,6 +233,26 @@ settings: { maxmemory: 1500000000, backup-interval: 1209600, tls-plain: no, tls-
       assert.deepEqual(finished.secrets, rotated);
       assert.notDeepEqual(finished.metadata, rotating.metadata);
 
+      const pods = "/api/v1/namespaces/default/pods";
+      await server.call("PATCH", `${members}/status`, { status: { readyReplicas: 2 } });
+      const setDown = async (down: string) => {
+        for (const name of ["store-0", "store-1", "store-2"]) {
+          await server.call("POST", pods, {
+            metadata: { name },
+            spec: { containers: [{ name, image: name }] },
+          });
+          const conditions = [{ type: "Ready", status: name === down ? "False" : "True" }];
+          await server.call("PATCH", `${pods}/${name}/status`, { status: { conditions } });
+        }
+      };
+      await setDown("store-0");
+      const refused = await helm(["upgrade", "store", "deploy/helm", "--reuse-values", ...access]);
+      assert.match(refused.stderr, /store-0 is not ready, and a rolling update would stop a second member/);
+      await apply("upgrade", "checkUpdates: false", "--reuse-values");
+      // The update begins with the last pod, so it can repair a failed rollout.
+      await setDown("store-2");
+      await apply("upgrade", "checkUpdates: true", "--reuse-values");
+
       assert.equal((await helm(["uninstall", "store", ...access])).code, 0);
       assert.deepEqual((await apply("install", "")).secrets, rotated);
 

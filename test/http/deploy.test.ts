@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { settings } from "../../src/settings/table.ts";
 import { variablesOf } from "../../src/settings/variables.ts";
+import { Running } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
 import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -59,6 +61,18 @@ test("members of the Compose file announce their published ports for etcd and HT
   assert.deepEqual(found(text, /HTTP_ANNOUNCE: "(.*)"/g), found(text, /"([\d.]+:\d+):8379"/g));
 });
 
+test("the probes of the image and the chart bypass a proxy", requireProgram("busybox"), async () => {
+  const port = await freePort();
+  await using _node = await SpawnedNode.start("--http-listen", `127.0.0.1:${port}`);
+  const proxy = `http://127.0.0.1:${await freePort()}`;
+  for (const file of ["Dockerfile", "members.yaml"]) {
+    const probe = found(texts.get(file), /(wget -.*8379\/\w+)/g)[0]!.replace("8379", String(port));
+    const { code, stderr } = await new Running("sh", ["-c", `http_proxy=${proxy} busybox ${probe}`], {})
+      .ended;
+    assert.equal(code, 0, stderr);
+  }
+});
+
 test("dashboard and alerts use metrics that a leader exports", async () => {
   using folder = new TemporaryFolder();
   const port = await freePort();
@@ -79,6 +93,7 @@ test("dashboard and alerts use metrics that a leader exports", async () => {
   const given = new Set([...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name));
   // A node on its own has no other members.
   given.add("kvorum_member_lag_entries");
+  given.add("kvorum_member_silent_seconds");
   // This one has no certificate: test/security/tls.slow.test.ts reads the metric.
   given.add("kvorum_certificate_expiry_time_seconds");
   const read = files

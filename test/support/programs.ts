@@ -14,6 +14,8 @@ const debianPackages = {
   etcd: "etcd-server",
   etcdctl: "etcd-client",
   wget: "wget",
+  busybox: "busybox",
+  promtool: "prometheus",
   ip: "iproute2",
   unshare: "util-linux",
   setsid: "util-linux",

@@ -104,3 +104,27 @@ secret here. The first upgrade after all members have restarted drops it.
 {{- $account := .Values.serviceAccount | default dict }}
 {{- $account.name | default .Values.serviceAccountName | default (ternary "" .Release.Name (empty $account.create)) }}
 {{- end }}
+
+{{/*
+Fails if a rolling update would stop a ready pod while another is down. With the policy Parallel, Kubernetes replaces
+pods from the highest ordinal, and ignores the state of the lower ones. A cluster without a majority has nothing to lose.
+*/}}
+{{- define "kvorum.checkRollingUpdate" -}}
+{{- $members := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $count := dig "spec" "replicas" 0 $members | int }}
+{{- $ready := dig "status" "readyReplicas" 0 $members | int }}
+{{- if and (lt $ready $count) (gt (mul 2 $ready) $count) }}
+{{- $down := "" }}
+{{- range $i := until (min $count .Values.members | int) }}
+{{- $name := printf "%s-%d" $.Release.Name $i }}
+{{- $isReady := false }}
+{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $name) }}
+{{- if eq .type "Ready" }}{{ $isReady = eq .status "True" }}{{ end }}
+{{- end }}
+{{- if not $isReady }}{{ $down = $name }}
+{{- else if $down }}
+{{- fail (printf "%s is not ready, and a rolling update would stop a second member: wait for it, or add --set checkUpdates=false and accept that the cluster may become unavailable" $down) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

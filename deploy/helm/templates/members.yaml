@@ -8,6 +8,7 @@ spec:
   replicas: {{ int .Values.members }}
   # Members of a new cluster wait for each other.
   podManagementPolicy: Parallel
+  {{- if ne (toString .Values.checkUpdates) "false" }}{{ include "kvorum.checkRollingUpdate" . }}{{ end }}
   selector:
     matchLabels: {{- include "kvorum.selector" . | nindent 6 }}
   template:
@@ -113,7 +114,7 @@ spec:
           {{- if int .Values.shards }}
           {{- /* A rolling restart must wait for the members of all shards, or one of them could lose its majority. */}}
           {{- $_ := unset $readiness "httpGet" }}
-          {{- $_ = set $readiness "exec" (dict "command" (list "sh" "-c" "test -e /run/kvorum/ready && wget -qO /dev/null http://127.0.0.1:8379/readyz")) }}
+          {{- $_ = set $readiness "exec" (dict "command" (list "sh" "-c" "test -e /run/kvorum/ready && wget -Y off -qO /dev/null http://127.0.0.1:8379/readyz")) }}
           {{- end }}
           livenessProbe: {{- mergeOverwrite $liveness (.Values.livenessProbe | default dict) | toYaml | nindent 12 }}
           readinessProbe: {{- mergeOverwrite $readiness (.Values.readinessProbe | default dict) | toYaml | nindent 12 }}
