@@ -30,6 +30,8 @@ const retryMs = 1000;
 const overdueMs = 60_000;
 /** How long a shutdown waits for a linearizable read, which cannot succeed once most members have stopped. */
 const confirmMsMax = 300;
+/** After a write, the time is recorded in this many more intervals, because a recovery often targets that period. */
+const filesBeforeIdle = 2;
 /** A scan lists one more page for this many new files, so that a busy member's larger archive is checked in time. */
 const filesPerScanPage = 4;
 /** The pause after a scan as a multiple of its duration, and its limit. Reading a large directory takes seconds. */
@@ -58,6 +60,7 @@ export class LogArchiver implements ArchiveState {
   #scannedMs = Number.NEGATIVE_INFINITY;
   #scanDueMs = 0;
   #filesSinceScan = 0;
+  #filesSinceWrite = filesBeforeIdle;
   /** When the last file was written, in monotonic ms. */
   #writtenMs = Number.NEGATIVE_INFINITY;
   /** When the last successful linearizable read began. Every entry that was committed by then has been applied. */
@@ -137,6 +140,7 @@ export class LogArchiver implements ArchiveState {
 
   /** An idle member alternates between a file that records the time and a scan, and pauses after each. */
   get #isIdleFileDue(): boolean {
+    if (this.#filesSinceWrite < filesBeforeIdle) return true;
     const pauseMs = this.#store.idlePauseMs;
     const dueMs = Math.max(this.#writtenMs + 2 * pauseMs, this.#scannedMs + pauseMs);
     return this.#parts.clock.monotonicMs() >= Math.min(dueMs, this.#writtenMs + 3 * pauseMs);
@@ -240,7 +244,9 @@ export class LogArchiver implements ArchiveState {
     const pauseMs = isIdle(entries) ? this.#store.idlePauseMs : 0;
     if (!(await this.#store.append({ header, entries }, pauseMs === 0))) this.#isSuspect = true;
     this.#writtenMs = this.#parts.clock.monotonicMs();
-    this.#scanDueMs = Math.max(this.#scanDueMs, this.#writtenMs + pauseMs);
+    this.#filesSinceWrite = isIdle(entries) ? this.#filesSinceWrite + 1 : 0;
+    if (this.#filesSinceWrite > filesBeforeIdle)
+      this.#scanDueMs = Math.max(this.#scanDueMs, this.#writtenMs + pauseMs);
     this.#filesSinceScan++;
     this.#position = { index, term, coveredWallMs };
     history.archivedIndex = index;

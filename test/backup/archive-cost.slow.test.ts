@@ -137,6 +137,7 @@ for (const ttl of [[], ["EX", "1000"]])
     await run.client().call("SET", "key", "written", ...ttl);
     await pass(1);
     assert.ok([...objects.values()].some((bytes) => bytes.includes("written")));
+    await pass(2);
     requests.length = 0;
     const startMs = time.monotonicMs;
     await pass(120);

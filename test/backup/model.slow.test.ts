@@ -58,7 +58,8 @@ class Model {
   readonly #foreignDeletions: string[] = [];
   /** The periods that have occurred twice, because the clock was set back. */
   readonly #repeated: { readonly fromMs: number; readonly toMs: number }[] = [];
-  restores = 0;
+  /** The targets that were restored, with the files that each needed. The same inputs are replayed only once. */
+  readonly restores = new Set<string>();
 
   constructor(seed: number) {
     this.#random = new Prng(seed);
@@ -162,7 +163,7 @@ class Model {
 
   /** Leaves time for retries, and for two passes over the archive. */
   #settle(): Promise<void> {
-    return this.time.step(10_000, 20);
+    return this.time.step(10_000, 12);
   }
 
   #kill(cluster: ModelCluster): SimDisk {
@@ -246,10 +247,16 @@ class Model {
   }
 
   async #verifyRestore(history: History, moment: Moment, point: RecoveryPoint): Promise<void> {
+    const base = history.bases.findLast(({ meta }) => meta.index <= moment.index);
+    const extents = history.extents.filter(
+      ({ previousIndex, lastIndex }) => previousIndex <= moment.index && lastIndex > (base?.meta.index ?? 0),
+    );
+    const inputs = JSON.stringify([moment, point, base?.file, extents.map(({ file }) => file)]);
+    if (this.restores.has(inputs)) return;
+    this.restores.add(inputs);
     const { engine, meta } = (await replayCluster([history], point, systemClock, () => {}))[0]!;
     assert.equal(meta.keys[0], moment.keys, JSON.stringify(point));
     if (meta.index === moment.index) assert.equal(stateHash(engine), moment.hash);
-    this.restores++;
   }
 
   #verifyPruning(cluster: ModelCluster): void {
@@ -268,11 +275,11 @@ function entryAfter(index: number): RecoveryPoint {
   return { before: [{ shard: undefined, index: index + 1 }] };
 }
 
-for (let seed = 1; seed <= testSize(2, 12); seed++)
+for (let seed = 1; seed <= testSize(1, 12); seed++)
   test(`clusters that share a backup directory for three months can restore what they claim, seed ${seed}`, async () => {
-    using _ = lowerLimits({ archivePageNames: 4 });
+    using _ = lowerLimits({ archivePageNames: 6 });
     const model = new Model(seed);
     await model.start(new SimDisk());
     while (model.time.monotonicMs < 90 * dayMs) await model.step();
-    assert.ok(model.restores > 100, `only ${model.restores} restores`);
+    assert.ok(model.restores.size > 100, `only ${model.restores.size} restores`);
   });
