@@ -19,6 +19,7 @@ export class FollowConsole implements FollowControl {
   readonly #isTerminal: boolean;
   readonly #readsInput: boolean;
   #isRequested = false;
+  #deletion: { readonly file: string | undefined; isConfirmed: boolean } | undefined;
   /** The state in the last line, or "" if that was not a status. */
   #state = "";
   #printedMs = 0;
@@ -46,8 +47,11 @@ export class FollowConsole implements FollowControl {
     });
     // Enter has no effect during a full pass, where it is more likely an accident.
     if (this.#readsInput)
-      process.stdin.on("data", () => {
-        this.#isRequested ||= this.#state !== "";
+      process.stdin.on("data", (input) => {
+        const line = String(input).trim();
+        // A mistyped confirmation must not finish the import.
+        if (this.#deletion !== undefined && line !== "") this.#deletion.isConfirmed ||= line === "delete";
+        else this.#isRequested ||= this.#state !== "";
       });
   }
 
@@ -61,6 +65,19 @@ export class FollowConsole implements FollowControl {
     this.#state = "";
     const line = this.#asJson ? JSON.stringify({ message }) : message;
     process.stderr.write(`${this.#isTerminal ? eraseLine : ""}${line}\n`);
+  }
+
+  requestConfirmation(message: string, keys: number): void {
+    // The count keeps a leftover file from confirming another deletion.
+    const file = this.#finishFile === undefined ? undefined : `${this.#finishFile}.delete-${keys}`;
+    this.#deletion = { file, isConfirmed: false };
+    if (file !== undefined) this.notice(`${message}; to delete them now, create ${file}`);
+    else this.notice(this.#readsInput ? `${message}; to delete them now, enter "delete"` : message);
+  }
+
+  get isDeletionConfirmed(): boolean {
+    const { file, isConfirmed = false } = this.#deletion ?? {};
+    return file === undefined ? isConfirmed : systemFiles.exists(file);
   }
 
   status(status: FollowStatus): void {
@@ -88,11 +105,19 @@ function exitAsFailed(): void {
   process.exitCode = exitCodes.failed;
 }
 
-function describe({ pendingKeys, lagMs, finishMs, failedKeys, largeKeys }: FollowStatus): string {
+function describe({
+  pendingKeys,
+  lagMs,
+  finishMs,
+  failedKeys,
+  deferredKeys,
+  largeKeys,
+}: FollowStatus): string {
   const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
   const parts = [
     `${formatKeyCount(pendingKeys)} pending, lag ${seconds(lagMs)}, about ${seconds(finishMs)} to finish`,
   ];
+  if (deferredKeys > 0) parts.push(`${deferredKeys} to delete`);
   if (failedKeys > 0) parts.push(`${failedKeys} not copied`);
   if (largeKeys.length > 0)
     parts.push(`${largeKeys.length} large: ${largeKeys.slice(0, largeKeysShown).join(", ")}`);

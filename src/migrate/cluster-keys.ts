@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { KvClient } from "../client/api/client.ts";
-import { ConnectionError } from "../client/errors.ts";
+import { ConnectionError, KvClientError } from "../client/errors.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
@@ -21,6 +21,11 @@ export type Call = (db: number, words: readonly RequestArgument[]) => Promise<Re
 /** Whether an error says that the server, or a member of its cluster, does not have the command. */
 export function isUnsupported({ message }: ReplyError): boolean {
   return /^ERR (?:unknown (?:sub)?command|'[^']+' needs a newer release)/i.test(message);
+}
+
+/** Whether a command has lost its connection, and the client did not retry it. */
+export function isUnknownOutcome(error: unknown): boolean {
+  return error instanceof KvClientError && error.applied === "maybe";
 }
 
 /** Key counts by database number. */
@@ -64,7 +69,13 @@ export class ClusterKeys {
 
   /** Sends a command to database `db`. Resolves with the reply, which may be any error. */
   async call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
-    return callCluster(await this.#clientOf(db), words);
+    const client = await this.#clientOf(db);
+    try {
+      return await callCluster(client, words);
+    } catch (error) {
+      if (!isUnknownOutcome(error) || !nodeQueries.test(words.slice(0, 2).join(" "))) throw error;
+      return callCluster(client, words);
+    }
   }
 
   /** Returns the current shards, or none if the cluster was never split. */
@@ -188,6 +199,8 @@ export class ClusterKeys {
   }
 }
 
+/** Commands that the client does not retry because they address one node. Here, any member may answer them. */
+const nodeQueries = /^(?:INFO|KVORUM STATUS|CONFIG GET|(?:ACL|CLIENT) LIST)\b/;
 /** Matches errors that affect all keys, not just the one in the command. */
 const fatalErrors =
   /^(?:OOM|MISCONF|NO(?!GROUP)[A-Z]+|LOADING|BUSY|READONLY|CLUSTERDOWN|ERR unknown command|ERR '[^']+' needs a newer release)/;
@@ -197,4 +210,5 @@ const optionalCommands: ReadonlySet<string> = new Set(["HPEXPIRETIME", "JSON.TYP
  * The command timeout. It allows for an election, or for a cluster that is still busy with earlier writes.
  */
 const callMs = 60_000;
-const silenceMs = 15_000;
+/** The time after which a member that does not reply is replaced by another one. */
+export const silenceMs = 15_000;

@@ -1,3 +1,4 @@
+import { formatAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { pause, systemClock } from "../platform/clock.ts";
 import type { Reply } from "../protocol/reply.ts";
@@ -6,8 +7,9 @@ import type { RdbVersion } from "../rdb/version.ts";
 import { clusterStatus } from "../remote/cluster-status.ts";
 import type { Target } from "../remote/target.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
+import { isKvorumIn } from "./redis/info.ts";
 import { RedisDestination } from "./redis/redis-destination.ts";
-import { RedisNodes } from "./redis/redis-nodes.ts";
+import { type Login, RedisNodes } from "./redis/redis-nodes.ts";
 import { replicationIdIn } from "./redis/redis-source.ts";
 
 const pollMs = 50;
@@ -26,18 +28,38 @@ export class DestinationKeys extends ClusterKeys {
   /** Detects the server type. Until then, the destination is treated as kvorum. */
   async connect(): Promise<void> {
     const info = String(await this.call(0, ["INFO", "server"]));
-    if (!info.includes("redis_version:") || info.includes("kvorum_version:")) return;
+    if (!info.includes("redis_version:") || isKvorumIn(info)) return;
     this.name = "the destination";
     await super.close();
-    this.#redis = await RedisDestination.open(this.#target);
+    this.#redis = await RedisDestination.open(this.seeds, this.#target);
   }
 
-  /** Recovers from a failure. Waits for all pending writes, which could otherwise overwrite later ones. */
-  async reconnect(): Promise<void> {
+  /** Connects to the current `primaries` of Redis. Waits for all pending writes, which could overwrite later ones. */
+  async reconnect(primaries: readonly string[]): Promise<void> {
     while (this.#pendingCalls > 0) await pause(systemClock, pollMs);
     if (this.#redis === undefined) return;
     this.#redis.nodes.close("reconnecting");
-    this.#redis = await RedisDestination.open(this.#target, this.#redis.nodes.owners.nodes);
+    const seeds = this.#redis.isCluster ? this.seeds : [];
+    this.#redis = await RedisDestination.open([...primaries, ...seeds], this.#target);
+  }
+
+  /** Rejects the commands that wait for a former primary of Redis. */
+  disconnect(address: string, reason: string): void {
+    this.#redis?.nodes.disconnect(address, reason);
+  }
+
+  get login(): Login {
+    return this.#target;
+  }
+
+  /** The primaries of Redis or Valkey. None for kvorum, whose client finds the leader itself. */
+  get primaries(): readonly string[] {
+    return this.#redis?.nodes.owners.nodes ?? [];
+  }
+
+  /** The addresses from the command line. */
+  get seeds(): readonly string[] {
+    return this.#target.addresses.map(formatAddress);
   }
 
   get isKvorum(): boolean {

@@ -25,7 +25,7 @@ export interface Destination {
 
 /** A collection that exceeds either of these limits is written in several parts. */
 const partElementsMax = 5_000;
-const partBytesMax = 262_144; // 256 KiB
+export const partBytesMax = 262_144; // 256 KiB
 /** The estimated memory overhead of one buffered element: its Buffer and its slot in a command. */
 const bytesPerText = 200;
 
@@ -167,7 +167,7 @@ export class KeyWriter implements ValueSink {
 
   #sendPart(): void {
     if (this.#parts === undefined) this.#then([["DEL", this.#to.key]]);
-    if (this.#texts.length > 0) this.#then(this.#additions());
+    if (this.#texts.length > 0) this.#then(additionsOf(this.#kind, this.#to.key, this.#texts, this.#numbers));
     this.#clear();
   }
 
@@ -215,21 +215,6 @@ export class KeyWriter implements ValueSink {
     return ["SET", key, this.#texts[0]!, ...(deadline === 0 ? [] : ["PXAT", deadline])];
   }
 
-  /** Returns the commands that add the buffered elements to the collection. */
-  #additions(): Words[] {
-    const { key } = this.#to;
-    const [texts, numbers] = [this.#texts, this.#numbers];
-    if (this.#kind === "list") return [["RPUSH", key, ...texts]];
-    if (this.#kind === "set") return [["SADD", key, ...texts]];
-    if (this.#kind === "zset")
-      return [["ZADD", key, ...texts.flatMap((member, i) => [scoreText(numbers[i]!), member])]];
-    const expiring = numbers.flatMap((deadline, i) => (deadline === 0 ? [] : [i]));
-    return [
-      ["HSET", key, ...texts],
-      ...expiring.map((i) => ["HPEXPIREAT", key, numbers[i]!, "FIELDS", 1, texts[i * 2]!]),
-    ];
-  }
-
   #restore(payload: Buffer): Words {
     const { key, deadline } = this.#to;
     return ["RESTORE", key, deadline, payload, "REPLACE", ...(deadline === 0 ? [] : ["ABSTTL"])];
@@ -262,6 +247,24 @@ export class KeyWriter implements ValueSink {
 }
 
 type Words = readonly (string | number | Buffer)[];
+
+/** Returns the commands that add elements to a collection. `numbers` has their scores or expiry times. */
+export function additionsOf(
+  kind: ValueKind,
+  key: Buffer,
+  texts: readonly Buffer[],
+  numbers: readonly number[],
+): Words[] {
+  if (kind === "list") return [["RPUSH", key, ...texts]];
+  if (kind === "set") return [["SADD", key, ...texts]];
+  if (kind === "zset")
+    return [["ZADD", key, ...texts.flatMap((member, i) => [scoreText(numbers[i]!), member])]];
+  const expiring = numbers.flatMap((deadline, i) => (deadline === 0 ? [] : [i]));
+  return [
+    ["HSET", key, ...texts],
+    ...expiring.map((i) => ["HPEXPIREAT", key, numbers[i]!, "FIELDS", 1, texts[i * 2]!]),
+  ];
+}
 
 function compare(a: number, b: number): number {
   return a < b ? -1 : a > b ? 1 : 0;

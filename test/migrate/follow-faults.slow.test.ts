@@ -106,8 +106,8 @@ test("FLUSHALL, FLUSHDB and SWAPDB are followed in both directions", redis, asyn
     await using following = new Following(from, to);
     await following.caughtUp();
     await from.call("FLUSHALL");
-    await following.caughtUp("invalidated all keys");
-    assert.equal(await to.call("DBSIZE"), 0);
+    await following.caughtUp("invalidated all keys[^]*the finish will delete");
+    assert.equal(await to.call("EXISTS a"), 1);
     await from.run("SET b 1", "SWAPDB 0 1", "SET c 1", "FLUSHDB", "SET d 1");
     await following.caughtUp("comparing all keys again");
     await from.call("SWAPDB 1 2");

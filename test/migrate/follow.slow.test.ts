@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { program, Running, startAtTerminal } from "../support/command-line.ts";
@@ -69,8 +69,11 @@ pairTest(
   "Enter finishes the import at a terminal",
   async (theirs, ours) => {
     const args = ["import", `redis://${theirs.address}`, "-c", ours.address, "--follow", "--delete"];
+    await ours.call("SET extra 1");
     const terminal = startAtTerminal(script.path, args, {});
     await terminal.sees(/press Enter.*caught up: 0 keys pending, lag 0.0 s/s);
+    await terminal.type("delete\r", /s to finish\r/);
+    assert.equal(await ours.call("EXISTS extra"), 0);
     await terminal.type("\r", /copied 1 keys/);
     assert.equal((await terminal.ended).code, 0);
   },
@@ -167,12 +170,74 @@ pairTest(
     assert.equal(await ours.call("DBSIZE"), 0);
     await theirs.call("ACL SETUSER reader +@connection");
     await using following = new Following(theirs, ours, ...login);
-    await following.caughtUp();
+    await following.caughtUp("warning: a rollback would not work: .* \\+del \\+restore\ncopying all keys");
     await following.finishAndVerify();
-    await using replica = await startRedis("--replicaof", ...theirs.address.split(":"));
-    await assertFails(new Following(new Store(replica), ours), /is a replica/);
+    await using replica = await startRedis(
+      "--replica-read-only",
+      "no",
+      "--replicaof",
+      ...theirs.address.split(":"),
+    );
+    await assertFails(new Following(ours, new Store(replica)), /is a writable replica/);
   },
 );
+
+pairTest(
+  "a destination that cannot be written is refused before anything is deleted",
+  async (theirs, ours) => {
+    for (const store of [theirs, ours])
+      await store.run("MSET first 1 second 2", "ACL SETUSER writer on >secret ~* +@all -restore");
+    for (const [from, to] of [
+      [theirs, ours],
+      [ours, theirs],
+    ] as const) {
+      await to.call("SET extra 1");
+      await assertFails(
+        new Following(from, to, "--user", "writer", "--password", "secret"),
+        /destination cannot be used.* \+restore/,
+      );
+      assert.deepEqual([await to.call("DEL extra"), await to.call("DBSIZE")], [1, 2]);
+    }
+    await using limited = await startRedis("--rename-command", "PEXPIRETIME", "");
+    await assertFails(new Following(ours, new Store(limited)), /lacks pexpiretime/);
+  },
+);
+
+pairTest("the deletion of most keys waits for a confirmation or the finish", async (theirs, ours) => {
+  using folder = new TemporaryFolder();
+  const file = join(folder.path, "finish");
+  await theirs.call("MSET a 1 b 2 c 3");
+  await ours.call("MSET x 1 y 2");
+  await using following = new Following(theirs, ours, "--finish-file", file);
+  await following.caughtUp("will delete 2 of the destination's 2 keys");
+  await theirs.call("CLIENT KILL TYPE normal");
+  await following.caughtUp("will delete 2 of the destination's 6 keys");
+  assert.equal(await ours.call("EXISTS x y"), 2);
+  await theirs.call("SET y 3");
+  writeFileSync(`${file}.delete-2`, "");
+  await until(async () => String(await ours.call("MGET x y")) === ",3", 20);
+  await theirs.call("FLUSHALL");
+  await following.caughtUp("will delete 5 of");
+  assert.equal(await ours.call("DBSIZE"), 5);
+  assert.deepEqual([(await following.finish()).code, await ours.call("DBSIZE")], [0, 0]);
+});
+
+pairTest("a large collection is not written whole after a change", async (theirs, ours) => {
+  const received = async (): Promise<number> =>
+    Number(/total_net_input_bytes:(\d+)/.exec(String(await theirs.call("INFO")))![1]);
+  for (let i = 0; i < 30; i++) await ours.call(`HSET large ${i} ${"x".repeat(50_000)}`);
+  await using following = new Following(ours, theirs);
+  await following.caughtUp();
+  const before = await received();
+  await ours.call("HSET large new 1");
+  await until(async () => (await theirs.call("HLEN large")) === 31, 20);
+  assert.ok((await received()) - before < 500_000);
+  // The elements that the import remembers must not outlast a smaller value of the key.
+  await ours.run("RENAME large saved", "HSET large small 1");
+  await until(async () => (await theirs.call("HLEN large")) === 1, 20);
+  await ours.call("RENAME saved large");
+  await following.finishAndVerify();
+});
 
 pairTest("the etcd database, and databases that the URL does not name, are left alone", async (theirs) => {
   const node = await SpawnedNode.start("--etcd-database", "5");

@@ -171,6 +171,11 @@ export const programLimits = {
    * A million names of 20 bytes fit within the limit.
    */
   followedNamesBytesMax: 100_663_296, // 96 MiB
+  /**
+   * Maximum memory for the elements of large collections that `kvorum import --follow` compares. A million
+   * short elements fit within the limit.
+   */
+  followedElementsBytesMax: 134_217_728, // 128 MiB
   /** How long `kvorum import --follow` tries to reconnect. It allows for a failover or a restart. */
   followRetryMsMax: 60_000,
   /** Maximum number of lines in the interactive shell's history. */

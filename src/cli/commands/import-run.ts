@@ -39,7 +39,6 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
       "--follow needs a redis:// source: import without --follow, stop the application's writes, then import again with --delete",
     );
   const control = options.isFollowing ? new FollowConsole(options.finishFile, options.asJson) : undefined;
-  const copy = (): Promise<void> => (control === undefined ? source.copy() : source.follow!(control));
   let reason: string | undefined;
   const interruption = new Interruption(() => {
     reason = isVerifying
@@ -53,7 +52,9 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
     control?.start();
     await cluster.connect();
     report.destinationName = cluster.name;
-    await (isVerifying ? source.compare() : watchingEvictions(cluster, report, copy));
+    if (control !== undefined) await source.follow!(control);
+    else if (isVerifying) await source.compare();
+    else await watchingEvictions(cluster, report, () => source.copy());
   } catch (error) {
     throw reason === undefined ? error : new KvorumError("ERR", reason, { cause: error });
   } finally {

@@ -3,7 +3,8 @@ import type { Connection } from "../../client/connection/connection.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { visible } from "../../remote/escape.ts";
-import { infoField } from "../redis/info.ts";
+import { silenceMs } from "../cluster-keys.ts";
+import { primaryIn } from "../redis/info.ts";
 import { refusalOf } from "../redis/redis-nodes.ts";
 import type { RedisSource } from "../redis/redis-source.ts";
 import { ResyncError } from "./contract.ts";
@@ -71,9 +72,9 @@ export class ChangeFeed {
   async #track(address: string): Promise<Connection> {
     const connection = await this.#source.nodes.connect(address, {
       name: feedName,
-      setup: this.#source.isKvorum ? [["CONSISTENCY", "READ", "linearizable"]] : [],
+      ...(this.#source.isKvorum && { setup: [["CONSISTENCY", "READ", "linearizable"]], silenceMs }),
       onPush: (message) => this.#receive(message),
-      onClosed: () => this.#fail(`the connection to ${address} was lost`),
+      onClosed: () => this.fail(`the connection to ${address} was lost`),
     });
     if (connection.protocol !== 3) throw cannotFollow(address, "RESP3");
     const reply = await connection.call(["CLIENT", "TRACKING", "ON", "BCAST"]);
@@ -84,16 +85,17 @@ export class ChangeFeed {
 
   #receive([kind, keys]: readonly Reply[]): void {
     if (String(kind) !== "invalidate") return;
-    if (keys === null) this.#fail("the source invalidated all keys, as after FLUSHDB or an election");
+    if (keys === null) this.fail("the source invalidated all keys, as after FLUSHDB or an election");
     for (const key of (keys ?? []) as readonly Buffer[]) {
       const name = nameOf(key);
       this.pending.add(name);
       this.onChange?.(name);
     }
-    if (this.pending.usage > 1) this.#fail("keys change faster than they can be copied");
+    if (this.pending.usage > 1) this.fail("keys change faster than they can be copied");
   }
 
-  #fail(reason: string): void {
+  /** Ends the session that uses this feed. */
+  fail(reason: string): void {
     if (this.failure !== undefined) return;
     this.failure = new ResyncError(reason);
     this.#source.close(reason);
@@ -111,13 +113,8 @@ export class ChangeFeed {
 
 function checkRedisNode(address: string, info: string): void {
   if (!info.includes("# Commandstats")) throw cannotFollow(address, "INFO commandstats");
-  if (infoField(info, "role") !== "slave") return;
-  if (infoField(info, "cluster_enabled") === "1") throw new ResyncError(`${address} has become a replica`);
-  const primary = visible(`${infoField(info, "master_host")}:${infoField(info, "master_port")}`);
-  throw new KvorumError(
-    "ERR",
-    `${address} is a replica and may lack the latest writes: follow its primary, ${primary}`,
-  );
+  const primary = primaryIn(info);
+  if (primary !== undefined) throw new ResyncError(`${address} is a replica of ${visible(primary)}`);
 }
 
 function cannotFollow(address: string, feature: string): KvorumError {

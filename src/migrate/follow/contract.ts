@@ -5,6 +5,10 @@ export interface FollowControl {
   /** Called several times per second, except during a full pass and the finish. */
   status(status: FollowStatus): void;
   notice(message: string): void;
+  /** Announces a deferred deletion, and tells the operator how to confirm it. */
+  requestConfirmation(message: string, keys: number): void;
+  /** Whether the operator has confirmed the deletion that was announced last. */
+  readonly isDeletionConfirmed: boolean;
 }
 
 export interface FollowStatus {
@@ -16,6 +20,8 @@ export interface FollowStatus {
   readonly finishMs: number;
   /** The number of keys that could not be copied. */
   readonly failedKeys: number;
+  /** The number of keys that only the destination has, and whose deletion is deferred. */
+  readonly deferredKeys: number;
   /** The quoted names of large keys that keep changing, and whose next copy is postponed. */
   readonly largeKeys: readonly string[];
 }

@@ -3,13 +3,19 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { ConnectionError, isTransientError } from "../../client/errors.ts";
 import { systemClock } from "../../platform/clock.ts";
+import { visible } from "../../remote/escape.ts";
+import { isUnknownOutcome } from "../cluster-keys.ts";
 import { refusalToEmpty, totalOf } from "../databases.ts";
+import { watchingEvictions } from "../evictions.ts";
 import { MetadataTransfer } from "../redis/metadata-transfer.ts";
 import { RedisSource } from "../redis/redis-source.ts";
 import type { SourceParts } from "../source.ts";
 import { ChangeFeed, feedName } from "./change-feed.ts";
 import { type FollowControl, ResyncError } from "./contract.ts";
+import { DeletionGuard } from "./deletion-guard.ts";
 import { FollowSession } from "./follow-session.ts";
+import { checkServer } from "./preflight.ts";
+import { PrimaryWatch } from "./primary-watch.ts";
 import type { SourceStats } from "./source-stats.ts";
 
 const retryMs = 250;
@@ -20,9 +26,14 @@ export class FollowImport {
   readonly #control: FollowControl;
   readonly #metadata: MetadataTransfer;
   readonly #abort = new AbortController();
+  readonly #guard: DeletionGuard;
+  readonly #sourceWatch: PrimaryWatch;
+  readonly #destinationWatch: PrimaryWatch;
+  readonly #warnings = new Set<string>();
   #source: RedisSource;
-  /** The nodes of the source, which are tried in turn if one is unavailable. */
-  #addresses: readonly string[];
+  #feed: ChangeFeed | undefined;
+  /** The nodes of a source that is a cluster, which are tried in turn if one is unavailable. */
+  #addresses: readonly string[] = [];
   /** The last statistics of the previous session. */
   #stats: SourceStats | undefined;
 
@@ -30,30 +41,42 @@ export class FollowImport {
     this.#parts = parts;
     this.#control = control;
     this.#metadata = new MetadataTransfer(parts, "copy");
+    this.#guard = new DeletionGuard(control);
     this.#source = new RedisSource(parts.name, parts.options);
-    this.#addresses = [this.#source.address];
+    this.#sourceWatch = new PrimaryWatch(this.#source.nodes.login, (reason) => this.#feed?.fail(reason));
+    this.#destinationWatch = new PrimaryWatch(parts.cluster.login, (reason, former) => {
+      this.#feed?.fail(reason);
+      parts.cluster.disconnect(former, reason);
+    });
   }
 
   async run(): Promise<void> {
     const parts = this.#parts;
     const control = this.#control;
-    await this.#refuseOppositeImport();
-    let feed = await this.#connect().catch((error: unknown) => {
-      // Redis Cluster lists a new replica as a primary until the other nodes have heard of the change.
+    this.#sourceWatch.track([this.#source.address]);
+    this.#destinationWatch.track(parts.cluster.primaries);
+    let feed = await this.#connect(0).catch((error: unknown) => {
+      // A failover may be in progress. Other errors at the start are more likely a wrong address.
       if (!(error instanceof ResyncError)) throw error;
+      control.notice(`${error.message}; waiting for a primary`);
       return this.#reconnect(error, systemClock.monotonicMs() + limits.followRetryMsMax);
     });
-    control.notice(`copying all keys of ${this.#source.address}`);
     let deadlineMs: number | undefined;
     for (;;) {
+      control.notice(`copying all keys of ${this.#source.address}`);
       try {
-        return await new FollowSession({
+        const session = new FollowSession({
           ...parts,
           source: this.#source,
           feed,
           metadata: this.#metadata,
           control,
-        }).run();
+          guard: this.#guard,
+          sourceWatch: this.#sourceWatch,
+          destinationWatch: this.#destinationWatch,
+        });
+        // Each session restores the keys that were evicted before it.
+        return await watchingEvictions(parts.cluster, parts.report, () => session.run());
       } catch (error) {
         const cause = feed.failure ?? error;
         if (this.#abort.signal.aborted || !isTemporary(cause)) throw cause;
@@ -72,14 +95,66 @@ export class FollowImport {
 
   close(reason: string): void {
     this.#abort.abort();
-    this.#source.close(reason);
+    this.#feed?.fail(reason);
+    this.#sourceWatch.close();
+    this.#destinationWatch.close();
+  }
+
+  /** Connects to the current primaries and checks them. `attempt` selects one of the source's nodes. */
+  async #connect(attempt: number): Promise<ChangeFeed> {
+    const { name, options, cluster } = this.#parts;
+    const watches = [this.#sourceWatch, this.#destinationWatch];
+    await Promise.all(watches.map((watch) => watch.refresh()));
+    this.#abort.signal.throwIfAborted();
+    const addresses = [...new Set([...this.#sourceWatch.primaries, ...this.#addresses])];
+    const source = new RedisSource(name, options, addresses[attempt % addresses.length]);
+    const feed = new ChangeFeed(source);
+    this.#source = source;
+    this.#feed = feed;
+    await cluster.reconnect(this.#destinationWatch.primaries);
+    if (this.#stats === undefined) await this.#refuseOppositeImport();
+    await this.#startFeed(source, feed);
+    await this.#checkServers();
+    await cluster.databases();
+    if (feed.failure !== undefined) throw feed.failure;
+    this.#addresses = source.clusterNodes;
+    // A replaced kvorum leader answers no linearizable read, so it needs no watch.
+    this.#sourceWatch.track(source.isKvorum ? [] : source.nodes.owners.nodes);
+    this.#destinationWatch.track(cluster.primaries);
+    await Promise.all(watches.map((watch) => watch.refresh()));
+    this.#warn(watches.flatMap(({ warnings }) => warnings));
+    return feed;
+  }
+
+  /** Checks every Redis primary, because each has its own users, and at the start one member of kvorum. */
+  async #checkServers(): Promise<void> {
+    const parts = this.#parts;
+    const { cluster } = parts;
+    const { owners, login } = this.#source.nodes;
+    for (const address of owners.nodes) this.#warn(await checkServer(address, login, "source", parts));
+    const check = async (address: string): Promise<void> =>
+      this.#warn(await checkServer(address, cluster.login, "destination", parts));
+    for (const address of cluster.primaries) await check(address);
+    if (!cluster.isKvorum || this.#stats !== undefined) return;
+    for (const address of cluster.seeds) {
+      try {
+        return await check(address);
+      } catch (error) {
+        if (!isTemporary(error) || address === cluster.seeds.at(-1)) throw error;
+      }
+    }
+  }
+
+  #warn(warnings: readonly string[]): void {
+    for (const warning of warnings) {
+      if (!this.#warnings.has(warning)) this.#control.notice(`warning: ${visible(warning)}`);
+      this.#warnings.add(warning);
+    }
   }
 
   /** Starts tracking. Rejects if the source seems to have lost its data. */
-  async #connect(): Promise<ChangeFeed> {
-    const source = this.#source;
+  async #startFeed(source: RedisSource, feed: ChangeFeed): Promise<void> {
     const isEmpty = totalOf(await source.databases()) === 0;
-    const feed = new ChangeFeed(source);
     await feed.start();
     await feed.sync();
     const stats = await feed.poll();
@@ -87,21 +162,15 @@ export class FollowImport {
     if (earlier !== undefined) stats.checkDataLoss(earlier);
     // If the same processes are now empty, a client has deleted the keys, which is a change like any other.
     if (isEmpty && (earlier === undefined || !stats.hasSameProcesses(earlier))) throw refusalToEmpty();
-    this.#addresses = [...new Set([source.address, ...source.otherNodes])];
-    return feed;
   }
 
   async #reconnect(cause: Error, untilMs: number): Promise<ChangeFeed> {
-    const { name, options, cluster } = this.#parts;
     let { message } = cause;
     for (let attempt = 0; systemClock.monotonicMs() < untilMs; attempt++) {
       this.#source.close(message);
       await sleep(retryMs, undefined, { signal: this.#abort.signal });
-      this.#source = new RedisSource(name, options, this.#addresses[attempt % this.#addresses.length]);
       try {
-        await cluster.reconnect();
-        await cluster.databases();
-        return await this.#connect();
+        return await this.#connect(attempt);
       } catch (error) {
         if (!isTemporary(error)) throw error;
         message = error.message;
@@ -125,9 +194,10 @@ export class FollowImport {
 
 /** Matches the messages of failures that end by themselves, including those that quote a server's error. */
 const temporaryErrors =
-  /\b(?:LOADING|BUSY|CLUSTERDOWN|MASTERDOWN|TRYAGAIN|MOVED|UNKNOWN_OUTCOME) |max number of clients|while its keys were listed/;
+  /\b(?:LOADING|BUSY|CLUSTERDOWN|MASTERDOWN|TRYAGAIN|MOVED|READONLY|NOREPLICAS|UNKNOWN_OUTCOME) |max number of clients|while its keys were listed/;
 
 function isTemporary(error: unknown): error is Error {
-  if (error instanceof ResyncError || temporaryErrors.test(String(error))) return true;
+  if (error instanceof ResyncError || isUnknownOutcome(error) || temporaryErrors.test(String(error)))
+    return true;
   return error instanceof ConnectionError ? error.code !== "REFUSED" : isTransientError(error);
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { quoted, visible } from "../../remote/escape.ts";
 import type { MetadataTransfer } from "../redis/metadata-transfer.ts";
@@ -8,9 +9,11 @@ import { formatKeyCount } from "../report.ts";
 import type { SourceParts } from "../source.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import { type FollowControl, type FollowStatus, ResyncError } from "./contract.ts";
+import type { DeletionGuard } from "./deletion-guard.ts";
 import { batchKeys, KeyMirror } from "./key-mirror.ts";
 import { keyOf } from "./key-names.ts";
 import { backoffFactor } from "./pending-keys.ts";
+import type { PrimaryWatch } from "./primary-watch.ts";
 import { writesDuring } from "./write-detector.ts";
 
 /** The wait for more changes after an incomplete batch, and for writes that are in flight at the finish request. */
@@ -19,12 +22,16 @@ const idleMs = 50;
 const checkMs = 1_000;
 /** How long the source must receive no write before the import reports success. */
 const quietMs = 1_000;
+const remedy = "run the import again with the address of the current primary";
 
 interface SessionParts extends SourceParts {
   readonly source: RedisSource;
   readonly feed: ChangeFeed;
   readonly metadata: MetadataTransfer;
   readonly control: FollowControl;
+  readonly guard: DeletionGuard;
+  readonly sourceWatch: PrimaryWatch;
+  readonly destinationWatch: PrimaryWatch;
 }
 
 /** One attempt to copy all keys, follow their changes and finish. It fails if it may have missed a change. */
@@ -32,10 +39,11 @@ export class FollowSession {
   readonly #parts: SessionParts;
   readonly #mirror: KeyMirror;
   #destinationIds: string | undefined;
+  #doubt = "";
 
   constructor(parts: SessionParts) {
     this.#parts = parts;
-    this.#mirror = new KeyMirror(parts, parts.source, parts.feed);
+    this.#mirror = new KeyMirror(parts, parts.source, parts.feed, parts.guard);
   }
 
   async run(): Promise<void> {
@@ -68,9 +76,11 @@ export class FollowSession {
         }
         nextCheckMs = startMs + Math.max(checkMs, streamsMs * backoffFactor);
       }
+      await this.#mirror.deleteExtraKeys();
       const startMs = systemClock.monotonicMs();
       const copied = await this.#mirror.copyBatch();
-      control.status(this.#status(systemClock.monotonicMs() - startMs, source.isKvorum ? 0 : streamsMs));
+      if (!this.#reportDoubt())
+        control.status(this.#status(systemClock.monotonicMs() - startMs, source.isKvorum ? 0 : streamsMs));
       if (copied < batchKeys) await sleep(idleMs);
     }
   }
@@ -90,8 +100,33 @@ export class FollowSession {
         `writes to the source have not stopped (${written} changed), so the copy is incomplete: run the import again, and stop all writers before you finish it`,
       );
     await mirror.drain();
+    await this.#confirmPrimaries();
     await this.#checkTopology();
     mirror.reportFailures();
+  }
+
+  /** Rejects unless the session has used the current primaries, and a failover of the destination would lose nothing. */
+  async #confirmPrimaries(): Promise<void> {
+    const { feed, sourceWatch, destinationWatch } = this.#parts;
+    const untilMs = systemClock.monotonicMs() + limits.followRetryMsMax;
+    const givesUp = (): boolean => {
+      this.#reportDoubt();
+      return feed.failure !== undefined || systemClock.monotonicMs() > untilMs;
+    };
+    const problem =
+      (await sourceWatch.confirm(givesUp)) || (await destinationWatch.confirmReplicated(givesUp));
+    if (feed.failure !== undefined) throw feed.failure;
+    if (problem !== "") throw new KvorumError("ERR", `${problem}, so the copy may be incomplete: ${remedy}`);
+  }
+
+  /** Returns whether a primary may have been replaced, and tells the operator once. */
+  #reportDoubt(): boolean {
+    const { control, sourceWatch, destinationWatch } = this.#parts;
+    const doubt = sourceWatch.doubt || destinationWatch.doubt;
+    if (doubt !== "" && doubt !== this.#doubt)
+      control.notice(`waiting, because ${doubt}; if no failover is in progress, ${remedy}`);
+    this.#doubt = doubt;
+    return doubt !== "";
   }
 
   /**
@@ -114,6 +149,7 @@ export class FollowSession {
   async #copyRemaining(): Promise<void> {
     const { source, metadata, report } = this.#parts;
     report.clearProblems();
+    await this.#mirror.deleteExtraKeys();
     this.#mirror.retryFailures();
     // The statistics cannot rule out changes: a blocked XREADGROUP creates its consumer before it is counted.
     await this.#mirror.compareStreams();
@@ -139,6 +175,7 @@ export class FollowSession {
       lagMs: Math.round(lagMs),
       finishMs: Math.round(2 * idleMs + Math.max(quietMs, workMs)),
       failedKeys: this.#mirror.failedKeys,
+      deferredKeys: this.#parts.guard.deferredKeys,
       largeKeys: postponed.map(({ name }) => quoted(keyOf(name))),
     };
   }

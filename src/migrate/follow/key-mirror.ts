@@ -5,6 +5,7 @@ import { KeyTransfer, type KeyUpdate } from "../redis/key-transfer.ts";
 import type { RedisSource } from "../redis/redis-source.ts";
 import type { SourceParts } from "../source.ts";
 import type { ChangeFeed } from "./change-feed.ts";
+import type { DeletionGuard } from "./deletion-guard.ts";
 import { KeyNames, keyOf, nameOf } from "./key-names.ts";
 import { hasSameStreamState } from "./stream-state.ts";
 
@@ -36,11 +37,17 @@ export class KeyMirror {
   /** The streams, and the errors of keys that could not be copied. Both are indexed by `idOf`. */
   readonly #streams = new KeyNames<true>();
   readonly #failures = new KeyNames<string>();
+  /** The keys that only the destination has, by `idOf`, until they are deleted. Incomplete if over its limit. */
+  #extra = new KeyNames<true>();
+  /** The databases in which the destination had keys before the full pass. */
+  #filled: readonly number[] = [];
+  readonly #guard: DeletionGuard;
   #hasComparedStreams = false;
   /** The number of databases of the destination. */
   #databaseCount: number | undefined;
 
-  constructor(parts: SourceParts, source: RedisSource, feed: ChangeFeed) {
+  constructor(parts: SourceParts, source: RedisSource, feed: ChangeFeed, guard: DeletionGuard) {
+    this.#guard = guard;
     this.#parts = parts;
     this.#source = source;
     this.#feed = feed;
@@ -59,29 +66,40 @@ export class KeyMirror {
     this.#etcdDatabase = await cluster.etcdDatabase();
     const sizes = await source.databases();
     const mirrored = await mirroredDatabases(cluster, (db) => source.hasDatabase(db));
-    const filled = mirrored.filter((db) => source.includes(db));
-    this.#addDatabases([...sizes.keys(), ...filled]);
+    this.#filled = mirrored.filter((db) => source.includes(db));
+    this.#addDatabases([...sizes.keys(), ...this.#filled]);
     await bars.begin("copying");
-    for (const db of filled)
-      for await (const keys of batchesOf(cluster.keys(db))) {
-        const ask = this.#transfer.readerOf(db);
-        const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));
-        await this.#update(
-          db,
-          keys.filter((_, i) => found[i] !== 1),
-          "copied",
-        );
-        await this.#limitBacklog();
-      }
+    await this.#listExtraKeys();
+    await this.deleteExtraKeys();
     let done = 0;
     for (const db of sizes.keys())
       for await (const keys of batchesOf(source.keys(db))) {
-        await this.#update(db, keys, "copied", filled.includes(db));
+        await this.#update(db, keys, "copied", this.#filled.includes(db));
         await this.#limitBacklog();
         done += keys.length;
         bars.update(done, Math.max(done, totalOf(sizes)));
       }
     bars.stop();
+  }
+
+  /** Deletes the keys that the full pass has found only in the destination, unless that is deferred. */
+  async deleteExtraKeys(): Promise<void> {
+    const extra = this.#extra;
+    if (extra.size === 0 || !this.#guard.release()) return;
+    this.#extra = new KeyNames();
+    // An update keeps a key that the source has created since.
+    if (extra.usage > 1) {
+      for await (const { db, keys } of this.#findExtraKeys()) await this.#update(db, keys, "copied");
+      return;
+    }
+    for (const db of this.#filled) {
+      const ids = [...extra.keys()].filter((id) => parseId(id)[0] === db);
+      for (let at = 0; at < ids.length; at += batchKeys) {
+        const keys = ids.slice(at, at + batchKeys).map((id) => keyOf(parseId(id)[1]));
+        await this.#update(db, keys, "copied");
+        await this.#limitBacklog();
+      }
+    }
   }
 
   /** Copies one batch of changed keys, and returns their number. */
@@ -130,6 +148,27 @@ export class KeyMirror {
       const [db, name] = parseId(id);
       this.#parts.report.add(problem, db, keyOf(name));
     }
+  }
+
+  async #listExtraKeys(): Promise<void> {
+    let [count, total] = [0, 0];
+    for await (const { db, keys, scanned } of this.#findExtraKeys()) {
+      count += keys.length;
+      total += scanned;
+      for (const key of keys) if (this.#extra.usage <= 1) this.#extra.set(idOf([db, nameOf(key)]), true);
+    }
+    this.#guard.review(count, total);
+  }
+
+  /** Scans the destination in batches, and yields the keys of each that the source lacks. */
+  async *#findExtraKeys(): AsyncIterable<{ db: number; keys: Buffer[]; scanned: number }> {
+    for (const db of this.#filled)
+      for await (const keys of batchesOf(this.#parts.cluster.keys(db))) {
+        const ask = this.#transfer.readerOf(db);
+        const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));
+        yield { db, keys: keys.filter((_, i) => found[i] !== 1), scanned: keys.length };
+        await this.#limitBacklog();
+      }
   }
 
   async #limitBacklog(): Promise<void> {

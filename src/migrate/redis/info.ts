@@ -1,3 +1,4 @@
+import { formatAddress } from "../../base/address.ts";
 import type { Databases } from "../cluster-keys.ts";
 
 /** Returns a field of an INFO reply, or undefined if the server does not report it. */
@@ -11,4 +12,34 @@ export function databasesIn(infos: readonly string[]): Databases {
   for (const [, db, keys] of infos.join("\n").matchAll(/^db(\d+):keys=(\d+)/gm))
     databases.set(Number(db), Number(keys) + (databases.get(Number(db)) ?? 0));
   return databases;
+}
+
+export function isKvorumIn(info: string): boolean {
+  return info.includes("kvorum_version:");
+}
+
+/** Returns the address of a replica's primary. */
+export function primaryIn(info: string): string | undefined {
+  const host = infoField(info, "master_host");
+  return host ? formatAddress({ host, port: Number(infoField(info, "master_port")) }) : undefined;
+}
+
+interface Replica {
+  readonly address: string;
+  /** Whether the initial synchronization is complete. */
+  readonly isOnline: boolean;
+  /** The last acknowledged offset, and its age in seconds. */
+  readonly offset: number;
+  readonly lag: number;
+}
+
+/** Returns the connected replicas. That excludes tools such as `redis-cli --rdb`, which have port 0. */
+export function replicasIn(info: string): Replica[] {
+  const lines = info.matchAll(/^slave\d+:ip=([^,]+),port=([1-9]\d*),state=(\w+),offset=(\d+),lag=(\d+)/gm);
+  return [...lines].map(([, host, port, state, offset, lag]) => ({
+    address: formatAddress({ host: host!, port: Number(port) }),
+    isOnline: state === "online",
+    offset: Number(offset),
+    lag: Number(lag),
+  }));
 }

@@ -13,6 +13,7 @@ import { isModuleDump, readValue } from "../read-value.ts";
 import { hasRoundedNumber } from "../rounding.ts";
 import type { SourceParts } from "../source.ts";
 import { Spool } from "../spool.ts";
+import { CollectionPatcher } from "./collection-patcher.ts";
 import type { SourceLeases } from "./leased-keys.ts";
 
 /**
@@ -58,6 +59,7 @@ export class KeyTransfer {
   readonly #source: KeySource;
   readonly #leased: SourceLeases | undefined;
   readonly #inFlight = new InFlightWrites();
+  readonly #patcher = new CollectionPatcher();
   readonly #readers = new Map<number, SendCommand>();
 
   constructor(parts: SourceParts, source: KeySource, leased?: SourceLeases) {
@@ -172,15 +174,23 @@ export class KeyTransfer {
       Buffer.isBuffer(dump) && dialectOfDump(dump, dump.length) !== undefined
         ? isStreamDump(dump, 0, dump.length)
         : String(await source(["TYPE", key])) === "stream";
+    const destination = this.#askCluster(db);
+    const patched = isTooLarge(dump)
+      ? await this.#patcher.patch({ db, key, deadline, source, destination })
+      : undefined;
+    if (patched === undefined) this.#patcher.forget(db, key);
     const isSame =
-      there?.deadline === deadline && (await this.#difference(db, key, from, there, source)) === "";
-    const problem = isSame ? "" : await this.#write(db, key, from, source);
+      patched === undefined
+        ? there?.deadline === deadline && (await this.#difference(db, key, from, there, source)) === ""
+        : patched === "same";
+    const problem = isSame || patched !== undefined ? "" : await this.#write(db, key, from, source);
     const largeValueMs = startMs === undefined ? 0 : systemClock.monotonicMs() - startMs;
     return { key, action: isSame ? "same" : "copied", problem, isStream, largeValueMs };
   }
 
   async #remove(db: number, key: Buffer): Promise<KeyUpdate> {
     const { cluster } = this.#parts;
+    this.#patcher.forget(db, key);
     // Most such keys have expired or belong to another database, and a read is cheaper than a replicated write.
     const reply = (await cluster.ask(db, ["EXISTS", key])) === 0 ? 0 : await cluster.ask(db, ["DEL", key]);
     const problem = reply instanceof ReplyError ? reply.message : "";

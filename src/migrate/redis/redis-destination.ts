@@ -1,13 +1,11 @@
-import { formatAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { type RdbVersion, redis7Version, redis8Version, valkeyVersion } from "../../rdb/version.ts";
-import type { Target } from "../../remote/target.ts";
 import { isMissingDatabase } from "../databases.ts";
 import { valid } from "../pages.ts";
 import { databasesIn, infoField } from "./info.ts";
-import { RedisNodes } from "./redis-nodes.ts";
+import { type Login, RedisNodes } from "./redis-nodes.ts";
 
 /** The commands that each primary of a Redis Cluster must execute itself. */
 const perNodeCommands = /^(?:FUNCTION (?:LOAD|DELETE)|ACL (?:SET|DEL)USER)$/;
@@ -17,22 +15,22 @@ export class RedisDestination {
   readonly nodes: RedisNodes;
   /** The newest format that the server's RESTORE accepts and kvorum can write. */
   readonly rdbVersion: RdbVersion;
-  readonly #isCluster: boolean;
+  readonly isCluster: boolean;
 
   private constructor(nodes: RedisNodes, info: string) {
     this.nodes = nodes;
     this.rdbVersion = rdbVersionOf(info);
-    this.#isCluster = infoField(info, "cluster_enabled") === "1";
+    this.isCluster = infoField(info, "cluster_enabled") === "1";
   }
 
-  /** Connects to the first server that answers, among those of `target` and then `otherNodes`. */
-  static async open(target: Target, otherNodes: readonly string[] = []): Promise<RedisDestination> {
+  /** Connects to the first server that answers. */
+  static async open(addresses: readonly string[], login: Login): Promise<RedisDestination> {
     let failure: unknown;
-    for (const address of [...target.addresses.map(formatAddress), ...otherNodes]) {
-      const nodes = new RedisNodes(address, target);
+    for (const address of addresses) {
+      const nodes = new RedisNodes(address, login);
       try {
         const destination = new RedisDestination(nodes, String(await nodes.askOrThrow(0, ["INFO"])));
-        if (destination.#isCluster) await nodes.discover(0);
+        if (destination.isCluster) await nodes.discover(0);
         return destination;
       } catch (error) {
         nodes.close("the server is unavailable");

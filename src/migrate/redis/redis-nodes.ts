@@ -1,6 +1,6 @@
 import { parseAddressOrPath } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
-import { type Connection, type ConnectionOptions, connect } from "../../client/connection/connection.ts";
+import { type Connection, type ConnectionOptions, dialled } from "../../client/connection/connection.ts";
 import { ConnectionError } from "../../client/errors.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDialer } from "../../platform/net/net-connect.ts";
@@ -18,19 +18,19 @@ import { SlotOwners } from "./slot-owners.ts";
  */
 const timeouts = { connectMs: 5_000, callMs: 0, silenceMs: 120_000, heartbeatMs: 1_000 } as const;
 
-type Login = Pick<ConnectionOptions, "username" | "password" | "tls">;
+export type Login = Pick<ConnectionOptions, "username" | "password" | "tls">;
 
 /** Direct connections to a standalone server, or to the primaries of a Redis Cluster. Nothing is retried. */
 export class RedisNodes {
   readonly owners: SlotOwners;
-  readonly #login: Login;
+  readonly login: Login;
   readonly #links = new Map<number, RedisLink>();
   readonly #connections = new Set<Connection>();
   #closed: ConnectionError | undefined;
 
   constructor(address: string, { username, password, tls }: Login) {
     this.owners = new SlotOwners(address);
-    this.#login = { username, password, tls };
+    this.login = { username, password, tls };
   }
 
   /** Reads the slot map of a Redis Cluster. */
@@ -69,18 +69,30 @@ export class RedisNodes {
 
   async connect(
     address: string,
-    options: Pick<ConnectionOptions, "setup" | "name" | "onPush" | "onClosed">,
+    options: Pick<ConnectionOptions, "setup" | "name" | "onPush" | "onClosed" | "silenceMs">,
   ): Promise<Connection> {
-    const server = { ...parseAddressOrPath(address)!, ...this.#login, ...timeouts };
-    const connection = await connect(
-      { ...server, bulkForm: "bytes", name: "kvorum-import", ...options },
+    if (this.#closed !== undefined) throw this.#closed;
+    const server = { ...parseAddressOrPath(address)!, ...this.login, ...timeouts };
+    const onClosed = (error: ConnectionError | undefined): void => {
+      this.#connections.delete(connection);
+      options.onClosed?.(error);
+    };
+    const connection = dialled(
+      { ...server, bulkForm: "bytes", name: "kvorum-import", ...options, onClosed },
       { dialer: systemDialer, clock: systemClock },
-    ).catch((error: unknown) => {
+    );
+    this.#connections.add(connection);
+    await connection.introduce().catch((error: unknown) => {
+      this.#connections.delete(connection);
       throw explainConnectionError(error, address);
     });
-    this.#connections.add(connection);
-    if (this.#closed !== undefined) connection.destroy(this.#closed);
     return connection;
+  }
+
+  /** Closes the connections to one node, and rejects their commands. */
+  disconnect(address: string, reason: string): void {
+    for (const connection of this.#connections)
+      if (connection.address === address) connection.destroy(new ConnectionError("CLOSED", reason));
   }
 
   /** Rejects all pending and future commands. */

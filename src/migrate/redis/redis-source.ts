@@ -10,7 +10,7 @@ import { ClusterKeys, type Databases, isUnsupported, type SendCommand } from "..
 import { isShardedIn, shardsOf } from "../cluster-shards.ts";
 import { isMissingDatabase } from "../databases.ts";
 import { tooLarge } from "../read-value.ts";
-import { databasesIn, infoField } from "./info.ts";
+import { databasesIn, infoField, isKvorumIn, primaryIn, replicasIn } from "./info.ts";
 import type { KeySource } from "./key-transfer.ts";
 import { RedisNodes, refusalOf } from "./redis-nodes.ts";
 
@@ -76,7 +76,7 @@ export class RedisSource implements KeySource {
   }
 
   get isKvorum(): boolean {
-    return this.info.includes("kvorum_version:");
+    return isKvorumIn(this.info);
   }
 
   /**
@@ -131,13 +131,12 @@ export class RedisSource implements KeySource {
     };
   }
 
-  /** The addresses at which the same cluster can be reached, as of the last call of `databases`. */
-  get otherNodes(): readonly string[] {
-    if (!this.isKvorum) return this.nodes.owners.nodes;
-    const members = this.info.matchAll(
-      /^(?:slave\d+:ip=|master_host:)([^,\s]+)(?:,port=|\s+master_port:)(\d+)/gm,
-    );
-    return [...members].map(([, host, port]) => formatAddress({ host: host!, port: Number(port) }));
+  /** The addresses of a kvorum cluster or Redis Cluster, as of the last call of `databases`. None for other servers. */
+  get clusterNodes(): readonly string[] {
+    const { address, info } = this;
+    if (this.isKvorum)
+      return [primaryIn(info) ?? [], replicasIn(info).map((each) => each.address), address].flat();
+    return infoField(info, "cluster_enabled") === "1" ? [address, ...this.nodes.owners.nodes] : [];
   }
 
   /** Sends a command on a shared connection. Resolves with the reply, which may be any error. */

@@ -157,7 +157,8 @@ class UserTransfer {
     const words = [name, ...wanted.rules].map((word) => Buffer.from(word, "latin1"));
     const reply = await cluster.call(0, ["ACL", "SETUSER", ...words]);
     if (reply instanceof ReplyError) return `users that the cluster refuses (${reply.message})`;
-    report.users.push(shown(name));
+    // Redis does not replicate users, so they are created again after a failover.
+    if (!report.users.includes(shown(name))) report.users.push(shown(name));
     if (wanted.dropped.length > 0)
       report.notes.push(
         `user ${shown(name)}: dropped rules for commands that kvorum does not have: ${wanted.dropped.join(" ")}`,

@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SendCommand } from "../../src/migrate/cluster-keys.ts";
+import { differenceOf, findKeys } from "../../src/migrate/compare.ts";
+import { CollectionPatcher } from "../../src/migrate/redis/collection-patcher.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { Store } from "./following.ts";
+
+const key = Buffer.from("k");
+const scripts = {
+  hash: [
+    "HSET k kept 1 a 1",
+    "HSET k a \xff b 2",
+    "HEXPIRE k 900 FIELDS 1 a",
+    "HPERSIST k FIELDS 1 a",
+    "HDEL k b",
+  ],
+  set: ["SADD k kept a", "SADD k \xff", "SREM k a"],
+  "sorted set": ["ZADD k 1 kept 2 a", "ZADD k -inf a 0.1 \xff", "ZREM k a"],
+};
+
+for (const [kind, [creation, ...changes]] of Object.entries(scripts))
+  test(`only the differences of a ${kind} are written`, async () => {
+    await using node = await LiveServer.start();
+    using store = new Store(node);
+    const source: SendCommand = (words) => store.nodes.link(0).ask(words);
+    let expiresAtWrite = false;
+    const destination: SendCommand = async (words) => {
+      if (/^(?:HSET|[SZ]ADD)$/.test(String(words[0]))) {
+        assert.doesNotMatch(words.join(), /kept/);
+        if (expiresAtWrite) await store.call("PEXPIRE k 0", 1);
+      }
+      return store.nodes.link(1).ask(words);
+    };
+    const patcher = new CollectionPatcher();
+    const patch = async (): Promise<string | undefined> =>
+      patcher.patch({ db: 0, key, source, destination, deadline: Number(await store.call("PEXPIRETIME k")) });
+    for (const db of [0, 1]) await store.call(creation!, db);
+    for (const change of ["EXPIRE k 900", ...changes, "PERSIST k", "EXPIRE k 900"]) {
+      await store.call(change);
+      assert.deepEqual([await patch(), await patch()], ["copied", "same"], change);
+      const group = { keys: [key], isLarge: false };
+      const [[here], [there]] = [await findKeys(source, group), await findKeys(destination, group)];
+      assert.equal(
+        await differenceOf({ key, here: here!, there: there!, askSource: source, askCluster: destination }),
+        "",
+      );
+    }
+    expiresAtWrite = true;
+    await store.call(creation!);
+    assert.equal(await patch(), undefined, "a key that expires meanwhile is copied whole");
+    await store.call("SET k text");
+    assert.equal(await patch(), undefined, "a key of another type is copied whole");
+  });
