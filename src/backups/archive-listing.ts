@@ -36,29 +36,14 @@ export async function archiveInBucket(
   prefix: string,
 ): Promise<ArchiveListing | undefined> {
   const folder = `${prefix}${archiveFolder}/`;
-  /** Each page depends on the previous one, so the files of different members are listed concurrently. */
-  async function listAfter(after: string, visit: Visitor): Promise<void> {
-    let end: string | undefined;
-    let rest: Promise<void> | undefined;
-    for await (const { objects, hasMore } of bucket.folderPages(folder, "", after)) {
-      const last = hasMore && end === undefined && parseArchiveName(objects.at(-1)?.name ?? "");
-      if (last) {
-        end = `${last.nodeId}-${last.clusterId}~`;
-        rest = listAfter(end, visit);
-        // Avoid an unhandled rejection. The error is thrown when it is awaited below.
-        rest.catch(() => {});
-      }
-      for (const { name } of objects) {
-        if (end !== undefined && name > end) return rest;
-        await visit(`${root}${folder}${name}`);
-      }
-    }
-    return rest;
+  async function forEach(visit: Visitor): Promise<void> {
+    // Ranges of names cannot be listed concurrently, because not every server lists in the order of the names.
+    for await (const { objects } of bucket.folderPages(folder))
+      for (const { name } of objects) await visit(`${root}${folder}${name}`);
   }
   try {
     for await (const { objects } of bucket.folderPages(folder))
-      if (objects.some(({ name }) => parseArchiveName(name)))
-        return { forEach: (visit) => listAfter("", visit) };
+      if (objects.some(({ name }) => parseArchiveName(name))) return { forEach };
   } catch (error) {
     if (!isS3Code(error, "AccessDenied")) throw error;
   }

@@ -1,4 +1,5 @@
 import { basename } from "node:path";
+import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { parseArchiveName } from "../log/archive/archive-name.ts";
 import { parseBackupName } from "../log/snapshots/backup-name.ts";
@@ -63,6 +64,13 @@ export async function removeCluster(
     if (running.push(removal) >= limits.archiveRequestsMax) await running.shift();
   });
   await Promise.all(running);
+  await archive?.forEach((file) => {
+    if (parseArchiveName(finalName(file))?.clusterId === clusterId)
+      throw new KvorumError(
+        "ERR",
+        `${file} exists after the log was deleted, so the backups were kept: check that the cluster is stopped, and run the command again`,
+      );
+  });
   // The backups are last, so that an operator who notices a mistake can still interrupt the command.
   for (const file of scheduled) await remove(file).then(onRemoved);
 }

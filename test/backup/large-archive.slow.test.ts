@@ -69,12 +69,9 @@ async function backUp(
 /** Serves the backups in `directory` and `count` archived files of each of three members, and records the traffic. */
 async function serve(t: TestContext, directory: string, count: number) {
   const traffic = { connections: 0, pages: 0, backupBytes: 0, logs: [] as string[] };
-  const keyAt = (at: number): string =>
-    `log/${logName(`n${1 + Math.floor(at / count)}`, former, 1 + (at % count))}`;
-  function pageAfter(after: string): string[] {
-    let at = 0;
-    for (let step = 2 ** 21; step >= 1; step /= 2)
-      if (at + step <= 3 * count && keyAt(at + step - 1) <= after) at += step;
+  // Not every server lists in the order of the names.
+  const keyAt = (at: number): string => `log/${logName(`n${3 - (at % 3)}`, former, 1 + Math.floor(at / 3))}`;
+  function pageFrom(at: number): string[] {
     traffic.pages++;
     return Array.from({ length: Math.min(1000, 3 * count - at) }, (_, offset) => keyAt(at + offset));
   }
@@ -82,9 +79,9 @@ async function serve(t: TestContext, directory: string, count: number) {
     const { pathname, searchParams: query } = new URL(url!, "http://localhost");
     const name = pathname.split("/").at(-1)!;
     if (name === "") {
-      const after = query.get("continuation-token") ?? query.get("start-after") ?? "";
-      const keys = query.get("prefix") ? pageAfter(after) : readdirSync(directory);
-      const more = keys.length < 1000 ? "" : `<NextContinuationToken>${keys.at(-1)}</NextContinuationToken>`;
+      const at = Number(query.get("continuation-token"));
+      const keys = query.get("prefix") ? pageFrom(at) : readdirSync(directory);
+      const more = keys.length < 1000 ? "" : `<NextContinuationToken>${at + 1000}</NextContinuationToken>`;
       return response.end(
         more + keys.map((key) => `<Contents><Key>${key}</Key><Size>1</Size></Contents>`).join(""),
       );
