@@ -13,7 +13,7 @@ const three = { ...withSpares, learners: 0 };
  */
 export const knownRuns: Readonly<Record<string, KnownRun>> = {
   "vote-twice": { ...three, seed: 1, clients: 1, faults: ["crash", "partition"] },
-  "vote-forgotten-by-loser": { ...three, seed: 1, voters: 5, clients: 1, faults: ["crash", "partition"] },
+  "vote-forgotten-by-loser": { seed: 34, seconds: 10, clients: 1, programs: 0, applications: 0 },
   "vote-for-any-log": { ...three, seed: 3, faults: ["crash", "partition"] },
   "vote-for-longer-log": { ...three, seed: 868, clients: 4, faults: ["partition"], seconds: 15 },
   "sticky-to-unconfirmed": { ...three, seed: 49, voters: 5, clients: 1, faults: ["partition"] },
@@ -115,12 +115,12 @@ export const knownRuns: Readonly<Record<string, KnownRun>> = {
   "stale-read-at-parent": { seed: 1, shards: 2, voters: 1, faults: [] },
   "feed-without-backlog": { seed: 2, shards: 2, voters: 1, faults: ["partition"] },
   "session-id-reused": { seed: 1, shards: 2, voters: 1, faults: [] },
-  "cancel-after-release": { seed: 1 },
+  "cancel-after-release": { seed: 2, shards: 4, voters: 3, clients: 0, faults: [] },
   "sessions-lost-in-fork": { seed: 3 },
   "guest-reopened": { seed: 13, shards: 3, voters: 1 },
   "fork-not-repeated": { seed: 1, shards: 2, clients: 1 },
   "parent-not-swept": { seed: 1 },
-  "erase-before-cancel": { seed: 3, operations: 2, voters: 1, clients: 0, faults: ["pause"] },
+  "erase-before-cancel": { seed: 17, operations: 2, voters: 1, clients: 0, faults: ["pause"] },
   "erase-after-crash": { seed: 1 },
   "erasure-not-repeated": { seed: 2, clients: 0 },
   "status-from-memory": { seed: 1 },
