@@ -2,8 +2,8 @@ import type { Address, ListenAddress } from "../base/address.ts";
 import type { RetentionSettings } from "../log/retention/retention.ts";
 import type { LogLevel } from "../platform/logger.ts";
 import type { ServerSettings } from "../settings/settings.ts";
+import type { BackupPlan } from "./backups/scheduled-backups.ts";
 import type { ClusterLinkConfig } from "./cluster-link.ts";
-import type { BackupPlan } from "./scheduled-backups.ts";
 import type { TlsConfig } from "./tls.ts";
 
 /** The configuration of a node. This type is public through `startNode`. */

@@ -7,9 +7,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { encodeArchive } from "../../src/log/archive/archive-file.ts";
 import { archiveName, parseArchiveName } from "../../src/log/archive/archive-name.ts";
-import { ArchiveStore } from "../../src/node/archive-store.ts";
-import { LogArchiver } from "../../src/node/log-archiver.ts";
-import { type BackupParts, type BackupPlan, ScheduledBackups } from "../../src/node/scheduled-backups.ts";
+import { ArchiveStore } from "../../src/node/backups/archive-store.ts";
+import { LogArchiver } from "../../src/node/backups/log-archiver.ts";
+import {
+  type BackupParts,
+  type BackupPlan,
+  ScheduledBackups,
+} from "../../src/node/backups/scheduled-backups.ts";
 import type { Clock } from "../../src/platform/clock.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { s3AccessOf } from "../../src/platform/s3/location.ts";

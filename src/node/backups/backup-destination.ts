@@ -1,16 +1,16 @@
 import { join } from "node:path";
-import { KvorumError } from "../base/errors.ts";
-import { limits } from "../base/limits.ts";
-import { isCode, removeIfExists, writeTo } from "../log/file-helpers.ts";
-import { writeNewFile } from "../log/new-file.ts";
-import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
-import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
-import type { Clock } from "../platform/clock.ts";
-import type { Disk, DiskFile, ReadableFile } from "../platform/disk/disk.ts";
-import { S3Bucket } from "../platform/s3/bucket.ts";
-import { parseS3Location, type S3Access, s3KeysMissing } from "../platform/s3/location.ts";
-import type { HeldSnapshot } from "../replica/contract.ts";
-import { readBackup, verifyBackup } from "../server/take-backup.ts";
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { isCode, removeIfExists, writeTo } from "../../log/file-helpers.ts";
+import { writeNewFile } from "../../log/new-file.ts";
+import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
+import { verifySnapshot } from "../../log/snapshots/verify-snapshot.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { Disk, DiskFile, ReadableFile } from "../../platform/disk/disk.ts";
+import { S3Bucket } from "../../platform/s3/bucket.ts";
+import { parseS3Location, type S3Access, s3KeysMissing } from "../../platform/s3/location.ts";
+import type { HeldSnapshot } from "../../replica/contract.ts";
+import { readBackup, verifyBackup } from "../../server/take-backup.ts";
 
 /** The first names of a listing, in order. */
 interface NamePage {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { SimDisk } from "../../sim/disk/disk.ts";
-import { ClusterRun } from "../../test/support/replica/cluster-run.ts";
-import { DurableRun } from "../../test/support/replica/durable-run.ts";
-import { until } from "../../test/support/until.ts";
-import { lowerLimits } from "../../test/support/with-limits.ts";
-import { type ArchiveFile, decodeArchive } from "../log/archive/archive-file.ts";
-import { silentLogger } from "../platform/logger.ts";
+import { SimDisk } from "../../../sim/disk/disk.ts";
+import { ClusterRun } from "../../../test/support/replica/cluster-run.ts";
+import { DurableRun } from "../../../test/support/replica/durable-run.ts";
+import { until } from "../../../test/support/until.ts";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
+import { type ArchiveFile, decodeArchive } from "../../log/archive/archive-file.ts";
+import { silentLogger } from "../../platform/logger.ts";
 import { LogArchiver } from "./log-archiver.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 

@@ -1,11 +1,11 @@
-import { limits } from "../base/limits.ts";
-import { ownershipOf } from "../log/check/shard-set.ts";
-import { backupName, parseBackupName } from "../log/snapshots/backup-name.ts";
-import { readSnapshotMeta, type SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
-import { SnapshotDamage } from "../log/snapshots/snapshot-frame.ts";
-import { decodeAbout } from "../peers/about.ts";
-import { TransientError } from "../platform/s3/errors.ts";
-import type { Configuration } from "../raft/configuration.ts";
+import { limits } from "../../base/limits.ts";
+import { ownershipOf } from "../../log/check/shard-set.ts";
+import { backupName, parseBackupName } from "../../log/snapshots/backup-name.ts";
+import { readSnapshotMeta, type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
+import { SnapshotDamage } from "../../log/snapshots/snapshot-frame.ts";
+import { decodeAbout } from "../../peers/about.ts";
+import { TransientError } from "../../platform/s3/errors.ts";
+import type { Configuration } from "../../raft/configuration.ts";
 import { type BackupDestination, namesIn } from "./backup-destination.ts";
 import type { BackupParts, BackupPlan } from "./scheduled-backups.ts";
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimDisk } from "../../sim/disk/disk.ts";
-import { ClusterRun, flipBit } from "../../test/support/replica/cluster-run.ts";
-import { DurableRun } from "../../test/support/replica/durable-run.ts";
-import { until } from "../../test/support/until.ts";
-import { type Clock, systemClock } from "../platform/clock.ts";
-import type { Disk } from "../platform/disk/disk.ts";
-import { silentLogger } from "../platform/logger.ts";
-import type { DurableMember } from "../replica/durable-member.ts";
-import { takeBackup } from "../server/take-backup.ts";
+import { SimDisk } from "../../../sim/disk/disk.ts";
+import { ClusterRun, flipBit } from "../../../test/support/replica/cluster-run.ts";
+import { DurableRun } from "../../../test/support/replica/durable-run.ts";
+import { until } from "../../../test/support/until.ts";
+import { type Clock, systemClock } from "../../platform/clock.ts";
+import type { Disk } from "../../platform/disk/disk.ts";
+import { silentLogger } from "../../platform/logger.ts";
+import type { DurableMember } from "../../replica/durable-member.ts";
+import { takeBackup } from "../../server/take-backup.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 
 const dayMs = 86_400_000;

@@ -1,6 +1,6 @@
-import { limits } from "../base/limits.ts";
-import type { ArchiveWriter } from "../log/archive/archive-name.ts";
-import type { Clock } from "../platform/clock.ts";
+import { limits } from "../../base/limits.ts";
+import type { ArchiveWriter } from "../../log/archive/archive-name.ts";
+import type { Clock } from "../../platform/clock.ts";
 import type { ArchiveStore } from "./archive-store.ts";
 import type { ArchiveBase, BackupCatalog } from "./backup-catalog.ts";
 

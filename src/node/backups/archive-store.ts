@@ -1,11 +1,11 @@
-import { limits } from "../base/limits.ts";
+import { limits } from "../../base/limits.ts";
 import {
   ArchiveDamage,
   type ArchiveFile,
   type ArchiveHeader,
   encodeArchive,
   readArchiveHeader,
-} from "../log/archive/archive-file.ts";
+} from "../../log/archive/archive-file.ts";
 import {
   type ArchiveName,
   type ArchiveWriter,
@@ -13,9 +13,9 @@ import {
   archiveName,
   archivePrefix,
   parseArchiveName,
-} from "../log/archive/archive-name.ts";
-import { withFile } from "../log/file-helpers.ts";
-import type { Logger } from "../platform/logger.ts";
+} from "../../log/archive/archive-name.ts";
+import { withFile } from "../../log/file-helpers.ts";
+import type { Logger } from "../../platform/logger.ts";
 import { type BackupDestination, backupDestinationOf, namesIn } from "./backup-destination.ts";
 import type { BackupParts, BackupPlan } from "./scheduled-backups.ts";
 
