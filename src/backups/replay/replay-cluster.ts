@@ -1,10 +1,21 @@
+import { basename } from "node:path";
 import { KvorumError, UsageError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { phaseOf } from "../../engine/state/shard/ownership.ts";
 import { firstGap, isTentative, ownershipOf, setProblem } from "../../log/check/shard-set.ts";
+import { parseBackupName } from "../../log/snapshots/backup-name.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { writtenMsOf } from "../../replica/snapshots/state-meta.ts";
 import { crossShardProblem } from "./cross-shard.ts";
-import { describeDamage, describeGaps, describeRanges, type History, isoTime, isSharded } from "./history.ts";
+import {
+  describeDamage,
+  describeGaps,
+  describeRanges,
+  type History,
+  isoTime,
+  isSharded,
+  rangesOf,
+} from "./history.ts";
 import { type Replayed, replayTo, type Target } from "./replay.ts";
 import { ofCluster } from "./source.ts";
 
@@ -27,7 +38,7 @@ export async function replayCluster(
   clock: Clock,
   onProgress: (part: number) => void,
 ): Promise<Replayed[]> {
-  const histories = ofCluster(all);
+  const histories = clusterAt(all, point);
   const remaining = new Set(histories);
   const states: Replayed[] = [];
   async function replayEach(chosen: readonly History[], target: Target): Promise<number> {
@@ -67,6 +78,49 @@ export async function replayCluster(
 }
 
 const notCovered = "the source does not cover that point";
+
+/**
+ * Returns the histories of the cluster that a point identifies: the only one that spans it, if that is the original
+ * or a restored copy. A later cluster that started empty, as after a lost disk, must be chosen by the operator.
+ * Gaps are ignored, so that a missing file cannot select another cluster's data.
+ */
+function clusterAt(all: readonly History[], point: RecoveryPoint): readonly History[] {
+  if (all.every(({ clusterId }) => clusterId === all[0]!.clusterId)) return all;
+  const ids = new Set(all.filter((history) => spans(history, point)).map(({ clusterId }) => clusterId));
+  const histories = all.filter(({ clusterId }) => ids.has(clusterId));
+  const firstMs = firstBackupMs(histories);
+  const isRestored = histories.some(
+    ({ bases }) => (bases[0]?.meta.revision ?? 0) >= limits.restoreRevisionsMin,
+  );
+  // A restored cluster starts with an old state, and so spans times at which only its original was running.
+  const isTooNew = "untilMs" in point && firstMs > point.untilMs;
+  const isIdentified = ids.size === 1 && !isTooNew && (isRestored || firstMs === firstBackupMs(all));
+  return isIdentified ? histories : ofCluster(all);
+}
+
+function firstBackupMs(histories: readonly History[]): number {
+  const bases = histories.flatMap((history) => history.bases);
+  return Math.min(
+    ...bases.map(({ file = "", meta }) => parseBackupName(basename(file))?.ms ?? meta.createdWallMs),
+  );
+}
+
+function spans(history: History, point: RecoveryPoint): boolean {
+  const ranges = rangesOf(history);
+  const { extents } = history;
+  const isWithin = (value: number, ends: readonly number[]): boolean =>
+    ends.some((end) => end <= value) && ends.some((end) => end >= value);
+  if ("untilMs" in point)
+    return isWithin(point.untilMs, [
+      ...ranges.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs]),
+      ...extents.map(({ coveredWallMs }) => coveredWallMs),
+    ]);
+  const indexes = [
+    ...ranges.map(({ firstIndex }) => firstIndex),
+    ...extents.flatMap(({ previousIndex, lastIndex }) => [previousIndex, lastIndex]),
+  ];
+  return point.before.some(({ shard = 0, index }) => shard === history.shard && isWithin(index - 1, indexes));
+}
 
 /** Returns the last wall time at which a shard is known to have had this state. */
 function lastInstantOf({ next, meta }: Replayed): number {

@@ -59,6 +59,7 @@ async function saveSnapshot(
   name: string,
   entries: Entry[],
   id = clusterId,
+  revision?: number,
 ): Promise<void> {
   const engine = new Engine(hashKey);
   engine.raiseVersion(engineVersionMax);
@@ -67,7 +68,11 @@ async function saveSnapshot(
   const { index, term } = entries.at(-1)!;
   const meta = replayedMetaOf(clock, { clusterId: id, hashKey }, engine, { index, term });
   await disk.makeDirectory(directory);
-  await writeState({ disk, directory, clock }, { engine, meta }, name);
+  await writeState(
+    { disk, directory, clock },
+    { engine, meta: { ...meta, revision: revision ?? meta.revision } },
+    name,
+  );
 }
 
 async function keysAt(histories: readonly History[], point: RecoveryPoint): Promise<number> {
@@ -84,9 +89,9 @@ class Archive {
     return archive;
   }
 
-  async backUp(index: number, id = clusterId, atSecond = index): Promise<string> {
+  async backUp(index: number, id = clusterId, atSecond = index, revision?: number): Promise<string> {
     const name = backupName("n1", second(atSecond));
-    await saveSnapshot(this.disk, "/backups", name, writes(1, index), id);
+    await saveSnapshot(this.disk, "/backups", name, writes(1, index), id, revision);
     return `/backups/${name}`;
   }
 
@@ -239,13 +244,25 @@ test("a file without entries covers no time if it is damaged, but a running memb
   assert.equal(await keysAt(listed, until(40)), 3);
 });
 
+test("a restored cluster is chosen for a time that only it covers, unless that precedes its first backup", async () => {
+  const archive = await Archive.withBackup();
+  const other = "f".repeat(32);
+  archive.add(writes(2, 5));
+  await archive.backUp(2, other, 20, 2e9);
+  archive.add([], { clusterId: other, lastIndex: 2, coveredWallMs: second(30) });
+  const histories = await archive.histories();
+  await assert.rejects(keysAt(histories, until(10)), /choose one with --cluster-id/);
+  assert.equal(await keysAt(histories, until(25)), 2);
+});
+
 test("the histories of two clusters are never joined", async () => {
   const archive = await Archive.withBackup();
   const other = "f".repeat(32);
   archive.add(writes(2, 5));
   await archive.backUp(3, other);
   archive.add([write(4, 1, ["FLUSHALL"]), ...writes(5, 8)], { clusterId: other });
-  for (const point of [until(2), until(4), until(7), before(5)])
+  assert.equal(await archive.keysAt(until(2)), 2);
+  for (const point of [until(4), until(7), before(5)])
     await assert.rejects(
       archive.keysAt(point),
       /choose one with --cluster-id\n.*0011\w+: 1 keys.*05.500Z\n.*f: 3 keys/,

@@ -66,7 +66,7 @@ export async function replaySource(
   async function replay(all: readonly History[]): Promise<ReplayedSource> {
     if (all.length === 0)
       throw new KvorumError("ERR", `${location.path} contains neither a member's data nor backups`);
-    const histories = ofCluster(all, clusterId);
+    const histories = clusterId === undefined ? all : ofCluster(all, clusterId);
     const states = await replayCluster(histories, point, systemClock, progress.update);
     const revisionMin = await revisionFloor(all, systemClock);
     const descriptions: string[][] = [];
