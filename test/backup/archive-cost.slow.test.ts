@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { mkdirSync, utimesSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -19,6 +21,7 @@ import { silentLogger } from "../../src/platform/logger.ts";
 import { s3AccessOf } from "../../src/platform/s3/location.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
+import { S3Server, s3Server } from "../support/s3-server.ts";
 import { SteppedTime } from "../support/stepped-time.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
@@ -104,6 +107,26 @@ test("a few requests find the end of a month of files from three members", async
     assert.deepEqual([last?.nodeId, last?.lastIndex], ["n2", files * entriesPerFile]);
     assert.ok(requests.length <= requestsMax, `${requests}`);
   }
+});
+
+test("a server that lists by modification time causes no gap", s3Server, async (t) => {
+  await using server = await S3Server.start("backups");
+  const run = await DurableRun.start(new SimDisk());
+  t.after(() => run.die());
+  const writer = { nodeId: "n2", clusterId: "c".repeat(32), group: 0 };
+  const fields = { ...writer, previousTerm: 1, lastTerm: 1, coveredWallMs: 0, skipped: [] };
+  mkdirSync(join(server.path, "backups/log"));
+  for (let index = 0; index < 1100; index++) {
+    const header = { ...fields, previousIndex: index, lastIndex: index + 1 };
+    const file = join(server.path, "backups/log", archiveName(header));
+    writeFileSync(file, encodeArchive({ header, entries: [] }));
+    // One file was archived again after it was lost.
+    if (index !== 700) utimesSync(file, 1e9 + index, 1e9 + index);
+  }
+  const plan = { directory: "s3://backups", access: s3AccessOf(server.environment), everyMs: 1, keep: 1 };
+  const store = new ArchiveStore(plan, partsOf(run, run.clock));
+  assert.equal((await store.resume(writer, 1100))?.lastIndex, 1100);
+  assert.equal(await store.coveredIndex(writer, 0, 1100), 1100);
 });
 
 for (const ttl of [[], ["EX", "1000"]])

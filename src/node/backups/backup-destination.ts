@@ -70,6 +70,30 @@ export async function* namesIn(
   } while (page.hasMore);
 }
 
+/** Selects the first names from a listing in any order. */
+async function firstPageOf(
+  batches: AsyncIterable<string[]> | Iterable<Promise<string[]>>,
+  prefix: string,
+  after: string,
+): Promise<NamePage> {
+  const names: string[] = [];
+  let last: string | undefined;
+  let firstOmitted: string | undefined;
+  const trim = (): void => {
+    firstOmitted = names.sort().splice(limits.archivePageNames)[0] ?? firstOmitted;
+  };
+  for await (const batch of batches) {
+    for (const name of batch) {
+      if (!name.startsWith(prefix) || name <= after) continue;
+      if (name > (last ?? "") && !name.endsWith(".partial")) last = name;
+      if (firstOmitted === undefined || name < firstOmitted) names.push(name);
+    }
+    if (names.length >= 2 * limits.archivePageNames) trim();
+  }
+  trim();
+  return { names, hasMore: firstOmitted !== undefined, last };
+}
+
 class BackupDirectory implements BackupDestination {
   readonly isBucket = false;
   readonly #path: string;
@@ -80,28 +104,12 @@ class BackupDirectory implements BackupDestination {
     this.#disk = disk;
   }
 
-  /** Reads the whole directory, because its entries have no order. */
-  async list(prefix: string, after: string): Promise<NamePage> {
-    const names: string[] = [];
-    let last: string | undefined;
-    let firstOmitted: string | undefined;
-    const trim = (): void => {
-      firstOmitted = names.sort().splice(limits.archivePageNames)[0] ?? firstOmitted;
-    };
-    try {
-      for await (const batch of this.#disk.scan?.(this.#path) ?? [this.#disk.list(this.#path)]) {
-        for (const name of batch) {
-          if (!name.startsWith(prefix) || name <= after) continue;
-          if (name > (last ?? "") && !name.endsWith(".partial")) last = name;
-          if (firstOmitted === undefined || name < firstOmitted) names.push(name);
-        }
-        if (names.length >= 2 * limits.archivePageNames) trim();
-      }
-    } catch (error) {
+  list(prefix: string, after: string): Promise<NamePage> {
+    const batches = this.#disk.scan?.(this.#path) ?? [this.#disk.list(this.#path)];
+    return firstPageOf(batches, prefix, after).catch((error: unknown) => {
       if (!isCode(error, "ENOENT")) throw error;
-    }
-    trim();
-    return { names, hasMore: firstOmitted !== undefined, last };
+      return { names: [], hasMore: false, last: undefined };
+    });
   }
 
   async write(
@@ -151,6 +159,8 @@ class BackupBucket implements BackupDestination {
   readonly #bucket: S3Bucket;
   /** The key prefix of all backups: empty, or ending with "/". */
   readonly #folder: string;
+  /** Whether the server has always listed in the order of the names. */
+  #isSorted = true;
 
   constructor(bucket: S3Bucket, folder: string) {
     this.#bucket = bucket;
@@ -158,12 +168,29 @@ class BackupBucket implements BackupDestination {
   }
 
   async list(prefix: string, after: string): Promise<NamePage> {
-    for await (const { objects, hasMore } of this.#bucket.folderPages(this.#folder, prefix, after)) {
+    let isComplete = false;
+    const batches = this.#batches(prefix, after, () => {
+      isComplete = true;
+    });
+    const page = await firstPageOf(batches, prefix, after);
+    return isComplete ? page : { names: page.names, hasMore: true, last: undefined };
+  }
+
+  /** Yields the first names after `after`, or all if the server does not sort them. Calls `onEnd` if none remain. */
+  async *#batches(prefix: string, after: string, onEnd: () => void): AsyncGenerator<string[]> {
+    // rclone lists by modification time. It reveals that by ignoring a start that is not an existing key.
+    let previous = after && `${after}!`;
+    for await (const { objects, hasMore } of this.#bucket.folderPages(this.#folder, prefix, previous)) {
+      for (const { name } of objects) {
+        this.#isSorted &&= name > previous;
+        previous = name;
+      }
       // An empty object must not count as one of the backups to keep, whatever its name.
       const names = objects.filter(({ isEmpty }) => !isEmpty).map(({ name }) => name);
-      if (names.length > 0) return { names, hasMore, last: hasMore ? undefined : names.at(-1) };
+      yield names;
+      if (hasMore && this.#isSorted && names.length > 0) return;
     }
-    return { names: [], hasMore: false, last: undefined };
+    onEnd();
   }
 
   /** Verifies the snapshot, then uploads it. The S3 server verifies the checksum of each part. */

@@ -45,7 +45,7 @@ export class S3Bucket {
     return all;
   }
 
-  /** Lists the objects in a folder whose names start with `prefix` and sort after `after`, one request at a time. */
+  /** Lists the objects in a folder whose names start with `prefix` page by page. Some servers ignore `after`. */
   async *folderPages(
     folder: string,
     prefix: string = "",
@@ -56,9 +56,8 @@ export class S3Bucket {
       const objects = [];
       for (const [object] of xml.matchAll(/<Contents>.*?<\/Contents>/gs)) {
         const name = valuesOf(object, "Key")[0]?.slice(folder.length) ?? "";
-        // Consoles create a folder as an object whose key is the prefix, and some servers ignore start-after.
-        if (/^[^/]+$/.test(name) && name > after)
-          objects.push({ name, isEmpty: valuesOf(object, "Size")[0] === "0" });
+        // Consoles create a folder as an object whose key is the prefix.
+        if (/^[^/]+$/.test(name)) objects.push({ name, isEmpty: valuesOf(object, "Size")[0] === "0" });
       }
       yield { objects, hasMore: Boolean(valuesOf(xml, "NextContinuationToken")[0]) };
     }
