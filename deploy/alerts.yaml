@@ -3,7 +3,8 @@ groups:
   - name: kvorum
     rules:
       - alert: KvorumHasNoLeader
-        expr: kvorum_has_leader == 0
+        # A member that is loading its data knows no voters yet.
+        expr: kvorum_has_leader == 0 unless ignoring (kind) kvorum_members{kind="voter"} == 0
         for: 10s
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} has no leader: writes wait, then fail" }
@@ -17,6 +18,22 @@ groups:
         labels: { severity: warning }
         annotations:
           { summary: "{{ $labels.instance }} is unreachable: the cluster tolerates fewer failures" }
+      - alert: KvorumMemberIsSilent
+        # A pod without an address is not scraped, so only the leader can report it.
+        expr: kvorum_member_silent_seconds > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.member }} does not answer its leader {{ $labels.instance }}" }
+      - alert: KvorumMemberIsNotReady
+        expr: kvorum_ready == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has not been ready for 15 minutes" }
+      - alert: KvorumMetricsAreMissing
+        expr: absent(kvorum_has_leader)
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: "no member of kvorum can be scraped" }
       - alert: KvorumShardIsUnreachable
         expr: kvorum_shards_unreachable > 0
         for: 1m
@@ -28,7 +45,10 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} reports a shard with fewer voters than intended" }
       - alert: KvorumElectsOften
-        expr: changes(kvorum_term[10m]) > 3
+        # A rolling restart takes up to one term per voter, and a loading member reports term 0.
+        expr: >-
+          changes((kvorum_term > 0)[10m:15s]) > 3
+          unless changes((kvorum_term > 0)[10m:15s]) <= ignoring (kind) max_over_time(kvorum_members{kind="voter"}[10m])
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} has seen several elections in ten minutes" }
       - alert: KvorumMemberLags
@@ -58,7 +78,12 @@ groups:
         expr: kvorum_log_archive_ok == 0
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} cannot archive its log" }
+        annotations: { summary: "{{ $labels.instance }} cannot archive its log, or its archive lags" }
+      - alert: KvorumRecoveryWindowIsShort
+        expr: kvorum_recovery_window_short == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "the recovery window of {{ $labels.instance }} is shorter than configured" }
       - alert: KvorumBackupIsOld
         # Twice the default backup-interval.
         expr: time() - kvorum_backup_time_seconds > 2 * 86400
@@ -83,9 +108,11 @@ groups:
         expr: >-
           kvorum_memory_max_bytes > 0
           and kvorum_memory_used_bytes - kvorum_memory_etcd_bytes > 0.95 * kvorum_memory_max_bytes
+          unless kvorum_memory_evictable == 1
+          unless kvorum_memory_used_bytes - kvorum_memory_etcd_bytes - kvorum_memory_reusable_bytes < 0.9 * kvorum_memory_max_bytes
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} is near maxmemory" }
+        annotations: { summary: "{{ $labels.instance }} is near maxmemory, and cannot evict keys" }
       - alert: KvorumCutsClientsOff
         expr: rate(kvorum_connections_ended_total[5m]) > 0
         for: 5m

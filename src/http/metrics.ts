@@ -170,6 +170,11 @@ function aboutData(text: MetricsText, server: ServerContext): void {
       [server.budget.etcdBytes],
     )
     .gauge("kvorum_memory_max_bytes", "The maxmemory setting, or 0 for no limit.", [settings.maxmemoryBytes])
+    .gauge(
+      "kvorum_memory_reusable_bytes",
+      "The part of the used memory that deleted keys have freed for new ones.",
+      [store.eviction.looseBytes],
+    )
     .gauge("kvorum_memory_evictable", "Whether eviction can free memory for writes.", [
       server.evictor.canEvict,
     ])
