@@ -3,8 +3,8 @@
 #   docker compose -f deploy/compose.yaml up
 name: kvorum
 
+# Each service gets its own image name, because concurrent builds of one name fail. The images share their layers.
 x-member: &member
-  # Each service gets its own image name, because concurrent builds of one name fail. The images share their layers.
   build:
     context: ..
     dockerfile: deploy/Dockerfile
