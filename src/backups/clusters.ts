@@ -39,7 +39,8 @@ export function listClusters(clusters: readonly StoredCluster[]): string {
 }
 
 export function oldestFirst<T extends StoredCluster>(clusters: readonly T[]): T[] {
-  return clusters.toSorted((a, b) => lastWrittenMs(a) - lastWrittenMs(b));
+  const firstMs = (cluster: T): number => Math.min(lastWrittenMs(cluster), ...cluster.backups.map(takenMs));
+  return clusters.toSorted((a, b) => firstMs(a) - firstMs(b));
 }
 
 export function lastWrittenMs({ backups, archivedMs = 0 }: StoredCluster): number {
@@ -52,7 +53,9 @@ export function describeCluster({ clusterId, backups, archivedMs }: StoredCluste
   const set = newestSet(backups)?.map(({ meta }) => meta);
   const keys = set === undefined ? "shards are missing" : `${keysText(set)} in the newest backup`;
   const times = backups.map(takenMs);
-  return `${clusterId}: ${keys}, backups from ${isoTime(Math.min(...times))} to ${isoTime(Math.max(...times))}${log}`;
+  const writers = new Set(backups.flatMap(({ file }) => parseBackupName(basename(file))?.nodeId ?? []));
+  const members = writers.size > 0 ? `, written by ${[...writers].sort().join(" ")}` : "";
+  return `${clusterId}: ${keys}${members}, backups from ${isoTime(Math.min(...times))} to ${isoTime(Math.max(...times))}${log}`;
 }
 
 /** A backup may reuse an older snapshot, so the time in its name is preferred to that in its header. */

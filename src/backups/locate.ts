@@ -46,7 +46,9 @@ export async function locateBackups(path: string): Promise<WritableLocation> {
 async function locateInBucket(path: string): Promise<WritableLocation> {
   const location = parseS3Location(path);
   if (location === undefined)
-    throw new UsageError(`expected s3://BUCKET/FOLDER or s3://BUCKET/FOLDER/NAME.kvorum, got ${path}`);
+    throw new UsageError(
+      `expected s3://BUCKET/FOLDER or s3://BUCKET/FOLDER/NAME.kvorum, got ${path}; a bucket name has 3 to 63 lowercase letters, digits, dots or hyphens`,
+    );
   const access = s3AccessOf(process.env);
   if (access === undefined) throw new UsageError(s3KeysMissing);
   const bucket = new S3Bucket(location.bucket, access, systemClock);

@@ -44,9 +44,11 @@ export function signOfUse(cluster: RemovableCluster, all: readonly StoredCluster
     ({ nodeId, ms }) => ms - (names.findLast((one) => one.nodeId === nodeId && one.ms < ms)?.ms ?? ms),
   );
   const lastMs = Math.max(lastWrittenMs(cluster), names.at(-1)?.ms ?? 0);
+  const signs: string[] = [];
   if (nowMs - lastMs < Math.max(limits.formerClusterMsMin, 2 * Math.max(...intervalsMs)))
-    return `it wrote a file as recently as ${isoTime(lastMs)}`;
-  return all.some((other) => lastWrittenMs(other) > lastMs) ? "" : "no other cluster has newer files";
+    signs.push(`it wrote a file as recently as ${isoTime(lastMs)}`);
+  if (all.every((other) => lastWrittenMs(other) <= lastMs)) signs.push("no other cluster has newer files");
+  return signs.join(", and ");
 }
 
 /** Deletes a cluster's archived log and scheduled backups, and calls `onRemoved` after each file. */

@@ -45,6 +45,7 @@ export class LocalAlarms {
       ...differenceAlarms(server),
       backupAlarm(server),
       archiveAlarm(server),
+      pruneAlarm(server),
       retentionAlarm(server),
       backupWindowAlarm(server),
       snapshotAlarm(server),
@@ -205,6 +206,13 @@ function archiveAlarm({ parts: { logArchive } }: ServerContext): Alarm | undefin
   const lag = minutes > 0 ? `The archive lags by ${minutes} min. ` : "";
   const detail = `${lag}Writes continue, but the latest ones cannot be restored from backup-dir. See the member's log for the reason.`;
   return { severity: "warning", summary: "log archiving is failing", detail };
+}
+
+function pruneAlarm({ parts: { logArchive } }: ServerContext): Alarm | undefined {
+  if (logArchive?.pruneError === undefined) return undefined;
+  const detail =
+    "The archive keeps growing. See the member's log for the reason. It retries when the next backup is deleted.";
+  return { severity: "warning", summary: "the log archive cannot be pruned", detail };
 }
 
 function retentionAlarm({ replica }: ServerContext): Alarm | undefined {

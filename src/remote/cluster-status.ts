@@ -68,6 +68,8 @@ export interface MemberStatus {
 }
 
 export interface ClusterStatus {
+  /** Identifies the cluster and its backups. Absent for a node that has no data directory or has not joined yet. */
+  readonly clusterId?: string;
   /** The leader's ID. Empty while no leader is known. */
   readonly leader: string;
   readonly term: number;
@@ -87,6 +89,7 @@ interface Sharding {
 
 interface StatusReply extends NodeReport {
   readonly id: string;
+  readonly clusterId: string;
   readonly client: string;
   readonly leader: string;
   readonly writeQuorum: number;
@@ -161,6 +164,7 @@ class StatusCollector {
       term,
       writeQuorum,
       members,
+      ...(first.clusterId !== "" && { clusterId: first.clusterId }),
       ...(sharding && { sharding }),
     };
   }
@@ -226,6 +230,7 @@ function answerOf(fields: Fields): StatusReply {
   const number = (name: string): number => Number(fields[name] ?? 0);
   return {
     id: text("id"),
+    clusterId: text("cluster"),
     client: text("client"),
     leader: text("leader"),
     role: text("role"),

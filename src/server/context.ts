@@ -181,6 +181,8 @@ export interface ArchiveState {
   readonly isOk: boolean;
   /** How often since startup entries have left the log before they were archived. */
   readonly gaps: number;
+  /** Why the last attempt to delete expired files failed, if it did. */
+  readonly pruneError: string | undefined;
 }
 
 /** What this node knows about the health of each member, itself included. */

@@ -121,3 +121,13 @@ test("check verifies a backup, and names what is wrong with any other file", asy
     assert.match(stderr, message);
   }
 });
+
+test("check verifies the current cluster although a former one is damaged", async () => {
+  using folder = new TemporaryFolder();
+  writeFileSync(join(folder.path, "former.kvorum"), damaged(backups[1]!));
+  writeFileSync(join(folder.path, "current.kvorum"), backups[2]!);
+  const { code, stdout, stderr } = await runKvorum(["check", folder.path]);
+  assert.equal(code, 1);
+  assert.match(stdout, /current\.kvorum: whole/);
+  assert.match(stderr, /cluster \w{32}: .*former\.kvorum is damaged/);
+});

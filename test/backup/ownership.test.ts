@@ -68,3 +68,17 @@ test("a gap shortens the window only if no other member fills it, and only until
   await writeForDays("third", "fourth");
   assert.deepEqual([...states, archiver.isWindowShort], [false, true, false]);
 });
+
+test("an unreadable backup of an earlier release prevents pruning, which is reported", async () => {
+  const { archiver, disk, writeForDays, logsWith } = await start("n1");
+  const path = `/backups/${backupName("n1", 1)}`;
+  const open = disk.open.bind(disk);
+  disk.put(path, Buffer.alloc(1));
+  disk.open = (file, options) =>
+    file === path ? Promise.reject(new Error("no access")) : open(file, options);
+  await writeForDays("first", "second", "third", "fourth", "fifth");
+  assert.deepEqual([archiver.pruneError, logsWith("first").length], ["no access", 1]);
+  await disk.remove(path);
+  await writeForDays("sixth");
+  assert.deepEqual([archiver.pruneError, logsWith("first").length], [undefined, 0]);
+});

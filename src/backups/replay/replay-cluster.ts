@@ -81,27 +81,33 @@ const notCovered = "the source does not cover that point";
 
 /**
  * Returns the histories of the cluster that a point identifies: the only one that spans it, if that is the original
- * or a restored copy. A later cluster that started empty, as after a lost disk, must be chosen by the operator.
+ * or its restored successor. The operator must choose a drill, or a later cluster that started empty after a lost disk.
  * Gaps are ignored, so that a missing file cannot select another cluster's data.
  */
 function clusterAt(all: readonly History[], point: RecoveryPoint): readonly History[] {
   if (all.every(({ clusterId }) => clusterId === all[0]!.clusterId)) return all;
   const ids = new Set(all.filter((history) => spans(history, point)).map(({ clusterId }) => clusterId));
   const histories = all.filter(({ clusterId }) => ids.has(clusterId));
-  const firstMs = firstBackupMs(histories);
+  const firstMs = Math.min(...histories.flatMap(backupTimes));
   const isRestored = histories.some(
     ({ bases }) => (bases[0]?.meta.revision ?? 0) >= limits.restoreRevisionsMin,
   );
   // A restored cluster starts with an old state, and so spans times at which only its original was running.
   const isTooNew = "untilMs" in point && firstMs > point.untilMs;
-  const isIdentified = ids.size === 1 && !isTooNew && (isRestored || firstMs === firstBackupMs(all));
+  const older = all.filter((history) => backupTimes(history).some((ms) => ms < firstMs));
+  const isSuccessor = isRestored && !older.some((history) => wroteAfter(history, firstMs));
+  const isIdentified = ids.size === 1 && !isTooNew && (older.length === 0 || isSuccessor);
   return isIdentified ? histories : ofCluster(all);
 }
 
-function firstBackupMs(histories: readonly History[]): number {
-  const bases = histories.flatMap((history) => history.bases);
-  return Math.min(
-    ...bases.map(({ file = "", meta }) => parseBackupName(basename(file))?.ms ?? meta.createdWallMs),
+function backupTimes({ bases }: History): number[] {
+  return bases.map(({ file = "", meta }) => parseBackupName(basename(file))?.ms ?? meta.createdWallMs);
+}
+
+function wroteAfter(history: History, wallMs: number): boolean {
+  return (
+    backupTimes(history).some((ms) => ms > wallMs) ||
+    history.extents.some(({ coveredWallMs }) => coveredWallMs > wallMs)
   );
 }
 

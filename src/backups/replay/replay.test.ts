@@ -255,6 +255,15 @@ test("a restored cluster is chosen for a time that only it covers, unless that p
   assert.equal(await keysAt(histories, until(25)), 2);
 });
 
+test("a copy that ran beside its original is never chosen automatically", async () => {
+  const archive = await Archive.withBackup();
+  const drill = "f".repeat(32);
+  archive.add(writes(2, 22));
+  await archive.backUp(2, drill, 20, 2e9);
+  archive.add([], { clusterId: drill, lastIndex: 2, coveredWallMs: second(30) });
+  await assert.rejects(keysAt(await archive.histories(), until(25)), /--cluster-id.*written by n1/s);
+});
+
 test("the histories of two clusters are never joined", async () => {
   const archive = await Archive.withBackup();
   const other = "f".repeat(32);

@@ -4,7 +4,7 @@ import { type Health, healthFrom, type Problem } from "../../base/health.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { type ClusterStatus, clusterStatus } from "../../remote/cluster-status.ts";
 import type { Target } from "../../remote/target.ts";
-import { healthOf, problemLines, recoveryLines, tableText } from "./status-text.ts";
+import { clusterIdLines, healthOf, problemLines, recoveryLines, tableText } from "./status-text.ts";
 
 /** A shard with the status of its members, or with the reason why none of them has replied. */
 export type ShardStatus = Pick<ShardInfo, "shard" | "first" | "last"> &
@@ -55,7 +55,7 @@ export function shardsText(shards: readonly ShardStatus[], notes: readonly strin
     health.severity === "ok" ? [`All ${shards.length} shards are healthy.`] : problemLines(health, colors);
   const reachable = shards.flatMap((one) => ("status" in one ? [one.status] : []));
   const recovery = reachable.length === shards.length ? recoveryLines(reachable) : [];
-  return `${[...tables, ...recovery, ...clusterPortLines(reachable), ...notes, ...summary].join("\n")}\n`;
+  return `${[...tables, ...clusterIdLines(reachable[0]), ...recovery, ...clusterPortLines(reachable), ...notes, ...summary].join("\n")}\n`;
 }
 
 /** Recommends the remaining upgrade step of a cluster that release 0.2.0 has split. It does not affect the health. */

@@ -9,6 +9,7 @@ export function statusText(cluster: ClusterStatus, colors: Colors): string {
     tableText(cluster, colors),
     "",
     ...sentences(cluster, health),
+    ...clusterIdLines(cluster),
     ...recoveryLines([cluster]),
     ...problemLines(health, colors),
   ];
@@ -24,6 +25,10 @@ export function tableText(cluster: ClusterStatus, colors: Colors): string {
     return problem !== undefined ? colors.red(line) : id === cluster.leader ? colors.bold(line) : line;
   });
   return lines.join("\n");
+}
+
+export function clusterIdLines(cluster: ClusterStatus | undefined): string[] {
+  return cluster?.clusterId === undefined ? [] : [`The cluster ID is ${cluster.clusterId}.`];
 }
 
 /** Describes how far back the data directories reach. Each shard needs one member, so the best of each counts. */

@@ -80,20 +80,34 @@ async function checkBackup(
     (await progress.during("checking", () => checkRecovery(progress.watch(location), clusterId)));
   if (recovery !== undefined)
     await write(process.stdout, `${json ? JSON.stringify(recovery.json) : recovery.lines.join("\n")}\n`);
-  for await (const file of backupsToCheck(location, clusterId))
-    await checkFile(location, file, json === true);
+  const checkFiles = async (files: readonly string[]): Promise<void> => {
+    for (const file of files) await checkFile(location, file, json === true);
+  };
+  if (location.files === undefined || clusterId !== undefined)
+    await checkFiles(await chooseBackups(location, printNotes, clusterId));
+  else await checkEachCluster(location, checkFiles);
   if (recovery !== undefined) refuseDamage(recovery);
 }
 
-async function* backupsToCheck(
+/** Checks the newest backups of every cluster, also after one of them has failed the check. */
+async function checkEachCluster(
   location: BackupLocation,
-  clusterId: string | undefined,
-): AsyncGenerator<string> {
-  if (location.files === undefined || clusterId !== undefined)
-    return yield* await chooseBackups(location, printNotes, clusterId);
+  checkFiles: (files: readonly string[]) => Promise<void>,
+): Promise<void> {
   const clusters = await readClusters(location);
-  if (clusters.length > 1) await printNotes(clusters.map((one) => `cluster ${describeCluster(one)}`));
-  for (const cluster of clusters) yield* await newestBackups(location.path, cluster, printNotes);
+  const failures: string[] = [];
+  for (const cluster of clusters) {
+    if (clusters.length > 1) await printNotes([`cluster ${describeCluster(cluster)}`]);
+    try {
+      await checkFiles(await newestBackups(location.path, cluster, printNotes));
+    } catch (error) {
+      if (clusters.length === 1 || !(error instanceof KvorumError)) throw error;
+      failures.push(`cluster ${cluster.clusterId}: ${error.message}`);
+    }
+  }
+  if (failures.length > 0) throw new KvorumError("ERR", failures.join("; "));
+  if (location.archive === undefined)
+    await printNotes(["there is no archived log, so only the backups themselves can be restored"]);
 }
 
 interface RecoveryReport {

@@ -43,8 +43,9 @@ async function removeBackups(path: string, { clusterId, force, yes }: RemoveOpti
   if (sign !== "" && !force)
     throw new KvorumError(
       "ERR",
-      `nothing was deleted: the cluster may be in use, because ${sign}. If it is stopped and its data is not needed, add --force`,
+      `nothing was deleted: the cluster may be in use, because ${sign}. kvorum status shows the ID of a running cluster. If this one is stopped and its data is not needed, add --force`,
     );
+  if (sign !== "") await printNotes([`warning: the cluster may be in use, because ${sign}`]);
   if (!yes) await confirm();
   let count = 0;
   await progress.during("deleting", () =>

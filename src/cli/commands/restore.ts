@@ -106,7 +106,9 @@ async function restore(path: string, command: RestoreCommandOptions): Promise<vo
   const files = await chooseBackups(location, printNotes, command.clusterId);
   checkShardCount(command, files.length);
   if (location.archive !== undefined)
-    await printNotes(["the archived log may have later writes: to replay it, specify --until or --before"]);
+    await printNotes([
+      "the archived log may have later writes: to replay it, specify --until or --before; kvorum check shows its range",
+    ]);
   if (!isS3(path)) return run(() => restoreFiles({ ...options, files }, command));
   const half = (index: number) => ({
     ...options,

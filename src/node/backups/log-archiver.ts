@@ -7,6 +7,7 @@ import { entryKinds } from "../../log/entry.ts";
 import { baseOf } from "../../log/retention/retained-files.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
+import { TransientError } from "../../platform/s3/errors.ts";
 import type { Entry, EntryId } from "../../raft/types.ts";
 import { catchUp } from "../../replica/caller.ts";
 import type { LogHistory } from "../../replica/snapshots/log-history.ts";
@@ -44,6 +45,7 @@ const scanRestMsMax = 3_600_000;
  */
 export class LogArchiver implements ArchiveState {
   gaps = 0;
+  pruneError: string | undefined;
   readonly #directory: string;
   readonly #everyMs: number;
   readonly #parts: ArchiverParts;
@@ -343,17 +345,20 @@ export class LogArchiver implements ArchiveState {
     const { backups, logger } = this.#parts;
     this.#isPruning = true;
     this.#prunedFor = backups.catalog.all[0]?.name;
-    await this.#store
-      .prune(this.#writer, async () => {
+    try {
+      await this.#store.prune(this.#writer, async () => {
         await backups.catalog.refresh();
         return (await backups.catalog.bases())[0]?.index ?? 0;
-      })
-      .catch(({ message }: Error) => {
-        if (!this.#isClosed)
-          logger.error(
-            `cannot prune the log archive in ${this.#directory}: ${message}; retrying when the next backup is deleted`,
-          );
       });
+      this.pruneError = undefined;
+    } catch (error) {
+      const { message } = error as Error;
+      if (!(error instanceof TransientError)) this.pruneError = message;
+      if (!this.#isClosed)
+        logger.error(
+          `cannot prune the log archive in ${this.#directory}: ${message}; retrying when the next backup is deleted`,
+        );
+    }
     this.#isPruning = false;
   }
 

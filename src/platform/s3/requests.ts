@@ -135,6 +135,7 @@ const advice: Readonly<Record<string, string>> = {
   InvalidAccessKeyId: "check AWS_ACCESS_KEY_ID",
   SignatureDoesNotMatch: "check AWS_SECRET_ACCESS_KEY",
   NoSuchBucket: "create the bucket first",
+  NoSuchKey: "check the name of the folder or file",
   PermanentRedirect: "set AWS_REGION to the bucket's region",
   AuthorizationHeaderMalformed: "set AWS_REGION to the bucket's region",
 };
