@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Running } from "../support/command-line.ts";
 import { freePort, redis, startRedis } from "../support/redis-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -43,8 +44,66 @@ describe("import --follow", { ...redis, concurrency: true }, () => {
     await replica.call("REPLICAOF NO ONE");
     await other.call("SET b 2");
     await until(async () => String(await primary.call("GET b")) === "2", 20);
-    servers[0].process.kill("SIGSTOP");
+    await primary.call(`REPLICAOF 127.0.0.1 ${servers[1].port}`);
     await assertFinishes(following, replica);
+  });
+
+  pairTest("leaves a destination that hangs", async ({ primary, replica, servers }, other) => {
+    await using following = new Following(other, replica);
+    await following.caughtUp(`the destination ${replica.address} .* using its primary ${primary.address}`);
+    servers[0].process.kill("SIGSTOP");
+    await other.call("SET b 2");
+    await replica.call("REPLICAOF NO ONE");
+    await assertFinishes(following, replica);
+  });
+
+  for (const signal of ["SIGSTOP", "SIGKILL"] as const)
+    pairTest(
+      `ignores a detached replica after ${signal} of the primary`,
+      async ({ primary, replica, servers }, other) => {
+        await using following = new Following(primary, other);
+        const { running } = following;
+        await following.caughtUp();
+        await replica.call("REPLICAOF NO ONE");
+        await primary.call("MSET b 2 later 1");
+        await running.sees(/are both primaries/, "stderr");
+        // Allow one more poll of the primary, and then exceed the time after which it counts as down.
+        await sleep(2_000);
+        servers[0].process.kill(signal);
+        void following.finish();
+        await sleep(15_000);
+        assert.deepEqual(
+          [running.isAlive, String(await other.call("MGET b later"))],
+          [true, "2,1"],
+          running.stderr,
+        );
+        if (signal === "SIGKILL")
+          return assert.match(running.stderr, /is not used, because it stopped replicating/);
+        servers[0].process.kill("SIGCONT");
+        await servers[1][Symbol.asyncDispose]();
+        await assertFinishes(following, other);
+      },
+    );
+
+  pairTest("ignores an unrelated server at a replica's address", async ({ primary, replica }, other) => {
+    await using server = await startRedis();
+    using unrelated = new Store(server);
+    await unrelated.call("SET unrelated 1");
+    await replica.run(`CONFIG SET replica-announce-port ${server.port}`, "CLIENT KILL TYPE master");
+    await until(async () => String(await primary.call("INFO")).includes(`${server.port},state=online`), 20);
+    await primary.call("SET b 2");
+    for (const [from, to] of [
+      [primary, other],
+      [other, primary],
+    ] as const) {
+      await using following = new Following(from, to);
+      await following.caughtUp(`${unrelated.address} cannot be followed: another server answers`);
+      await assertFinishes(following, to);
+    }
+    await using following = new Following(primary, other);
+    await following.caughtUp();
+    await replica.call("REPLICAOF NO ONE");
+    await following.running.sees(/may have been promoted/, "stderr");
   });
 
   pairTest("waits for the replicas of a destination", async ({ primary, replica }, other) => {
@@ -105,12 +164,15 @@ describe("import --follow", { ...redis, concurrency: true }, () => {
         await running.sees(/\+slave/);
         using sentinel = new Store({ port });
         await using early = start === "before" ? new Following(sentinel, other) : undefined;
-        await early?.caughtUp();
+        await early?.caughtUp(`the source ${sentinel.address} .* using its primary ${primary.address}`);
         await until(() => sentinel.call("SENTINEL FAILOVER main").then(Boolean, () => false), 100);
         await running.sees(/\+switch-master/);
         // Sentinel has closed the connections of the promoted node.
         using promoted = new Store(servers[1]);
         await promoted.call("SET b 2");
+        // Only Sentinel shows that this is a failover, because the former primary is never reconfigured.
+        await early?.running.sees(/are both primaries/, "stderr");
+        if (early !== undefined) servers[0].process.kill("SIGSTOP");
         await using following = early ?? new Following(primary, other);
         if (early === undefined) await following.running.sees(/copying all keys/, "stderr");
         await assertFinishes(following, other);

@@ -53,14 +53,17 @@ export class FollowImport {
   async run(): Promise<void> {
     const parts = this.#parts;
     const control = this.#control;
-    this.#sourceWatch.track([this.#source.address]);
-    this.#destinationWatch.track(parts.cluster.primaries);
+    const given = { source: this.#source.address, destination: parts.cluster.primaries };
+    this.#sourceWatch.track([given.source]);
+    this.#destinationWatch.track(given.destination);
     let feed = await this.#connect(0).catch((error: unknown) => {
       // A failover may be in progress. Other errors at the start are more likely a wrong address.
       if (!(error instanceof ResyncError)) throw error;
       control.notice(`${error.message}; waiting for a primary`);
       return this.#reconnect(error, systemClock.monotonicMs() + limits.followRetryMsMax);
     });
+    if (!this.#source.isKvorum) this.#announcePrimary("source", [given.source], [this.#source.address]);
+    this.#announcePrimary("destination", given.destination, parts.cluster.primaries);
     let deadlineMs: number | undefined;
     for (;;) {
       control.notice(`copying all keys of ${this.#source.address}`);
@@ -106,6 +109,7 @@ export class FollowImport {
     const watches = [this.#sourceWatch, this.#destinationWatch];
     await Promise.all(watches.map((watch) => watch.refresh()));
     this.#abort.signal.throwIfAborted();
+    this.#warn(watches.flatMap(({ warnings }) => warnings));
     const addresses = [...new Set([...this.#sourceWatch.primaries, ...this.#addresses])];
     const source = new RedisSource(name, options, addresses[attempt % addresses.length]);
     const feed = new ChangeFeed(source);
@@ -145,6 +149,13 @@ export class FollowImport {
     }
   }
 
+  #announcePrimary(end: string, given: readonly string[], used: readonly string[]): void {
+    if (given.length === 1 && !used.includes(given[0]!))
+      this.#control.notice(
+        visible(`the ${end} ${given[0]} is a replica or Sentinel; using its primary ${used[0]}`),
+      );
+  }
+
   #warn(warnings: readonly string[]): void {
     for (const warning of warnings) {
       if (!this.#warnings.has(warning)) this.#control.notice(`warning: ${visible(warning)}`);
@@ -178,7 +189,7 @@ export class FollowImport {
     }
     throw new KvorumError(
       "ERR",
-      `the import could not continue for ${limits.followRetryMsMax / 1_000} s (${message}): the copy is incomplete; run the same command again`,
+      `the import could not continue for ${limits.followRetryMsMax / 1_000} s (${message}): the copy is incomplete; run the command again with the addresses of the current primaries`,
     );
   }
 

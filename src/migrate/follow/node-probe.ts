@@ -13,10 +13,11 @@ export class NodeProbe {
   /** The last reply to INFO, or "" if that request failed for the reason in `problem`. */
   info = "";
   problem = "";
+  /** The last successful reply to INFO. */
+  lastInfo = "";
   /** Whether the node has answered before, and its port is now closed. */
   isStopped = false;
   readonly #nodes: RedisNodes;
-  #hasAnswered = false;
   #isSilent = false;
   #request: Promise<void> | undefined;
 
@@ -54,7 +55,7 @@ export class NodeProbe {
   async #readInfo(): Promise<void> {
     try {
       this.info = String(await this.#call(["INFO"]));
-      this.#hasAnswered = true;
+      this.lastInfo = this.info;
       this.isStopped = false;
       this.#isSilent = false;
     } catch (error) {
@@ -62,7 +63,7 @@ export class NodeProbe {
       const isClosed = message.startsWith("nothing listens");
       this.info = "";
       this.problem = message;
-      this.isStopped = isClosed && this.#hasAnswered;
+      this.isStopped = isClosed && this.lastInfo !== "";
       this.#isSilent = code === "TIMEOUT" || (code === "UNREACHABLE" && !isClosed);
     }
   }

@@ -34,9 +34,10 @@ export class PrimaryWatch {
   }
 
   get warnings(): string[] {
-    return this.#groups
+    const unknown = this.#groups
       .flatMap(({ unknownReplicas }) => unknownReplicas)
       .map(({ address, problem }) => `a failover to the replica ${address} cannot be followed: ${problem}`);
+    return [...unknown, ...this.#groups.map(({ refusal }) => refusal).filter(Boolean)];
   }
 
   /** Sets the nodes to watch, one per shard. */

@@ -1,11 +1,14 @@
 import { formatAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { systemClock } from "../../platform/clock.ts";
 import { databasesIn, infoField, isKvorumIn, primaryIn, replicasIn } from "../redis/info.ts";
 import type { Login } from "../redis/redis-nodes.ts";
 import { NodeProbe } from "./node-probe.ts";
 
 /** A replica acknowledges every second. After this lag, it may be on the other side of a network partition. */
 const lagSecondsMax = 3;
+/** A primary that has not answered for less than this may only be stalled or restarting. */
+const stallMsMax = 10_000;
 
 /**
  * A Redis primary and its replicas. A replaced primary reports that role until it is reconfigured, so only the
@@ -21,6 +24,11 @@ export class ReplicationGroup {
   /** The replicas of the current primary, including those that left and were not replaced. */
   readonly #replicas = new Set<NodeProbe>();
   #replicaCount = 0;
+  /** The nodes that have had the group's data. With NAT, an announced address may lead to any other server. */
+  readonly #members = new WeakSet<NodeProbe>();
+  /** The nodes that have stopped replicating while the primary was still working. */
+  readonly #detached = new WeakSet<NodeProbe>();
+  #primarySeenMs = 0;
 
   /** `address` is that of a primary, a replica or a Sentinel. */
   constructor(address: string, login: Login) {
@@ -38,8 +46,22 @@ export class ReplicationGroup {
   }
 
   /** The replicas whose state cannot be read, although they may be running. */
-  get unknownReplicas(): NodeProbe[] {
-    return [...this.#replicas].filter(({ info, isStopped }) => info === "" && !isStopped);
+  get unknownReplicas(): Pick<NodeProbe, "address" | "problem">[] {
+    return [...this.#replicas].flatMap((node) => {
+      const { address, info, problem } = node;
+      const isMember = this.#members.has(node);
+      if (info === "") return node.isStopped && isMember ? [] : { address, problem };
+      const isReplica = isMember || infoField(info, "master_sync_in_progress") === "1";
+      if (isReplica && infoField(info, "run_id") !== this.#runId) return [];
+      return { address, problem: "another server answers at that address" };
+    });
+  }
+
+  /** Why no other node has taken the place of an unavailable primary, or "". */
+  get refusal(): string {
+    const node = [...this.#nodes.values()].find((each) => this.#detached.has(each) && isPrimary(each.info));
+    if (node === undefined || isPrimary(this.#primary.info)) return "";
+    return `${node.address} is not used, because it stopped replicating while ${this.primary} was still the primary`;
   }
 
   /** Why `primary` may not be the node that the application uses, or "". */
@@ -48,11 +70,7 @@ export class ReplicationGroup {
     if (info === "") return `the role of ${address} is unknown (${problem})`;
     if (!isPrimary(info)) return `${address} is a replica`;
     for (const node of this.#nodes.values())
-      if (
-        isPrimary(node.info) &&
-        infoField(node.info, "run_id") !== this.#runId &&
-        databasesIn([node.info]).size > 0
-      )
+      if (this.#detached.has(node) && !node.isStopped && isPrimary(node.lastInfo) && hasKeys(node.lastInfo))
         return `${address} and ${node.address} are both primaries`;
     const connected = replicasIn(info).filter(({ isOnline, lag }) => !isOnline || lag <= lagSecondsMax);
     const lost = this.unknownReplicas.find(
@@ -66,7 +84,8 @@ export class ReplicationGroup {
   replicaBefore(offset: number): string | undefined {
     return replicasIn(this.#primary.info).find((replica) => {
       // The primary learns a replica's offset only once per second.
-      const applied = infoField(this.#nodes.get(replica.address)?.info ?? "", "slave_repl_offset");
+      const info = this.#nodes.get(replica.address)?.info ?? "";
+      const applied = this.#isMember(info) ? infoField(info, "slave_repl_offset") : 0;
       return replica.isOnline && Math.max(replica.offset, Number(applied ?? 0)) < offset;
     })?.address;
   }
@@ -76,9 +95,10 @@ export class ReplicationGroup {
     if (this.#history.size === 0 && !(await this.#findFirstPrimary())) return false;
     await this.#readNodes();
     if (!isPrimary(this.#primary.info) || infoField(this.#primary.info, "run_id") !== this.#runId)
-      this.#primary = [...this.#nodes.values()].find(({ info }) => this.#isPromoted(info)) ?? this.#primary;
+      this.#primary = (await this.#findSuccessor()) ?? this.#primary;
     const { info } = this.#primary;
     if (!isPrimary(info)) return false;
+    this.#primarySeenMs = systemClock.monotonicMs();
     const isReplaced = infoField(info, "run_id") !== this.#runId;
     this.#runId = infoField(info, "run_id");
     this.#history.add(infoField(info, "master_replid"));
@@ -88,6 +108,7 @@ export class ReplicationGroup {
       this.#replicaCount = online.length;
     }
     for (const { address } of online) this.#replicas.add(this.#nodeAt(address));
+    this.#classifyNodes();
     this.#forgetMovedReplicas();
     return isReplaced;
   }
@@ -105,6 +126,7 @@ export class ReplicationGroup {
       const next = referralOf(address, info);
       if (next !== undefined) this.#nodeAt(next);
       if (next !== undefined || info === "") continue;
+      checkReferral(this.#primary, node);
       this.#primary = node;
       if (isKvorumIn(info)) return false;
       this.#runId = infoField(info, "run_id");
@@ -114,6 +136,49 @@ export class ReplicationGroup {
       return true;
     }
     return false;
+  }
+
+  /** Returns the node that has replaced a primary which is unavailable, demoted or restarted. */
+  async #findSuccessor(): Promise<NodeProbe | undefined> {
+    const nodes = [...this.#nodes.values()];
+    const promoted = nodes.filter(({ info }) => this.#isPromoted(info));
+    for (const node of promoted) if (await this.#isElected(node)) return node;
+    // Without that evidence, only the order of events distinguishes a promoted replica from a detached one.
+    const { info, lastInfo, isStopped } = this.#primary;
+    const isDown = systemClock.monotonicMs() - this.#primarySeenMs > stallMsMax;
+    if (info === "" && !isStopped && !isDown) return undefined;
+    const successor = promoted.find((node) => !this.#detached.has(node));
+    if (successor !== undefined || !isStopped || !isDown) return successor;
+    // In a manual switchover, the primary is shut down last, and leaves neither writes nor replicas behind.
+    const offset = Number(infoField(lastInfo, "master_repl_offset"));
+    const replicas = nodes.filter((node) => this.#members.has(node) && primaryIn(node.info) !== undefined);
+    return promoted.find(
+      (node) =>
+        Number(infoField(node.info, "second_repl_offset")) > offset &&
+        replicas.every((replica) => replicates(replica, node)),
+    );
+  }
+
+  /** Whether the former primary, Redis Cluster or a Sentinel regards a promoted node as the primary. */
+  async #isElected(node: NodeProbe): Promise<boolean> {
+    if (replicates(this.#primary, node)) return true;
+    // Only CLUSTER RESET detaches a replica of a cluster, and it deletes all keys.
+    if (infoField(node.info, "cluster_enabled") === "1")
+      return hasKeys(node.info) || !hasKeys(this.#primary.lastInfo);
+    return (await node.announcedPrimary()) === node.address;
+  }
+
+  /** Updates the members and the detached nodes. The primary must have answered. */
+  #classifyNodes(): void {
+    const connected = replicasIn(this.#primary.info).map(({ address }) => address);
+    for (const node of this.#nodes.values()) {
+      const { address, info, lastInfo } = node;
+      if (this.#isMember(info)) this.#members.add(node);
+      if (infoField(lastInfo, "run_id") === this.#runId) this.#detached.delete(node);
+      else if (isPrimary(info) && this.#members.has(node)) this.#detached.add(node);
+      else if (info !== "") this.#detached.delete(node);
+      else if (this.#replicas.has(node) && !connected.includes(address)) this.#detached.add(node);
+    }
   }
 
   /** Reads all known nodes, and then the nodes that the members of the group name. */
@@ -132,6 +197,7 @@ export class ReplicationGroup {
   #forgetMovedReplicas(): void {
     for (const node of this.#nodes.values()) {
       if (infoField(node.info, "master_link_status") !== "up" || this.#isMember(node.info)) continue;
+      if (this.#replicas.has(node) && !this.#members.has(node)) continue;
       node.close();
       this.#nodes.delete(node.address);
       this.#replicas.delete(node);
@@ -156,6 +222,27 @@ export class ReplicationGroup {
 
 function isPrimary(info: string): boolean {
   return info !== "" && infoField(info, "role") !== "slave" && !info.includes("sentinel_masters:");
+}
+
+function hasKeys(info: string): boolean {
+  return databasesIn([info]).size > 0;
+}
+
+function replicates({ info }: NodeProbe, primary: NodeProbe): boolean {
+  return (
+    primaryIn(info) === primary.address ||
+    infoField(info, "master_replid") === infoField(primary.info, "master_replid")
+  );
+}
+
+/** Throws if `given` is a connected replica, and the address of its primary has led to an unrelated server. */
+function checkReferral(given: NodeProbe, found: NodeProbe): void {
+  if (given === found || infoField(given.info, "master_link_status") !== "up") return;
+  if (!found.info.includes(infoField(given.info, "master_replid") ?? ""))
+    throw new KvorumError(
+      "ERR",
+      `${given.address} is a replica, but another server answers at its primary's address ${found.address}: specify the primary instead`,
+    );
 }
 
 /** Returns the primary that a Sentinel or a Redis replica stands for. Throws if that is ambiguous. */
