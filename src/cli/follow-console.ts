@@ -71,8 +71,8 @@ export class FollowConsole implements FollowControl {
     // The count keeps a leftover file from confirming another deletion.
     const file = this.#finishFile === undefined ? undefined : `${this.#finishFile}.delete-${keys}`;
     this.#deletion = { file, isConfirmed: false };
-    if (file !== undefined) this.notice(`${message}; to delete them now, create ${file}`);
-    else this.notice(this.#readsInput ? `${message}; to delete them now, enter "delete"` : message);
+    if (file !== undefined) this.notice(`${message}; to confirm it now, create ${file}`);
+    else this.notice(this.#readsInput ? `${message}; to confirm it now, enter "delete"` : message);
   }
 
   get isDeletionConfirmed(): boolean {
@@ -88,7 +88,9 @@ export class FollowConsole implements FollowControl {
     if (state === this.#state && performance.now() - this.#printedMs < intervalMs) return;
     this.#state = state;
     this.#printedMs = performance.now();
-    const line = this.#asJson ? JSON.stringify({ state, ...status }) : `${state}: ${describe(status)}`;
+    const line = this.#asJson
+      ? JSON.stringify({ state, ...status })
+      : `${state}${describeDeferred(status)}: ${describe(status)}`;
     process.stderr.write(
       this.#isTerminal ? eraseLine + line.slice(0, process.stderr.columns || undefined) : `${line}\n`,
     );
@@ -105,19 +107,17 @@ function exitAsFailed(): void {
   process.exitCode = exitCodes.failed;
 }
 
-function describe({
-  pendingKeys,
-  lagMs,
-  finishMs,
-  failedKeys,
-  deferredKeys,
-  largeKeys,
-}: FollowStatus): string {
+function describeDeferred({ deferredKeys, keptKeys }: FollowStatus): string {
+  if (deferredKeys === 0) return "";
+  const overwrites = keptKeys > 0 ? ` and overwrite ${keptKeys}` : "";
+  return `, but the finish will delete ${formatKeyCount(deferredKeys)}${overwrites} in the destination`;
+}
+
+function describe({ pendingKeys, lagMs, finishMs, failedKeys, largeKeys }: FollowStatus): string {
   const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
   const parts = [
     `${formatKeyCount(pendingKeys)} pending, lag ${seconds(lagMs)}, about ${seconds(finishMs)} to finish`,
   ];
-  if (deferredKeys > 0) parts.push(`${deferredKeys} to delete`);
   if (failedKeys > 0) parts.push(`${failedKeys} not copied`);
   if (largeKeys.length > 0)
     parts.push(`${largeKeys.length} large: ${largeKeys.slice(0, largeKeysShown).join(", ")}`);

@@ -71,8 +71,8 @@ pairTest(
     const args = ["import", `redis://${theirs.address}`, "-c", ours.address, "--follow", "--delete"];
     await ours.call("SET extra 1");
     const terminal = startAtTerminal(script.path, args, {});
-    await terminal.sees(/press Enter.*caught up: 0 keys pending, lag 0.0 s/s);
-    await terminal.type("delete\r", /s to finish\r/);
+    await terminal.sees(/press Enter.*caught up, but the finish will delete 1 key/s);
+    await terminal.type("delete\r", /caught up: 0 keys pending, lag 0.0 s/);
     assert.equal(await ours.call("EXISTS extra"), 0);
     await terminal.type("\r", /copied 1 keys/);
     assert.equal((await terminal.ended).code, 0);
@@ -222,6 +222,33 @@ pairTest("the deletion of most keys waits for a confirmation or the finish", asy
   assert.deepEqual([(await following.finish()).code, await ours.call("DBSIZE")], [0, 0]);
 });
 
+pairTest("a repeated import still defers the deletion", async (theirs, ours) => {
+  for (let i = 0; i < 100; i++) await theirs.call(`SET key:${i} 1`);
+  await ours.call("MSET x 1 y 2");
+  for (const total of [2, 103]) {
+    await using following = new Following(theirs, ours);
+    await following.caughtUp(`will delete 2 of the destination's ${total} keys`);
+    assert.equal(await ours.call("EXISTS x y"), 2);
+    if (total > 2) await following.finishAndVerify();
+  }
+});
+
+pairTest("swapped addresses destroy no value before the finish", async (theirs, ours) => {
+  await theirs.call("MSET shared real a real b real");
+  await ours.call("MSET shared test c 1 d 1 e 1");
+  for (const run of [1, 2]) {
+    await using following = new Following(ours, theirs);
+    await following.running.sees(/caught up, but the finish will delete \d keys and overwrite \d/, "stderr");
+    await following.caughtUp(`at ${theirs.address}, .* overwrite .* may be swapped`);
+    await theirs.call("CLIENT KILL TYPE normal");
+    await following.caughtUp("comparing all keys again");
+    await ours.run("MSET shared changed a test b test", "DEL b", `SET c run${run}`);
+    await until(async () => String(await theirs.call("GET c")) === `run${run}`, 20);
+    assert.equal(String(await theirs.call("MGET shared a b")), "real,real,real");
+    if (run === 2) await following.finishAndVerify();
+  }
+});
+
 pairTest("a large collection is not written whole after a change", async (theirs, ours) => {
   const received = async (): Promise<number> =>
     Number(/total_net_input_bytes:(\d+)/.exec(String(await theirs.call("INFO")))![1]);
@@ -283,6 +310,8 @@ pairTest("servers with requirepass are followed in both directions", async (thei
     await using following = new Following(from, to, "--source-password", "secret", "--password", "secret");
     await following.caughtUp();
     await following.finishAndVerify();
+    if (from === ours)
+      assert.match(following.running.stdout, /set requirepass on each node of the destination/);
   }
 });
 

@@ -22,6 +22,8 @@ export interface FollowStatus {
   readonly failedKeys: number;
   /** The number of keys that only the destination has, and whose deletion is deferred. */
   readonly deferredKeys: number;
+  /** The number of keys that differ in the destination, and whose overwriting is deferred. */
+  readonly keptKeys: number;
   /** The quoted names of large keys that keep changing, and whose next copy is postponed. */
   readonly largeKeys: readonly string[];
 }

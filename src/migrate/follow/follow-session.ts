@@ -76,7 +76,7 @@ export class FollowSession {
         }
         nextCheckMs = startMs + Math.max(checkMs, streamsMs * backoffFactor);
       }
-      await this.#mirror.deleteExtraKeys();
+      await this.#mirror.applyDeferred();
       const startMs = systemClock.monotonicMs();
       const copied = await this.#mirror.copyBatch();
       if (!this.#reportDoubt())
@@ -149,7 +149,7 @@ export class FollowSession {
   async #copyRemaining(): Promise<void> {
     const { source, metadata, report } = this.#parts;
     report.clearProblems();
-    await this.#mirror.deleteExtraKeys();
+    await this.#mirror.applyDeferred();
     this.#mirror.retryFailures();
     // The statistics cannot rule out changes: a blocked XREADGROUP creates its consumer before it is counted.
     await this.#mirror.compareStreams();
@@ -176,6 +176,7 @@ export class FollowSession {
       finishMs: Math.round(2 * idleMs + Math.max(quietMs, workMs)),
       failedKeys: this.#mirror.failedKeys,
       deferredKeys: this.#parts.guard.deferredKeys,
+      keptKeys: this.#parts.guard.kept.size,
       largeKeys: postponed.map(({ name }) => quoted(keyOf(name))),
     };
   }

@@ -1,5 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { visible } from "../../remote/escape.ts";
+import type { Databases } from "../cluster-keys.ts";
 import { checkDatabase, mirroredDatabases, totalOf } from "../databases.ts";
 import { KeyTransfer, type KeyUpdate } from "../redis/key-transfer.ts";
 import type { RedisSource } from "../redis/redis-source.ts";
@@ -70,36 +72,27 @@ export class KeyMirror {
     this.#addDatabases([...sizes.keys(), ...this.#filled]);
     await bars.begin("copying");
     await this.#listExtraKeys();
-    await this.deleteExtraKeys();
-    let done = 0;
-    for (const db of sizes.keys())
-      for await (const keys of batchesOf(source.keys(db))) {
-        await this.#update(db, keys, "copied", this.#filled.includes(db));
-        await this.#limitBacklog();
-        done += keys.length;
-        bars.update(done, Math.max(done, totalOf(sizes)));
-      }
+    await this.applyDeferred();
+    await this.#copyDatabases(sizes, (done) => bars.update(done, Math.max(done, totalOf(sizes))));
+    this.#guard.hasComparedAll = true;
     bars.stop();
   }
 
-  /** Deletes the keys that the full pass has found only in the destination, unless that is deferred. */
-  async deleteExtraKeys(): Promise<void> {
+  /** Deletes and overwrites the destination's own keys, as far as the guard allows that now. */
+  async applyDeferred(): Promise<void> {
+    const guard = this.#guard;
     const extra = this.#extra;
-    if (extra.size === 0 || !this.#guard.release()) return;
-    this.#extra = new KeyNames();
-    // An update keeps a key that the source has created since.
-    if (extra.usage > 1) {
-      for await (const { db, keys } of this.#findExtraKeys()) await this.#update(db, keys, "copied");
-      return;
+    if (guard.release()) {
+      this.#extra = new KeyNames();
+      // An update keeps a key that the source has created since.
+      if (extra.usage <= 1) await this.#updateListed(extra);
+      else for await (const { db, keys } of this.#findExtraKeys()) await this.#update(db, keys, "copied");
     }
-    for (const db of this.#filled) {
-      const ids = [...extra.keys()].filter((id) => parseId(id)[0] === db);
-      for (let at = 0; at < ids.length; at += batchKeys) {
-        const keys = ids.slice(at, at + batchKeys).map((id) => keyOf(parseId(id)[1]));
-        await this.#update(db, keys, "copied");
-        await this.#limitBacklog();
-      }
-    }
+    if (guard.keepsValues) return;
+    const { kept } = guard;
+    guard.kept = new KeyNames();
+    if (kept.usage <= 1) await this.#updateListed(kept);
+    else await this.#copyDatabases(await this.#source.databases());
   }
 
   /** Copies one batch of changed keys, and returns their number. */
@@ -150,6 +143,42 @@ export class KeyMirror {
     }
   }
 
+  async #copyDatabases(databases: Databases, onProgress?: (done: number) => void): Promise<void> {
+    let done = 0;
+    for (const db of databases.keys())
+      for await (const keys of batchesOf(this.#source.keys(db))) {
+        await this.#update(db, keys, "copied", this.#filled.includes(db));
+        await this.#limitBacklog();
+        done += keys.length;
+        onProgress?.(done);
+      }
+  }
+
+  async #updateListed(names: KeyNames<true>): Promise<void> {
+    for (const db of this.#filled) {
+      const ids = [...names.keys()].filter((id) => parseId(id)[0] === db);
+      for (let at = 0; at < ids.length; at += batchKeys) {
+        const keys = ids.slice(at, at + batchKeys).map((id) => keyOf(parseId(id)[1]));
+        await this.#update(db, keys, "copied");
+        await this.#limitBacklog();
+      }
+    }
+  }
+
+  /** Returns the keys whose update destroys no value that the guard keeps, and records the others. */
+  async #withoutKept(db: number, keys: readonly Buffer[]): Promise<readonly Buffer[]> {
+    const { keepsValues, kept, hasComparedAll } = this.#guard;
+    if (!keepsValues || !this.#filled.includes(db)) return keys;
+    const isListed = hasComparedAll && kept.usage <= 1 && this.#extra.usage <= 1;
+    const conflicts = isListed ? undefined : await this.#transfer.conflicts(db, keys);
+    return keys.filter((key) => {
+      const id = idOf([db, nameOf(key)]);
+      const isKept = kept.has(id) || this.#extra.has(id) || conflicts?.has(key);
+      if (isKept && kept.usage <= 1) kept.set(id, true);
+      return !isKept;
+    });
+  }
+
   async #listExtraKeys(): Promise<void> {
     let [count, total] = [0, 0];
     for await (const { db, keys, scanned } of this.#findExtraKeys()) {
@@ -157,7 +186,13 @@ export class KeyMirror {
       total += scanned;
       for (const key of keys) if (this.#extra.usage <= 1) this.#extra.set(idOf([db, nameOf(key)]), true);
     }
-    this.#guard.review(count, total);
+    const { isKvorum, seeds, primaries } = this.#parts.cluster;
+    this.#guard.review(
+      count,
+      total,
+      visible(this.#source.address),
+      visible((isKvorum ? seeds : primaries).join()),
+    );
   }
 
   /** Scans the destination in batches, and yields the keys of each that the source lacks. */
@@ -194,7 +229,7 @@ export class KeyMirror {
     counter: "copied" | "again",
     isComparing: boolean = false,
   ): Promise<void> {
-    await this.#transfer.update(db, keys, isComparing, (update) => {
+    await this.#transfer.update(db, await this.#withoutKept(db, keys), isComparing, (update) => {
       this.#remember(db, update);
       const { action, problem } = update;
       if (problem === "" && action !== "none") this.#parts.report[action === "copied" ? counter : action]++;

@@ -154,6 +154,21 @@ export class KeyTransfer {
     await this.#inFlight.end();
   }
 
+  /** Returns those of `keys` whose value in the destination an update would change or delete. */
+  async conflicts(db: number, keys: readonly Buffer[]): Promise<ReadonlySet<Buffer>> {
+    const [source, destination] = [this.readerOf(db), this.#askCluster(db)];
+    const existing = async (ask: SendCommand, among: readonly Buffer[]): Promise<Buffer[]> => {
+      const found = await Promise.all(among.map((key) => ask(["EXISTS", key])));
+      return among.filter((_, i) => found[i] !== 0);
+    };
+    const conflicts = new Set(await existing(destination, keys));
+    for (const group of await groupsOf(source, await existing(source, [...conflicts]))) {
+      const different = await this.#differences(db, group, source);
+      for (const key of group.keys) if (!different.has(key)) conflicts.delete(key);
+    }
+    return conflicts;
+  }
+
   /** Returns a function that sends key commands to a database of the source, on shared connections. */
   readerOf(db: number): SendCommand {
     const reader = this.#readers.get(db) ?? this.#openReader(db);

@@ -42,7 +42,9 @@ export async function accountsOfRedis(source: RedisSource, report: ImportReport)
     users.get("default")?.includes("nopass") &&
     hasRequirepass(await source.call(0, requirepass))
   )
-    report.notes.push("user default: the source's requirepass is a setting of its nodes, and is not copied");
+    report.notes.push(
+      "user default: the source's requirepass is a setting of its nodes, and is not copied; set requirepass on each node of the cluster that does not have it yet",
+    );
   const roles = source.isKvorum ? await source.call(0, ["ETCD", "ROLES"]) : [];
   // Ignore an error from ETCD ROLES: users whose roles are missing are reported during the transfer.
   return { users, roles: rolesIn(roles instanceof ReplyError ? [] : roles), hasPasswords: true };
