@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { SendCommand } from "../../src/migrate/cluster-keys.ts";
 import { differenceOf, findKeys } from "../../src/migrate/compare.ts";
 import { CollectionPatcher } from "../../src/migrate/redis/collection-patcher.ts";
+import { patchList } from "../../src/migrate/redis/list-patch.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { Store } from "./following.ts";
 
@@ -17,6 +18,16 @@ const scripts = {
   ],
   set: ["SADD k kept a", "SADD k \xff", "SREM k a"],
   "sorted set": ["ZADD k 1 kept 2 a", "ZADD k -inf a 0.1 \xff", "ZREM k a"],
+  list: [
+    "RPUSH k a kept kept kept kept b c d e f g",
+    "LPUSH k x \xff",
+    "LPOP k 3",
+    "LINSERT k AFTER b y",
+    "LSET k 4 z",
+    "LREM k 0 y",
+    "RPOPLPUSH k k",
+    "RPUSH k h",
+  ],
 };
 
 for (const [kind, [creation, ...changes]] of Object.entries(scripts))
@@ -26,7 +37,7 @@ for (const [kind, [creation, ...changes]] of Object.entries(scripts))
     const source: SendCommand = (words) => store.nodes.link(0).ask(words);
     let expiresAtWrite = false;
     const destination: SendCommand = async (words) => {
-      if (/^(?:HSET|[SZ]ADD)$/.test(String(words[0]))) {
+      if (/^(?:HSET|[SZ]ADD|[LR]PUSH)$/.test(String(words[0]))) {
         assert.doesNotMatch(words.join(), /kept/);
         if (expiresAtWrite) await store.call("PEXPIRE k 0", 1);
       }
@@ -47,8 +58,28 @@ for (const [kind, [creation, ...changes]] of Object.entries(scripts))
       );
     }
     expiresAtWrite = true;
-    await store.call(creation!);
+    await store.call(kind === "list" ? "RPUSH k last" : creation!);
     assert.equal(await patch(), undefined, "a key that expires meanwhile is copied whole");
     await store.call("SET k text");
     assert.equal(await patch(), undefined, "a key of another type is copied whole");
   });
+
+test("random edits of lists with repeated items are reproduced", async () => {
+  await using node = await LiveServer.start();
+  using store = new Store(node);
+  let seed = 1;
+  const random = (count: number): number => {
+    seed = (seed * 48_271) % 2_147_483_647;
+    return seed % count;
+  };
+  for (let round = 0; round < 200; round++) {
+    const items = (length: number): string[] => Array.from({ length }, () => String(random(2 + (round % 9))));
+    const old = items(1 + random(60));
+    const wanted = [...old];
+    for (let edits = random(5); edits > 0; edits--)
+      wanted.splice(random(wanted.length + 1), random(5), ...items(random(round % 40 === 0 ? 300 : 5)));
+    await store.run("DEL k", `RPUSH k ${old.join(" ")}`);
+    const count = await patchList((words) => store.nodes.link(0).ask(words), key, old, wanted);
+    assert.equal(String(await store.call("LRANGE k 0 -1")), String(count === undefined ? old : wanted));
+  }
+});

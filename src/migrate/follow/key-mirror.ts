@@ -6,10 +6,10 @@ import { checkDatabase, mirroredDatabases, totalOf } from "../databases.ts";
 import { KeyTransfer, type KeyUpdate } from "../redis/key-transfer.ts";
 import type { RedisSource } from "../redis/redis-source.ts";
 import type { SourceParts } from "../source.ts";
+import { hasSameStreamState } from "../stream-state.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import type { DeletionGuard } from "./deletion-guard.ts";
 import { KeyNames, keyOf, nameOf } from "./key-names.ts";
-import { hasSameStreamState } from "./stream-state.ts";
 
 /** The number of keys that are copied, and of streams that are compared, at a time. */
 export const batchKeys = 4_000;

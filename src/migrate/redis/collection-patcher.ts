@@ -7,6 +7,9 @@ import { problemOf } from "../compare.ts";
 import { additionsOf, partBytesMax } from "../key-writer.ts";
 import { valid } from "../pages.ts";
 import { readValue, tooLarge } from "../read-value.ts";
+import { patchList } from "./list-patch.ts";
+import { Sequence } from "./sequence.ts";
+import { patchStream } from "./stream-patch.ts";
 
 const removals = { hash: "HDEL", set: "SREM", zset: "ZREM" } as const;
 type Kind = keyof typeof removals;
@@ -40,7 +43,7 @@ interface Patch {
   readonly destination: SendCommand;
 }
 
-/** Updates large hashes, sets and sorted sets by writing only the elements that differ. */
+/** Updates large collections by writing only the elements that differ. */
 export class CollectionPatcher {
   /** The elements that the destination has, by key, least recently used first. This saves reading them again. */
   readonly #cache = new Map<string, Elements>();
@@ -57,7 +60,7 @@ export class CollectionPatcher {
     this.#cache.delete(id);
     try {
       const action = await this.#update(patch, elements);
-      if (action !== undefined) this.#cache.set(id, elements);
+      if (action !== undefined && elements.size > 0) this.#cache.set(id, elements);
       return action;
     } catch (error) {
       problemOf(error);
@@ -75,10 +78,45 @@ export class CollectionPatcher {
 
   async #update(patch: Patch, elements: Elements): Promise<"copied" | "same" | undefined> {
     const { key, deadline, source, destination } = patch;
-    const kind = String(await source(["TYPE", key])) as Kind;
-    if (!Object.hasOwn(removals, kind)) return undefined;
-    const fitsDump = Number(await source(["MEMORY", "USAGE", key])) <= dumpedBytesMax;
+    const kind = String(await source(["TYPE", key]));
+    const isSequence = kind === "list" || kind === "stream";
+    if (!isSequence && !Object.hasOwn(removals, kind)) return undefined;
     const oldDeadline = Math.max(-1, Number(await destination(["PEXPIRETIME", key])));
+    const differences = isSequence
+      ? await this.#patchSequence(patch, kind, elements)
+      : await this.#patchElements(patch, kind as Kind, elements);
+    // If the key has expired meanwhile, it lacks the unchanged elements.
+    if (differences === undefined || (await destination(["PEXPIRETIME", key])) !== oldDeadline)
+      return undefined;
+    if (deadline === oldDeadline) return differences === 0 ? "same" : "copied";
+    const reply = await destination(deadline < 0 ? ["PERSIST", key] : ["PEXPIREAT", key, deadline]);
+    return reply === 1 ? "copied" : undefined;
+  }
+
+  /** A list or stream is read from both ends each time. `elements` only accounts for its memory. */
+  async #patchSequence(
+    { key, source, destination }: Patch,
+    kind: "list" | "stream",
+    elements: Elements,
+  ): Promise<number | undefined> {
+    if (String(await destination(["TYPE", key])) !== kind) return undefined;
+    const read = async (ask: SendCommand): Promise<Sequence> => {
+      const sequence = new Sequence(kind, (bytes) => this.#reserve(elements, elementBytes + bytes));
+      await readValue((await canDump(ask, key)) ? await ask(["DUMP", key]) : tooLarge, ask, key, sequence);
+      return sequence;
+    };
+    const reads = [read(destination), read(source)] as const;
+    // Neither read may reserve memory after the other has failed and all of it is released.
+    await Promise.allSettled(reads);
+    const [old, wanted] = await Promise.all(reads);
+    return kind === "list"
+      ? patchList(destination, key, old.items, wanted.items)
+      : patchStream(destination, key, old, wanted);
+  }
+
+  async #patchElements(patch: Patch, kind: Kind, elements: Elements): Promise<number | undefined> {
+    const { key, source, destination } = patch;
+    const fitsDump = await canDump(source, key);
     const oldKind = String(await destination(["TYPE", key]));
     const isCached = elements.size > 0;
     // The first copy fills the cache, unless the collection could displace all others.
@@ -91,12 +129,7 @@ export class CollectionPatcher {
         sinkOf(kind, (name, value, number) => this.#set(elements, name, { value, number, read: 0 })),
       );
     const dump = isCached && fitsDump ? await source(["DUMP", key]) : tooLarge;
-    const differences = await this.#writeDifferences(patch, kind, dump, elements);
-    // If the key has expired meanwhile, it lacks the unchanged elements.
-    if ((await destination(["PEXPIRETIME", key])) !== oldDeadline) return undefined;
-    if (deadline === oldDeadline) return differences === 0 ? "same" : "copied";
-    const reply = await destination(deadline < 0 ? ["PERSIST", key] : ["PEXPIREAT", key, deadline]);
-    return reply === 1 ? "copied" : undefined;
+    return this.#writeDifferences(patch, kind, dump, elements);
   }
 
   /** Makes `elements` and the destination equal to the source. Resolves with the number of differences. */
@@ -133,6 +166,10 @@ export class CollectionPatcher {
     const growth = bytesOf(name, element) - bytesOf(name, elements.get(name));
     if (element === undefined) elements.delete(name);
     else elements.set(name, element);
+    this.#reserve(elements, growth);
+  }
+
+  #reserve(elements: Elements, growth: number): void {
     elements.bytes += growth;
     this.#bytes += growth;
     while (this.#bytes > limits.followedElementsBytesMax) {
@@ -146,6 +183,10 @@ export class CollectionPatcher {
     this.#bytes -= this.#cache.get(id)?.bytes ?? 0;
     this.#cache.delete(id);
   }
+}
+
+async function canDump(ask: SendCommand, key: Buffer): Promise<boolean> {
+  return Number(await ask(["MEMORY", "USAGE", key])) <= dumpedBytesMax;
 }
 
 /** Returns a sink for a collection. It throws `KvorumError` for a value of another type. */

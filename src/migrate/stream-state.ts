@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import type { StreamState } from "../../rdb/value.ts";
-import type { SendCommand } from "../cluster-keys.ts";
-import { problemOf } from "../compare.ts";
-import { readStreamState } from "../stream-pages.ts";
+import type { StreamState } from "../rdb/value.ts";
+import type { SendCommand } from "./cluster-keys.ts";
+import { problemOf } from "./compare.ts";
+import { readStreamState } from "./stream-pages.ts";
 
 /** Servers report idle times, so delivery times are only as exact as the latency and the clocks allow. */
-const deliveryToleranceMs = 2_000;
+export const deliveryToleranceMs = 2_000;
 
 /** Whether a stream has the same IDs, groups, consumers and pending entries on two servers. Reads no entries. */
 export async function hasSameStreamState(
@@ -18,16 +18,20 @@ export async function hasSameStreamState(
       readStreamState(source, key),
       readStreamState(destination, key),
     ]);
-    const times = deliveryTimesOf(found);
-    return (
-      isDeepStrictEqual(withoutTimes(wanted), withoutTimes(found)) &&
-      deliveryTimesOf(wanted).every((time, i) => Math.abs(time - times[i]!) <= deliveryToleranceMs)
-    );
+    return isSameStreamState(wanted, found);
   } catch (error) {
     // The key is missing or has another type on one of the servers.
     problemOf(error);
     return false;
   }
+}
+
+export function isSameStreamState(wanted: StreamState, found: StreamState): boolean {
+  const times = deliveryTimesOf(found);
+  return (
+    isDeepStrictEqual(withoutTimes(wanted), withoutTimes(found)) &&
+    deliveryTimesOf(wanted).every((time, i) => Math.abs(time - times[i]!) <= deliveryToleranceMs)
+  );
 }
 
 function withoutTimes({ lastId, deletedId, added, groups }: StreamState): unknown {
