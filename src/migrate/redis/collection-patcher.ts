@@ -32,6 +32,8 @@ type OnElement = (name: string, value: string, number: number) => void;
 class Elements extends Map<string, Element> {
   bytes = 0;
   reads = 0;
+  /** The contents of a list or stream, for which the map is empty. */
+  sequence: Sequence | undefined;
 }
 
 interface Patch {
@@ -53,14 +55,30 @@ export class CollectionPatcher {
   #bytes = 0;
 
   /** Resolves with undefined if the key must be copied whole instead. That copy reports any lasting error. */
-  async patch(patch: Patch): Promise<"copied" | "same" | undefined> {
+  patch(patch: Patch): Promise<"copied" | "same" | undefined> {
+    return this.#withElements(patch, (elements) => this.#update(patch, elements));
+  }
+
+  /** Caches a list or stream that was just copied whole, so that the finish need not read it from the destination. */
+  async preload(patch: Patch): Promise<void> {
+    const { key, destination } = patch;
+    await this.#withElements(patch, async (elements) => {
+      const kind = String(await destination(["TYPE", key]));
+      if ((kind === "list" || kind === "stream") && (await canDump(destination, key)))
+        elements.sequence = await this.#readSequence(destination, key, kind, elements);
+      return elements.sequence;
+    });
+  }
+
+  /** Runs `work` on the cached elements of a key. Discards them unless it has a result. */
+  async #withElements<T>(patch: Patch, work: (elements: Elements) => Promise<T>): Promise<T | undefined> {
     const id = idOf(patch.db, patch.key);
     if (this.#oversized.has(id)) return undefined;
     const elements = this.#cache.get(id) ?? new Elements();
     this.#cache.delete(id);
     try {
-      const action = await this.#update(patch, elements);
-      if (action !== undefined && elements.size > 0) this.#cache.set(id, elements);
+      const action = await work(elements);
+      if (action !== undefined) this.#cache.set(id, elements);
       return action;
     } catch (error) {
       problemOf(error);
@@ -93,32 +111,39 @@ export class CollectionPatcher {
     return reply === 1 ? "copied" : undefined;
   }
 
-  /** A list or stream is read from both ends each time. `elements` only accounts for its memory. */
   async #patchSequence(
     { key, source, destination }: Patch,
     kind: "list" | "stream",
     elements: Elements,
   ): Promise<number | undefined> {
     if (String(await destination(["TYPE", key])) !== kind) return undefined;
-    const read = async (ask: SendCommand): Promise<Sequence> => {
-      const sequence = new Sequence(kind, (bytes) => this.#reserve(elements, elementBytes + bytes));
-      await readValue((await canDump(ask, key)) ? await ask(["DUMP", key]) : tooLarge, ask, key, sequence);
-      return sequence;
-    };
-    const reads = [read(destination), read(source)] as const;
-    // Neither read may reserve memory after the other has failed and all of it is released.
-    await Promise.allSettled(reads);
-    const [old, wanted] = await Promise.all(reads);
-    return kind === "list"
+    const old = elements.sequence ?? (await this.#readSequence(destination, key, kind, elements));
+    const oldBytes = elements.bytes;
+    const wanted = await this.#readSequence(source, key, kind, elements);
+    const differences = await (kind === "list"
       ? patchList(destination, key, old.items, wanted.items)
-      : patchStream(destination, key, old, wanted);
+      : patchStream(destination, key, old, wanted));
+    elements.sequence = wanted;
+    this.#reserve(elements, -oldBytes);
+    return differences;
+  }
+
+  async #readSequence(
+    ask: SendCommand,
+    key: Buffer,
+    kind: "list" | "stream",
+    elements: Elements,
+  ): Promise<Sequence> {
+    const sequence = new Sequence(kind, (bytes) => this.#reserve(elements, elementBytes + bytes));
+    await readValue((await canDump(ask, key)) ? await ask(["DUMP", key]) : tooLarge, ask, key, sequence);
+    return sequence;
   }
 
   async #patchElements(patch: Patch, kind: Kind, elements: Elements): Promise<number | undefined> {
     const { key, source, destination } = patch;
     const fitsDump = await canDump(source, key);
     const oldKind = String(await destination(["TYPE", key]));
-    const isCached = elements.size > 0;
+    const isCached = elements.bytes > 0;
     // The first copy fills the cache, unless the collection could displace all others.
     if (oldKind !== kind && (oldKind !== "none" || isCached || !fitsDump)) return undefined;
     if (!isCached)

@@ -200,6 +200,8 @@ export class KeyTransfer {
         : patched === "same";
     const problem = isSame || patched !== undefined ? "" : await this.#write(db, key, from, source);
     const largeValueMs = startMs === undefined ? 0 : systemClock.monotonicMs() - startMs;
+    if (isTooLarge(dump) && patched === undefined && problem === "")
+      await this.#patcher.preload({ db, key, deadline, source, destination });
     return { key, action: isSame ? "same" : "copied", problem, isStream, largeValueMs };
   }
 

@@ -19,7 +19,7 @@ export async function patchStream(
   wanted: Sequence,
 ): Promise<number | undefined> {
   const { state, ids, items } = wanted;
-  if (state === undefined || old.state === undefined || state.hasIdempotentIds) return undefined;
+  if (state === undefined || state.hasIdempotentIds) return undefined;
   const deletions: Words[] = [];
   let shared = 0;
   for (const [i, id] of old.ids.entries()) {
@@ -29,7 +29,8 @@ export async function patchStream(
     } else if (shared > 0) deletions.push(["XDEL", key, String(id)]);
   }
   const differences = old.ids.length + ids.length - 2 * shared;
-  if (differences === 0 && isSameStreamState(state, old.state)) return 0;
+  const oldState = await readStreamState(ask, key);
+  if (differences === 0 && isSameStreamState(state, oldState)) return 0;
   if (ids.length - shared + deletions.length >= shared) return undefined;
 
   // XADD fails if an ID is out of order.
@@ -50,7 +51,7 @@ export async function patchStream(
     ]),
   );
   // Entries are deleted last, because XCLAIM ignores those that do not exist.
-  await patchGroups(ask, key, old.state, state);
+  await patchGroups(ask, key, oldState, state);
   await sendAll(ask, [["XTRIM", key, "MINID", String(ids[0])], ...deletions]);
   return isSameStreamState(state, await readStreamState(ask, key)) ? differences + 1 : undefined;
 }
