@@ -29,7 +29,7 @@ interface Element {
 
 type OnElement = (name: string, value: string, number: number) => void;
 
-class Elements extends Map<string, Element> {
+class CachedElements extends Map<string, Element> {
   bytes = 0;
   reads = 0;
   /** The contents of a list or stream, for which the map is empty. */
@@ -48,7 +48,7 @@ interface Patch {
 /** Updates large collections by writing only the elements that differ. */
 export class CollectionPatcher {
   /** The elements that the destination has, by key, least recently used first. This saves reading them again. */
-  readonly #cache = new Map<string, Elements>();
+  readonly #cache = new Map<string, CachedElements>();
   /** The keys whose elements have exceeded the memory limit. */
   readonly #oversized = new Set<string>();
   /** The memory of all elements, whether cached or in use. */
@@ -71,10 +71,13 @@ export class CollectionPatcher {
   }
 
   /** Runs `work` on the cached elements of a key. Discards them unless it has a result. */
-  async #withElements<T>(patch: Patch, work: (elements: Elements) => Promise<T>): Promise<T | undefined> {
+  async #withElements<T>(
+    patch: Patch,
+    work: (elements: CachedElements) => Promise<T>,
+  ): Promise<T | undefined> {
     const id = idOf(patch.db, patch.key);
     if (this.#oversized.has(id)) return undefined;
-    const elements = this.#cache.get(id) ?? new Elements();
+    const elements = this.#cache.get(id) ?? new CachedElements();
     this.#cache.delete(id);
     try {
       const action = await work(elements);
@@ -94,7 +97,7 @@ export class CollectionPatcher {
     if (this.#cache.size > 0) this.#evict(idOf(db, key));
   }
 
-  async #update(patch: Patch, elements: Elements): Promise<"copied" | "same" | undefined> {
+  async #update(patch: Patch, elements: CachedElements): Promise<"copied" | "same" | undefined> {
     const { key, deadline, source, destination } = patch;
     const kind = String(await source(["TYPE", key]));
     const isSequence = kind === "list" || kind === "stream";
@@ -114,7 +117,7 @@ export class CollectionPatcher {
   async #patchSequence(
     { key, source, destination }: Patch,
     kind: "list" | "stream",
-    elements: Elements,
+    elements: CachedElements,
   ): Promise<number | undefined> {
     if (String(await destination(["TYPE", key])) !== kind) return undefined;
     const old = elements.sequence ?? (await this.#readSequence(destination, key, kind, elements));
@@ -132,14 +135,14 @@ export class CollectionPatcher {
     ask: SendCommand,
     key: Buffer,
     kind: "list" | "stream",
-    elements: Elements,
+    elements: CachedElements,
   ): Promise<Sequence> {
     const sequence = new Sequence(kind, (bytes) => this.#reserve(elements, elementBytes + bytes));
     await readValue((await canDump(ask, key)) ? await ask(["DUMP", key]) : tooLarge, ask, key, sequence);
     return sequence;
   }
 
-  async #patchElements(patch: Patch, kind: Kind, elements: Elements): Promise<number | undefined> {
+  async #patchElements(patch: Patch, kind: Kind, elements: CachedElements): Promise<number | undefined> {
     const { key, source, destination } = patch;
     const fitsDump = await canDump(source, key);
     const oldKind = String(await destination(["TYPE", key]));
@@ -162,7 +165,7 @@ export class CollectionPatcher {
     { key, source, destination }: Patch,
     kind: Kind,
     dump: Reply,
-    elements: Elements,
+    elements: CachedElements,
   ): Promise<number> {
     const read = ++elements.reads;
     const changed: string[] = [];
@@ -187,14 +190,14 @@ export class CollectionPatcher {
   }
 
   /** Replaces or removes an element. Throws `KvorumError` if the memory limit does not allow that. */
-  #set(elements: Elements, name: string, element: Element | undefined): void {
+  #set(elements: CachedElements, name: string, element: Element | undefined): void {
     const growth = bytesOf(name, element) - bytesOf(name, elements.get(name));
     if (element === undefined) elements.delete(name);
     else elements.set(name, element);
     this.#reserve(elements, growth);
   }
 
-  #reserve(elements: Elements, growth: number): void {
+  #reserve(elements: CachedElements, growth: number): void {
     elements.bytes += growth;
     this.#bytes += growth;
     while (this.#bytes > limits.followedElementsBytesMax) {
@@ -236,7 +239,7 @@ async function writeElements(
   key: Buffer,
   kind: Kind,
   names: readonly string[],
-  elements: Elements,
+  elements: CachedElements,
 ): Promise<void> {
   const texts: Buffer[] = [];
   const numbers: number[] = [];
@@ -252,7 +255,7 @@ async function writeElements(
 }
 
 /** Splits names into parts that each fit into one command. */
-function* partsOf(names: Iterable<string>, elements: Elements): Iterable<string[]> {
+function* partsOf(names: Iterable<string>, elements: CachedElements): Iterable<string[]> {
   let part: string[] = [];
   let bytes = 0;
   for (const name of names) {
