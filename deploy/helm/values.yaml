@@ -3,7 +3,8 @@
 members: 3
 
 # The number of shards. Each pod then runs one process per shard, and `resources` are shared by all of them.
-# Raising it restarts the pods and then splits shards. It cannot be lowered. 0 runs one node per pod (docs/operations/shards.md).
+# Raising it restarts the pods and then splits shards. To reduce the number, run `kvorum shard merge` and keep this value,
+# because the remaining shards keep their ports. 0 runs one node per pod (docs/operations/shards.md).
 shards: 0
 
 image:
