@@ -95,8 +95,6 @@ export class EtcdServer implements CallHost {
   readonly #pollTimer: Timer;
   #listener: Listener | undefined;
   #isClosing = false;
-  /** When a leader was last known, in monotonic ms. */
-  #sawLeaderMs = Number.NEGATIVE_INFINITY;
   #isStartingHistory = false;
   /** The users against which all long-running calls were last checked. */
   #reviewedUsers: unknown;
@@ -196,7 +194,7 @@ export class EtcdServer implements CallHost {
     pass.checkedUsers = this.#server.access.users;
     const method = permissions === undefined ? found : withPermissionCheck(found, permissions);
     if (!this.#hasHistory() && writesKeys.test(path) && !client.isUnauthenticated) this.#startHistory();
-    if (needsLeader && this.#isLeaderless()) throw noLeader;
+    if (needsLeader && this.#server.replica.availability.leaderlessMs > failoverGraceMs) throw noLeader;
     if (!this.#server.access.early.isCaughtUp && changesCluster.test(path)) return this.#afterCatchUp(method);
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
   }
@@ -206,7 +204,6 @@ export class EtcdServer implements CallHost {
     const answer = async (call: Call, request: Buffer): Promise<void> => {
       const error = await catchUp(this.#server.replica);
       if (error !== "") throw etcdError(error);
-      this.#server.access.early.caughtUp();
       this.review(call);
       if (!call.isOver) method.answer!(call, request, 0, request.length);
     };
@@ -241,12 +238,6 @@ export class EtcdServer implements CallHost {
       if (!(error instanceof EtcdError)) throw error;
     }
     call.refused(permissionsChanged);
-  }
-
-  /** Whether this node has been without a leader for longer than a failover takes. */
-  #isLeaderless(): boolean {
-    const isOverdue = this.clock.monotonicMs() - this.#sawLeaderMs > failoverGraceMs;
-    return isOverdue && topologyOf(this.#server)?.leader === undefined;
   }
 
   /** Whether key history is recorded for the etcd database, or this node has already requested that. */
@@ -345,10 +336,7 @@ export class EtcdServer implements CallHost {
   #poll(): void {
     const topology = topologyOf(this.#server);
     this.answers.identify(identityOf(this.#server, topology));
-    if (topology?.leader !== undefined) {
-      this.stats.sawLeader(topology.term);
-      this.#sawLeaderMs = this.clock.monotonicMs();
-    }
+    if (topology?.leader !== undefined) this.stats.sawLeader(topology.term);
     this.#gate.poll();
     this.#services.health.poll();
     this.#guard.enforce();

@@ -1,7 +1,7 @@
 import { limits } from "../base/limits.ts";
 import { pause } from "../platform/clock.ts";
 import { catchUp } from "../replica/caller.ts";
-import { loading, notStarted } from "../replica/errors.ts";
+import { notStarted } from "../replica/errors.ts";
 import { type HeldClient, type HOLD, WaitList } from "../replica/hold.ts";
 import type { ServerContext } from "../server/context.ts";
 
@@ -40,7 +40,7 @@ export class StartupGate {
   }
 
   get isOpen(): boolean {
-    return this.#isStopped || (this.#hasStarted && this.#server.replica.unavailability !== loading);
+    return this.#isStopped || (this.#hasStarted && !this.#server.replica.availability.isLoading);
   }
 
   /** Runs `task` once the gate is open, which may be immediately, or when it has timed out. */
@@ -78,15 +78,13 @@ export class StartupGate {
 
   async #awaitStart(): Promise<void> {
     const { replica, clock } = this.#server;
-    let leaderlessSinceMs = clock.monotonicMs();
-    while (!this.#isStopped && clock.monotonicMs() - leaderlessSinceMs < limits.etcdLeaderWaitMs) {
-      const isLoading = replica.unavailability === loading;
+    const { availability } = replica;
+    while (!this.#isStopped) {
+      const { isLoading, growthError, leaderlessMs, receivesChanges } = availability;
       // A member with a failed or full disk may never catch up, and operators need its status.
-      if (!isLoading && replica.unavailability !== undefined) break;
-      const hasLeader = !isLoading && replica.status?.leaderId !== undefined;
-      if (hasLeader && (await catchUp(replica)) === "") break;
+      if (!isLoading && (growthError !== undefined || leaderlessMs >= limits.etcdLeaderWaitMs)) break;
+      if (receivesChanges && (await catchUp(replica)) === "") break;
       await pause(clock, pollIntervalMs);
-      if (isLoading || hasLeader) leaderlessSinceMs = clock.monotonicMs();
     }
     this.#hasStarted = true;
     this.#onOpen();

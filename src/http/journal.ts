@@ -1,5 +1,5 @@
 import { version } from "../base/version.ts";
-import type { Unavailability } from "../replica/contract.ts";
+import type { Availability } from "../replica/availability.ts";
 import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { ClusterEvent } from "./api.ts";
@@ -17,7 +17,6 @@ export class Journal {
   #topology: Topology | undefined;
   /** The most recent leader. It is kept while the cluster has no leader. */
   #leader: string | undefined;
-  #leaderlessMs: number | undefined;
   #diskProblem = "";
   #snapshotMs: number;
   #snapshotOk = true;
@@ -65,18 +64,16 @@ export class Journal {
   }
 
   #checkLeaderless({ term }: Topology): void {
-    const nowMs = this.#server.clock.monotonicMs();
-    this.#leaderlessMs ??= nowMs;
+    const { leaderlessMs } = this.#server.replica.availability;
     const key = `no leader ${term}`;
     // Most elections finish quickly and do not need a "no leader" event.
-    if (nowMs - this.#leaderlessMs < leaderlessMsMin || this.events.get(key) !== undefined) return;
+    if (leaderlessMs < leaderlessMsMin || this.events.get(key) !== undefined) return;
     const text = "No leader: writes wait until a majority of the voters can reach each other";
     this.events.record({ key, kind: "leader", grade: "bad", text });
   }
 
   #checkLeader({ term }: Topology, leader: string): void {
     const before = this.#leader;
-    this.#leaderlessMs = undefined;
     this.#leader = leader;
     if (before === leader && this.#topology?.term === term) return;
     let text = `${leader} is the leader`;
@@ -129,7 +126,7 @@ export class Journal {
   }
 
   #checkDisk(): void {
-    const text = textOf(this.#server.replica.unavailability);
+    const text = textOf(this.#server.replica.availability);
     if (text === this.#diskProblem) return;
     this.#diskProblem = text;
     if (text === "") this.#recordLocal("trouble", "disk", "good", `${this.#id} accepts writes again`);
@@ -168,8 +165,8 @@ function byId({ members }: Topology): ReadonlyMap<string, MemberInfo> {
  * Returns the disk problem (MISCONF) that causes writes to be rejected, or "" if there is none. Loading and
  * elections do not count.
  */
-function textOf(unavailability: Unavailability | undefined): string {
-  const text = unavailability?.everything ?? unavailability?.everyWrite ?? unavailability?.growth ?? "";
+function textOf(availability: Availability): string {
+  const text = availability.growthError ?? "";
   return text.startsWith("MISCONF ") ? text.slice("MISCONF ".length) : "";
 }
 

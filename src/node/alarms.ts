@@ -143,16 +143,18 @@ function stateAlarm({ replica, clock }: ServerContext): Alarm | undefined {
   return { severity: "warning", summary: "corrupt data was repaired", detail };
 }
 
-function unavailabilityAlarm({ replica: { unavailability }, parts }: ServerContext): Alarm | undefined {
+function unavailabilityAlarm({
+  replica: { availability, unavailability },
+  parts,
+}: ServerContext): Alarm | undefined {
   if (unavailability === corrupt) return undefined;
   if (unavailability === loading && parts.clusterId() === "") return notJoinedAlarm;
-  const error = unavailability?.everything ?? unavailability?.everyWrite ?? unavailability?.growth;
+  const error = availability.growthError;
   return error === undefined ? undefined : refusalAlarm(error);
 }
 
-function stallAlarm({ replica: { stall, unavailability } }: ServerContext): Alarm | undefined {
-  if (stall === undefined || (unavailability?.everything ?? unavailability?.everyWrite) !== undefined)
-    return undefined;
+function stallAlarm({ replica: { stall, availability } }: ServerContext): Alarm | undefined {
+  if (stall === undefined || availability.writeError !== undefined) return undefined;
   const { reason, advice } = stallTexts[stall.cause];
   const detail = `The member cannot complete requests, and is not ready. ${advice}`;
   return { severity: "critical", summary: reason, detail };

@@ -69,9 +69,7 @@ export class DefaultUser {
   /** Stores a hash of `requirepass` for nodes that join, or are restored, without that setting. */
   async recordRequirepass(): Promise<void> {
     if ((await this.#untilCaughtUp()) !== "") return;
-    const { early, requirepass } = this.#server.access;
-    early.caughtUp();
-    await requirepass.inherited.record();
+    await this.#server.access.requirepass.inherited.record();
   }
 
   /** Logs an error if `requirepass` is set but has no effect, because ACL rules have overridden it. */

@@ -50,11 +50,15 @@ export function call(
  * success, or with the error that a read would get.
  */
 export function catchUp(
-  replica: Pick<Replica, "barrier">,
+  replica: Pick<Replica, "barrier" | "availability">,
   { readMode = "linearizable", readQuorum = 0, readLagMs = 0 }: Partial<ReadOptions> = {},
 ): Promise<string> {
   if (replica.barrier === undefined) return Promise.resolve("");
-  return new Promise((resolve) => replica.barrier!({ readMode, readQuorum, readLagMs }, resolve));
+  const read = new Promise<string>((resolve) =>
+    replica.barrier!({ readMode, readQuorum, readLagMs }, resolve),
+  );
+  if (readMode !== "stale") void replica.availability.observe(read);
+  return read;
 }
 
 export function encodeCall(args: readonly CallArgument[]): Arguments {

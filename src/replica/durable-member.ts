@@ -45,7 +45,7 @@ export class DurableMember implements Persistence, FailureHandler {
   readonly replica: DurableReplica;
   fsync: "always" | "interval";
   readonly #parts: SupervisorParts;
-  readonly #condition = new Condition();
+  readonly #condition: Condition;
   readonly #loader: Loader;
   /** Runs the member and its background tasks. Undefined during recovery. */
   #supervisor: Supervisor | undefined;
@@ -65,7 +65,8 @@ export class DurableMember implements Persistence, FailureHandler {
   ) {
     const store = new EngineStore(engine);
     const loader = new Loader(engine, directory, clock, logger, options);
-    const condition = this.#condition;
+    const condition = new Condition(clock, store);
+    this.#condition = condition;
     this.replica = new DurableReplica(store, this, condition, options.writeQuorum ?? 0);
     this.fsync = options.fsync;
     this.#loader = loader;

@@ -1,6 +1,7 @@
 import { assert } from "../base/assert.ts";
 import { Histogram } from "../base/histogram.ts";
 import type { NodeStatus } from "../raft/raw-node.ts";
+import type { Availability } from "./availability.ts";
 import type { Condition } from "./condition.ts";
 import {
   type Administration,
@@ -28,6 +29,7 @@ import { notAvailable } from "./members/changes.ts";
  */
 export class DurableReplica implements Replica {
   readonly store: Store;
+  readonly availability: Availability;
   readonly persistence: Persistence;
   /** The member to which calls are delegated. Undefined during recovery. */
   member: Member | undefined = undefined;
@@ -48,6 +50,7 @@ export class DurableReplica implements Replica {
     this.store = store;
     this.persistence = persistence;
     this.#condition = condition;
+    this.availability = condition.availability;
     this.administration = {
       lags: new Map(),
       writeQuorum: Math.max(1, writeQuorum),

@@ -9,6 +9,7 @@ import { commandOf, mayWait } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import { ClusterTime } from "./apply/cluster-time.ts";
 import { commandMsMaxOf, extensionCommand, needsExtension } from "./apply/extension.ts";
+import { Availability } from "./availability.ts";
 import { Pauses } from "./consensus/pauses.ts";
 import {
   type Count,
@@ -38,6 +39,7 @@ const caller: Caller = { member: "memory", deadline: 0, session: 0, sequence: 0,
 export class MemoryReplica implements Replica {
   readonly store: EngineStore;
   readonly waiting: WaitingClients;
+  readonly availability: Availability;
   readonly unavailability = undefined;
   readonly persistence = undefined;
   readonly writeTimes = undefined;
@@ -83,6 +85,7 @@ export class MemoryReplica implements Replica {
       },
     });
     this.store = new EngineStore(engine, () => this.#refreshTime());
+    this.availability = new Availability(this, this.store);
     this.#ticker = new Ticker({ clock, tick: () => this.#tick(), onSleep: (ms) => this.pauses.sleep(ms) });
   }
 

@@ -1,5 +1,6 @@
 import type { Clock } from "../platform/clock.ts";
 import type { LogIndex } from "../raft/types.ts";
+import type { Availability } from "./availability.ts";
 import type { Consensus } from "./consensus/consensus.ts";
 import type { ReadQueue } from "./read/read-queue.ts";
 import type { WriteQueue } from "./write/write-queue.ts";
@@ -12,6 +13,7 @@ export interface TimeoutSettings {
 }
 
 export interface TimeoutsParts {
+  readonly availability: Availability;
   readonly clock: Clock;
   readonly settings: TimeoutSettings;
   readonly consensus: Consensus;
@@ -26,14 +28,11 @@ export class Timeouts {
   /** The monotonic time of the last tick. */
   tickedMs = 0;
   readonly #parts: TimeoutsParts;
-  /** When the leader was lost, in monotonic ms; Infinity while one is known. */
-  #leaderlessSinceMs: number;
   /** The index of the entry that was partly applied at the last tick, or 0. */
   #partlyApplied = 0;
 
   constructor(parts: TimeoutsParts) {
     this.#parts = parts;
-    this.#leaderlessSinceMs = parts.clock.monotonicMs();
   }
 
   /** The age at which a request times out. Long commands extend it, unless the request waits for a hung disk. */
@@ -47,12 +46,6 @@ export class Timeouts {
   get hasOverdue(): boolean {
     const { writes, reads } = this.#parts;
     return Math.min(writes.oldest?.sinceMs ?? this.tickedMs, reads.oldestMs) < this.tickedMs - overdueMs;
-  }
-
-  set knowsLeader(knowsLeader: boolean) {
-    this.#leaderlessSinceMs = knowsLeader
-      ? Number.POSITIVE_INFINITY
-      : Math.min(this.#leaderlessSinceMs, this.#parts.clock.monotonicMs());
   }
 
   /**
@@ -69,12 +62,12 @@ export class Timeouts {
 
   /** Marks the commands that have timed out. Returns whether there are writes among them. */
   expire(): boolean {
-    const { clock, settings, consensus, writes, reads } = this.#parts;
-    const leaderlessMs = clock.monotonicMs() - this.#leaderlessSinceMs;
+    const { availability, settings, consensus, writes, reads } = this.#parts;
+    const { leaderlessMs } = availability;
     const isLeaderless = leaderlessMs > 0 && leaderlessMs > consensus.pauses.extend(settings.leaderWaitMs);
     const isHopeless = this.isStopping && leaderlessMs > 0 && consensus.roster.hasQuorumExited;
     const timeoutMs = isHopeless ? 0 : this.ms;
-    const hasLateWrites = writes.expire(timeoutMs, isLeaderless, leaderlessMs < 0);
+    const hasLateWrites = writes.expire(timeoutMs, isLeaderless, availability.hasLeader);
     reads.expire(this.tickedMs - timeoutMs, isLeaderless);
     return hasLateWrites;
   }

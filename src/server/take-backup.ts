@@ -43,8 +43,8 @@ export function refuseDivergent({ persistence }: Replica, failedChecks?: number)
 }
 
 /** Throws if the member has no usable state, for example while it loads a snapshot. */
-export function refuseUnavailable({ unavailability }: Replica): void {
-  if (unavailability?.everything !== undefined) throw notCurrent(unavailability.everything);
+export function refuseUnavailable({ availability }: Replica): void {
+  if (availability.readError !== undefined) throw notCurrent(availability.readError);
 }
 
 /**

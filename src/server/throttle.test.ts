@@ -2,19 +2,18 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TurnClock } from "../../test/support/server/turn-clock.ts";
 import { execCommand } from "../protocol/commands/table.ts";
-import type { Request, Unavailability } from "../replica/contract.ts";
-import { loading } from "../replica/errors.ts";
+import type { Request } from "../replica/contract.ts";
 import { Hold } from "../replica/hold.ts";
 import { Throttle } from "./throttle.ts";
 
 test("no trial run touches a state that is being loaded", () => {
   let trials = 0;
-  let unavailability: Unavailability | undefined = loading;
+  const availability = { hasData: false };
   const store = {
     scripting: { scripts: 0, functions: 0, libraries: 0, scriptBytes: 0, libraryBytes: 0, limitMs: 5_000 },
     finishesWithin: () => ++trials > 0,
   };
-  const throttle = new Throttle(new TurnClock(), () => ({ store, unavailability }));
+  const throttle = new Throttle(new TurnClock(), () => ({ store, availability }));
   const client = {
     state: { id: 1, user: "default", remoteAddress: "127.0.0.1:1" },
     hold: new Hold(() => {}),
@@ -26,7 +25,7 @@ test("no trial run touches a state that is being loaded", () => {
   throttle.recordAbort(client);
   throttle.holds(client, request);
   assert.equal(trials, 0);
-  unavailability = undefined;
+  availability.hasData = true;
   throttle.holds(client, request);
   assert.equal(trials, 1);
 });

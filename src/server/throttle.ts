@@ -11,7 +11,8 @@ interface Client extends HeldClient {
 }
 
 /** The parts of the replication layer that the throttle needs. */
-interface Target extends Pick<Replica, "unavailability"> {
+interface Target {
+  readonly availability: Pick<Replica["availability"], "hasData">;
   readonly store: Pick<Store, "scripting" | "finishesWithin">;
 }
 
@@ -106,9 +107,9 @@ export class Throttle {
     if (offender === undefined || nowMs >= offender.untilMs || !includes(offender, client)) return false;
     if (nowMs < offender.nextTrialMs)
       return this.#hold(client, Math.min(offender.nextTrialMs, offender.untilMs) - nowMs);
-    const { store, unavailability } = this.#replica();
+    const { store, availability } = this.#replica();
     // EXEC is admitted while a snapshot is being loaded. A trial run and its rollback would damage that state.
-    if (unavailability?.everything !== undefined) return false;
+    if (!availability.hasData) return false;
     const trialMs = Math.max(Math.floor(store.scripting.limitMs / trialsPerLimit), limits.reducedScriptMsMin);
     const isShort = store.finishesWithin(trialMs, request);
     if (isShort === undefined) return this.#hold(client, trialMs);

@@ -36,7 +36,7 @@ export class OwnShard {
    */
   get isCurrent(): boolean {
     const group = this.#network.currentGroup;
-    const isLoaded = this.#server.replica.unavailability?.everything === undefined;
+    const isLoaded = this.#server.replica.availability.hasData;
     const isKnown =
       group === undefined || group === this.#currentGroup || group === this.state.ownership.ticket;
     return isLoaded && isKnown && this.state.phase !== "awaitingRelease";

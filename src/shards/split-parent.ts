@@ -85,9 +85,7 @@ export class SplitParent {
     }));
     requests.onAction("get-ready", () => this.#getReady().then(() => ({})));
     requests.onAction("catch-up", async () => {
-      const isLoading =
-        server.replica.unavailability?.everything !== undefined ||
-        server.replica.status?.leaderId === undefined;
+      const isLoading = !server.replica.availability.receivesChanges;
       const late = pause(server.clock, caughtUpMs).then(() => "late");
       const isCaughtUp = !isLoading && (await Promise.race([catchUp(server.replica), late])) === "";
       return { isCaughtUp, keys: own.info.keys, ...clientVerificationOf(server) };

@@ -39,7 +39,7 @@ export class Rejoin {
   /** Creates the marker as soon as `node` has a leader. Resolves then, or when the node has stopped. */
   async mark(node: Node): Promise<void> {
     if (this.#hasHadLeader) return;
-    const hasLeader = (): boolean => node.replica.status?.leaderId !== undefined;
+    const hasLeader = (): boolean => node.replica.availability.hasLeader;
     if (await waitWhileRunning(this.#platform.clock, node, hasLeader)) this.#hasHadLeader = true;
     if (this.#hasHadLeader) await touch(this.#platform.disk, this.#marker);
   }

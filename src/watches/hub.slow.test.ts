@@ -57,7 +57,7 @@ class Setting {
   readonly client = new EngineClient();
   readonly clock = new TurnClock();
   readonly hub: WatchHub;
-  hasLeader = true;
+  readonly availability = { hasData: true, cutOffMs: 0 };
 
   constructor() {
     this.client.engine.raiseVersion(engineVersionMax);
@@ -70,8 +70,7 @@ class Setting {
         this.client.db = 0;
         return "";
       },
-      hasLeader: () => this.hasLeader,
-      isLoading: () => false,
+      availability: this.availability,
     });
   }
 
@@ -175,12 +174,10 @@ test("a partitioned member ends its watches, and reports where to resume", () =>
   setting.run();
   setting.hub.tick();
   setting.run();
-  setting.hasLeader = false;
-  setting.hub.tick();
-  setting.clock.advance(2_900);
+  setting.availability.cutOffMs = 2_900;
   setting.hub.tick();
   assert.equal(follower.end, undefined);
-  setting.clock.advance(200);
+  setting.availability.cutOffMs = 3_100;
   setting.hub.tick();
   assert.deepEqual(follower.end, { reason: "cut-off", next: setting.client.engine.revision + 1 });
   assert.equal(setting.hub.size, 0);

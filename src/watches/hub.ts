@@ -17,10 +17,12 @@ export interface HubParts {
    * "".
    */
   readonly enableHistory: (db: number) => string;
-  /** Whether this member is the leader or is following one, and therefore receives new entries. */
-  readonly hasLeader: () => boolean;
-  /** Whether the data is being replaced by a snapshot from the leader, so that nothing can be read. */
-  readonly isLoading: () => boolean;
+  readonly availability: {
+    /** False while the data is being replaced by a snapshot from the leader, so that nothing can be read. */
+    readonly hasData: boolean;
+    /** For how long this member has been unable to receive changes. */
+    readonly cutOffMs: number;
+  };
 }
 
 /**
@@ -39,7 +41,6 @@ export class WatchHub implements Watches {
   readonly #parts: HubParts;
   readonly #feeds = new Map<number, Feed>();
   #isRunScheduled = false;
-  #leaderlessSinceMs: number | undefined;
 
   constructor(parts: HubParts) {
     this.#parts = parts;
@@ -72,11 +73,7 @@ export class WatchHub implements Watches {
    */
   tick(): void {
     if (this.#feeds.size === 0) return;
-    const now = this.#parts.clock.monotonicMs();
-    if (this.#parts.hasLeader()) this.#leaderlessSinceMs = undefined;
-    else this.#leaderlessSinceMs ??= now;
-    if (this.#leaderlessSinceMs !== undefined && now - this.#leaderlessSinceMs >= limits.watchAloneMsMax)
-      this.close();
+    if (this.#parts.availability.cutOffMs >= limits.watchAloneMsMax) this.close();
     // Run a delivery pass even if no change was reported, because other databases also advance the revision
     // and a requested history may have been enabled.
     this.#runSoon();
@@ -97,7 +94,7 @@ export class WatchHub implements Watches {
 
   readonly #run = (): void => {
     this.#isRunScheduled = false;
-    if (this.#parts.isLoading()) return;
+    if (!this.#parts.availability.hasData) return;
     let hasBacklog = false;
     for (const [db, feed] of this.#feeds) {
       if (feed.watches.size === 0) this.#feeds.delete(db);

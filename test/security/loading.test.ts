@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { systemNet } from "../../src/platform/net/net-system.ts";
+import { Condition } from "../../src/replica/condition.ts";
 import { loading } from "../../src/replica/errors.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
 import { makeServer } from "../support/server/make-server.ts";
@@ -15,7 +16,7 @@ for (const [rule, expected] of [
     const run = await DurableRun.start(new SimDisk());
     const { replica } = run.durable;
     await run.client().call("SET", "key", "value");
-    const unavailability = t.mock.getter(replica, "unavailability", () => loading);
+    const unavailability = t.mock.getter(Condition.prototype, "unavailability", () => loading);
     const server = makeServer({ replica, clock: run.clock, net: systemNet }, { writeTimeoutMs: 100 });
     t.after(() => server.close().then(() => run.die()));
     await server.listen("127.0.0.1", 0);

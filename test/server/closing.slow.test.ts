@@ -65,6 +65,7 @@ test("a client that is waiting for a reply is not idle", async () => {
       submit: () => LATER,
       store: replica.store,
       waiting: replica.waiting,
+      availability: replica.availability,
       unavailability: undefined,
       persistence: undefined,
       status: undefined,

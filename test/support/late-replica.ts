@@ -72,6 +72,10 @@ export class LateReplica implements Replica {
     };
   }
 
+  get availability(): Replica["availability"] {
+    return this.#inner.availability;
+  }
+
   get unavailability(): Unavailability | undefined {
     return this.#inner.unavailability;
   }

@@ -32,12 +32,12 @@ export class HealthService {
       },
     },
   };
-  readonly #replica: Pick<Replica, "unavailability" | "stall">;
+  readonly #replica: Pick<Replica, "availability" | "stall">;
   /** The open Watch calls, each with the status that it was last sent. */
   readonly #watchers = new Map<Call, number>();
   #isStopping = false;
 
-  constructor(replica: Pick<Replica, "unavailability" | "stall">) {
+  constructor(replica: Pick<Replica, "availability" | "stall">) {
     this.#replica = replica;
   }
 
@@ -58,8 +58,8 @@ export class HealthService {
   }
 
   get #status(): number {
-    const { unavailability, stall } = this.#replica;
-    return this.#isStopping || (unavailability?.everything ?? stall) !== undefined ? notServing : serving;
+    const { availability, stall } = this.#replica;
+    return this.#isStopping || (availability.readError ?? stall) !== undefined ? notServing : serving;
   }
 
   #watch(call: Call): void {

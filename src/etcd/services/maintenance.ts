@@ -65,15 +65,11 @@ export function maintenanceService(
 }
 
 function statusOf(server: ServerContext): Draft<"StatusResponse"> {
-  const { store, status, unavailability, stall, appliedIndex } = server.replica;
+  const { store, status, availability, stall, appliedIndex } = server.replica;
   const { bytes, usedBytes } = server.budget.etcdSize;
   const topology = topologyOf(server);
   const applied = BigInt(appliedIndex ?? store.revision);
-  const problem =
-    unavailability?.everything ??
-    unavailability?.everyWrite ??
-    unavailability?.growth ??
-    (stall && stallTexts[stall.cause].reason);
+  const problem = availability.growthError ?? (stall && stallTexts[stall.cause].reason);
   return {
     version: etcdVersion,
     dbSize: BigInt(bytes),

@@ -8,7 +8,6 @@ import type { Disk } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { S3Access } from "../../platform/s3/location.ts";
 import type { Replica } from "../../replica/contract.ts";
-import { loading } from "../../replica/errors.ts";
 import type { LogHistory } from "../../replica/snapshots/log-history.ts";
 import type { BackupState } from "../../server/context.ts";
 import { isNotCurrent, refuseDivergent, takeBackup } from "../../server/take-backup.ts";
@@ -119,9 +118,8 @@ export class ScheduledBackups implements BackupState {
   #checkWhenServing(waitMs: number): Timer {
     const { clock, replica } = this.#parts;
     return clock.after(startPollMs, () => {
-      const { unavailability, status } = replica;
-      const isStarting =
-        unavailability === loading || (unavailability === undefined && status?.leaderId === undefined);
+      const { isLoading, growthError, hasLeader } = replica.availability;
+      const isStarting = isLoading || (growthError === undefined && !hasLeader);
       if (isStarting && waitMs > startPollMs) this.#timer = this.#checkWhenServing(waitMs - startPollMs);
       else this.#beginCheck();
     });
@@ -142,7 +140,7 @@ export class ScheduledBackups implements BackupState {
     const { directory, everyMs } = this.#plan;
     if (this.#parts.history() === undefined || this.isJoiningSplit()) {
       this.#startedMs = clock.wallMs();
-      this.#timer = this.#checkAfter(startPollMs);
+      this.#timer = this.#checkWhenServing(Math.min(checkMs, everyMs));
       return;
     }
     let delayMs: number;

@@ -81,7 +81,7 @@ export class NodeRun {
    */
   async isCurrent(): Promise<boolean> {
     const { node } = this;
-    const hasLeader = node.replica.leads || node.replica.status?.leaderId !== undefined;
+    const { hasLeader } = node.replica.availability;
     if (!this.#isRunning || !hasLeader || node.awaitsEngineVersion()) return false;
     return (await catchUp(node.replica)) === "";
   }

@@ -90,7 +90,7 @@ export class AccessControl {
 
   /** Whether the leader's snapshot is being loaded. The store has no users then, so the previous ones stay in effect. */
   get #isReplacingState(): boolean {
-    return this.#hasServed && this.#server.replica.unavailability?.everything !== undefined;
+    return this.#hasServed && !this.#server.replica.availability.hasData;
   }
 
   /** All users by name. */
@@ -203,7 +203,7 @@ export class AccessControl {
     state.user = user ?? defaultUser;
     state.isAuthenticated = user !== undefined;
     if (certifiedName !== undefined) this.#certifiedNames.set(state, certifiedName);
-    const isLoading = this.#server.replica.unavailability?.everything !== undefined;
+    const isLoading = !this.#server.replica.availability.hasData;
     const isUnnamed = certifiedName !== undefined && this.userNamedBy(certifiedName) === undefined;
     if (isLoading || isUnnamed) this.#provisional.add(state);
     else this.#provisional.delete(state);
@@ -346,7 +346,7 @@ export class AccessControl {
    */
   enforce(): void {
     const { users } = this;
-    this.#hasServed ||= this.#server.replica.unavailability?.everything === undefined;
+    this.#hasServed ||= this.#server.replica.availability.hasData;
     if (!this.#mustEnforce) return;
     this.#mustEnforce = false;
     for (const client of this.#server.clients.values()) {

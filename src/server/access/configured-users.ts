@@ -270,7 +270,7 @@ export class ConfiguredUsers {
   }
 
   get #isRecovering(): boolean {
-    return this.#server.replica.unavailability?.everything !== undefined;
+    return !this.#server.replica.availability.hasData;
   }
 
   #row(name: string): string {

@@ -36,11 +36,10 @@ export class EarlyClients {
     this.#server = server;
     this.#subscribers = new WaitList(clock, "subscription");
     this.#awaitingLoad = new WaitList(clock, "loading", (sinceMs) =>
-      clock.monotonicMs() - sinceMs < settings.writeTimeoutMs
-        ? undefined
-        : replica.unavailability?.everything,
+      clock.monotonicMs() - sinceMs < settings.writeTimeoutMs ? undefined : replica.availability.readError,
     );
     this.#isCaughtUp = replica.persistence === undefined;
+    replica.availability.onCaughtUp(() => this.#caughtUp());
   }
 
   /** Whether this member has had the cluster's current users at some time since it started. */
@@ -110,7 +109,7 @@ export class EarlyClients {
   /** Like `decide`, for a command of another shard, which stays available while this member's shard has no leader. */
   decideForwarded(client: ClientContext & HeldClient, command: Command): typeof HOLD | string {
     const { replica, parts } = this.#server;
-    if (this.#isCaughtUp || (replica.status?.leaderId === undefined && !parts.isJoining?.())) return "";
+    if (this.#isCaughtUp || (!replica.availability.hasLeader && !parts.isJoining?.())) return "";
     return this.decide(client, command, client);
   }
 
@@ -148,7 +147,6 @@ export class EarlyClients {
     const { access } = this.#server;
     const { users } = access;
     let error = await catchUp(this.#server.replica, readMode === "quorum" ? { readMode, readQuorum } : {});
-    if (error === "") this.caughtUp();
     // An etcd request is authorized only once, when it arrives.
     if (error === "" && isEtcd && users !== access.users) error = usersChanged;
     if (error === "") held.release();
@@ -160,11 +158,10 @@ export class EarlyClients {
     const { replica, parts } = this.#server;
     if (this.#isCaughtUp || this.#isLoading || parts.isJoining?.()) return;
     const voters = replica.status?.configuration.members.filter(({ isVoter }) => isVoter);
-    if (voters === undefined || (voters.length === 1 && voters[0]!.id === parts.nodeId)) this.caughtUp();
+    if (voters === undefined || (voters.length === 1 && voters[0]!.id === parts.nodeId)) this.#caughtUp();
   }
 
-  /** Must be called when a consistent read has succeeded. */
-  caughtUp(): void {
+  #caughtUp(): void {
     if (this.#isCaughtUp) return;
     // Reading the users adopts the stored password, which a member does only until it has caught up.
     void this.#server.access.users;
@@ -173,6 +170,6 @@ export class EarlyClients {
   }
 
   get #isLoading(): boolean {
-    return this.#server.replica.unavailability?.everything !== undefined;
+    return !this.#server.replica.availability.hasData;
   }
 }

@@ -80,8 +80,7 @@ export class StoredPassword {
   store(password: string): Promise<void> | undefined {
     const { replica, settings, replicatedSettings } = this.#server;
     // While the users are loading, it is unknown whether the client may change the password.
-    if (replica.persistence === undefined || replica.unavailability?.everything !== undefined)
-      return undefined;
+    if (replica.persistence === undefined || !replica.availability.hasData) return undefined;
     this.#isSetHere = true;
     this.hash = undefined;
     const [previous = "", ...replaced] = (this.#storedRow || this.#row).split(" ");

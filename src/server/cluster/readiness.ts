@@ -34,8 +34,8 @@ export const stallTexts: Readonly<
 
 /** The reason why this node cannot serve reads and writes now; "" if it can. */
 export function unreadiness(server: ServerContext): string {
-  const { unavailability, stall, isCatchingUp } = server.replica;
-  const reason = unavailability?.everything ?? unavailability?.everyWrite;
+  const { availability, stall, isCatchingUp } = server.replica;
+  const reason = availability.writeError;
   if (reason !== undefined) return reason;
   if (stall !== undefined) return stallTexts[stall.cause].reason;
   if (topologyOf(server)?.leader === undefined) return noLeader;

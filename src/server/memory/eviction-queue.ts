@@ -55,9 +55,9 @@ export class EvictionQueue {
     let isInFlight = false;
     const options = { db, writeQuorum: majority };
     const call = new Call(this.#replica, encodeCall(["kvorum", name, ...args]), options, (reply) => {
-      const { unavailability } = this.#replica;
+      const { availability } = this.#replica;
       // A disk failure counts as "lost", so that the client's write gets the disk error instead of OOM.
-      const isLost = isInFlight || (unavailability?.everything ?? unavailability?.everyWrite) !== undefined;
+      const isLost = isInFlight || availability.writeError !== undefined;
       if (reply instanceof ReplyError) this.outcome = isLost ? "lost" : "refused";
       else this.outcome = "applied";
       if (!isInFlight) return;

@@ -202,9 +202,9 @@ export class Evictor {
   tick(): void {
     if (this.#growthTicks > 0) this.#growthTicks--;
     this.#isAfterGrowth = this.isEvictingAfterGrowth;
-    if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
+    if (this.awaitsLeader && this.#replica.availability.hasLeader)
       this.#leaderKnownMs ??= this.#clock.monotonicMs();
-    if (this.#replica.unavailability?.everything !== undefined) return;
+    if (!this.#replica.availability.hasData) return;
     const { eviction } = this.#replica.store;
     if (!this.isOn) {
       if (eviction.accesses.kind === undefined) this.#reportTouches();
@@ -215,7 +215,7 @@ export class Evictor {
     this.#creditBytes = 0;
     this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
     this.#updateMemoryPressure();
-    if (status !== undefined && status.leaderId === undefined) return;
+    if (!this.#replica.availability.hasLeader) return;
     const queue = this.#queue;
     // After a failure, an empty command probes whether the log accepts commands again.
     const hasFailed = queue.outcome !== "applied";
@@ -330,13 +330,9 @@ export class Evictor {
    * no longer have to wait. `isAfterOwnWrite` means that a client of this member has just caused the excess.
    */
   #step(isAfterOwnWrite: boolean = false): void {
-    const { leads, unavailability } = this.#replica;
+    const { leads, availability } = this.#replica;
     const queue = this.#queue;
-    if (
-      !this.isOn ||
-      queue.outcome !== "applied" ||
-      (unavailability?.everything ?? unavailability?.everyWrite) !== undefined
-    ) {
+    if (!this.isOn || queue.outcome !== "applied" || availability.writeError !== undefined) {
       this.#release();
       return;
     }

@@ -36,7 +36,7 @@ export class Releaser {
   }
 
   tick(): void {
-    if (this.#replica.unavailability?.everything !== undefined) return;
+    if (!this.#replica.availability.hasData) return;
     releaseScratch();
     const { eviction } = this.#replica.store;
     const nowMs = this.#clock.monotonicMs();

@@ -38,8 +38,8 @@ export class UsageReport {
     const stepBytes = containerBytes * usageStepShare;
     this.#outdatedAtBytes = allocations.bytes + stepBytes;
     this.#freedBytes = freedBytes;
-    const { store, unavailability } = this.#replica;
-    if (unavailability?.everything !== undefined) return;
+    const { store, availability } = this.#replica;
+    if (!availability.hasData) return;
     const { settings } = store;
     // The budgets of a full store shrink no further.
     const levelOf = (usage: MemoryUsage | undefined): number =>

@@ -4,13 +4,12 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { ReplyError } from "../../protocol/reply.ts";
-import { call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { type HeldClient, HOLD, WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { databaseAt } from "../commands/parsing.ts";
 import type { ClientState } from "../connection/client-state.ts";
+import { isMember, SettingReconciler } from "./setting-reconciler.ts";
 
 interface Parts {
   readonly replica: Replica;
@@ -28,22 +27,28 @@ export class EngineSettings {
   readonly #configuredDatabases: number;
   readonly #renames: string;
   readonly #held: WaitList;
-  /** The members whose settings are being written. */
-  readonly #inFlight = new Set<string>();
-  /** The error of the last write of this member's settings; "" if there was none. */
-  #error = "";
-  /** The engine version that has rejected the write, during a rolling upgrade. */
-  #rejectedVersion: number | undefined;
+  /** Its keys are member IDs. */
+  readonly #reconciler: SettingReconciler<string>;
 
   constructor(parts: Parts, { databases, etcdDatabase, renamedCommands, writeTimeoutMs }: Settings) {
     this.#parts = parts;
     this.#held = new WaitList(parts.clock, "engineSettings", (sinceMs) =>
       parts.clock.monotonicMs() - sinceMs < writeTimeoutMs
         ? undefined
-        : notStored + (this.#error && `: ${this.#error}`),
+        : notStored + (this.#reconciler.error && `: ${this.#reconciler.error}`),
     );
     this.#configuredDatabases = Math.max(databases, etcdDatabase + 1);
     this.#renames = renamedCommands;
+    this.#reconciler = new SettingReconciler(parts.replica, {
+      command: (id) => [
+        "KVORUM",
+        "CONFIGURE",
+        id,
+        this.#databases,
+        id === parts.nodeId ? renamedCommands : "",
+      ],
+      onReply: () => this.#written(),
+    });
   }
 
   /**
@@ -80,11 +85,10 @@ export class EngineSettings {
   /** Writes this member's settings unless they are stored. The leader also clears those of members that have left. */
   tick(): void {
     const { replica, nodeId } = this.#parts;
-    const isMember = (id: string): boolean =>
-      replica.status?.configuration.members.some((member) => member.id === id) ?? id === nodeId;
-    if (this.#isPending && isMember(nodeId)) void this.#write(nodeId, this.#renames);
+    if (this.#isPending && isMember(replica, nodeId)) this.#reconciler.reconcile(nodeId);
     if (!replica.leads) return;
-    for (const id of replica.store.settings.memberRenames.keys()) if (!isMember(id)) void this.#write(id, "");
+    for (const id of replica.store.settings.memberRenames.keys())
+      if (!isMember(replica, nodeId, id)) this.#reconciler.reconcile(id);
   }
 
   /** The number that this member stores. With shards, locks and leases need a database other than 0. */
@@ -94,7 +98,7 @@ export class EngineSettings {
   }
 
   #hold(client: HeldClient): typeof HOLD | string {
-    void this.#write(this.#parts.nodeId, this.#renames);
+    this.#reconciler.reconcile(this.#parts.nodeId);
     return this.#held.hold(client);
   }
 
@@ -106,25 +110,16 @@ export class EngineSettings {
         ? this.#databases === limits.databases
         : storedDatabases >= this.#databases;
     const hasRenames = (memberRenames.get(this.#parts.nodeId) ?? "") === this.#renames;
-    return !(hasDatabases && hasRenames) && store.version !== this.#rejectedVersion;
+    return !(hasDatabases && hasRenames) && !this.#reconciler.awaitsUpgrade;
   }
 
-  async #write(id: string, renames: string): Promise<void> {
-    const { replica, clock, logger, nodeId } = this.#parts;
-    if (this.#inFlight.has(id)) return;
-    this.#inFlight.add(id);
-    const reply = await call(replica, ["KVORUM", "CONFIGURE", id, this.#databases, renames]);
-    const error = reply instanceof ReplyError ? reply.message : "";
-    if (error.includes("needs a newer release")) {
-      this.#rejectedVersion = replica.store.version;
+  #written(): void {
+    const { clock, logger } = this.#parts;
+    if (this.#reconciler.awaitsUpgrade)
       logger.error(
         "until all members are upgraded, there are 16 databases, and scripts ignore rename-command",
       );
-    }
     clock.nextTurn(() => {
-      this.#inFlight.delete(id);
-      if (id !== nodeId) return;
-      this.#error = error;
       if (!this.#isPending) this.#held.release();
     });
   }

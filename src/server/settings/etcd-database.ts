@@ -3,9 +3,9 @@ import { rulesAt } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { ReplyError } from "../../protocol/reply.ts";
-import { Call, encodeCall } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { WaitList } from "../../replica/hold.ts";
+import { SettingReconciler } from "./setting-reconciler.ts";
 
 export interface EtcdDatabaseParts {
   readonly replica: Replica;
@@ -31,15 +31,23 @@ export class EtcdDatabase {
   readonly held: WaitList;
   readonly #parts: EtcdDatabaseParts;
   readonly #listeners: ((hasFailed: boolean) => void)[] = [];
-  #isProposing = false;
+  readonly #reconciler: SettingReconciler;
   /** The etcd database at the time of the last notification of the listeners. */
   #notified = 0;
   #loggedConflict: string | undefined;
 
   constructor(parts: EtcdDatabaseParts) {
     this.#parts = parts;
-    this.isPending = parts.configured !== 0;
-    this.held = new WaitList(parts.clock, "etcdDatabase", (sinceMs) => parts.replica.stallTimeout?.(sinceMs));
+    const { replica, logger, configured } = parts;
+    this.#reconciler = new SettingReconciler(replica, {
+      command: () => (this.#isStored ? undefined : ["ETCD", "DATABASE", configured, "INITIAL"]),
+      onReply: (reply) => {
+        if (reply instanceof ReplyError) this.#onFailure(reply.message);
+        else if (typeof reply === "number" && reply > 0) logger.error(adoptionWarning(configured, reply));
+      },
+    });
+    this.isPending = configured !== 0;
+    this.held = new WaitList(parts.clock, "etcdDatabase", (sinceMs) => replica.stallTimeout?.(sinceMs));
   }
 
   /** Explains why the configured value is not in effect; undefined if it is, or may still be. */
@@ -61,23 +69,16 @@ export class EtcdDatabase {
   /** Proposes the configured value if necessary, and logs a conflict. The server calls this periodically. */
   tick(): void {
     const { replica, logger } = this.#parts;
-    if (replica.unavailability?.everything !== undefined) return;
+    if (!replica.availability.hasData) return;
     const configured = this.#configured;
     if (configured === 0 && this.isPending) this.#notify(true, "");
     this.refresh();
     const { conflict } = this;
     if (conflict !== undefined && conflict !== this.#loggedConflict) logger.error(conflict);
     this.#loggedConflict = conflict;
-    if (configured === 0 || this.#isStored || this.#isProposing) return;
     // During a rolling upgrade, the command is rejected until the last member has been replaced.
-    if (!this.isPending && !replica.store.settings.isSupported) return;
-    this.#isProposing = true;
-    const args = encodeCall(["ETCD", "DATABASE", configured, "INITIAL"]);
-    new Call(replica, args, {}, (reply) => {
-      this.#isProposing = false;
-      if (reply instanceof ReplyError) this.#onFailure(reply.message);
-      else if (typeof reply === "number" && reply > 0) logger.error(adoptionWarning(configured, reply));
-    }).submit();
+    if (configured !== 0 && (this.isPending || replica.store.settings.isSupported))
+      this.#reconciler.reconcile();
   }
 
   /** Must be called when the stored settings may have changed. It can run while a log entry is being applied. */

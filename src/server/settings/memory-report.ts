@@ -7,10 +7,11 @@ import {
 } from "../../engine/replicated-limits.ts";
 import { encodeMemberMemory, memoryRowPrefix } from "../../engine/state/stored-settings.ts";
 import type { Reply } from "../../protocol/reply.ts";
-import { call } from "../../replica/caller.ts";
+import { type CallArgument, call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { UsageReport } from "../memory/usage-report.ts";
 import type { WatchMemory } from "../memory/watch-memory.ts";
+import { isMember, SettingReconciler } from "./setting-reconciler.ts";
 
 /** The precision with which the reported heap follows the memory of watches. */
 const watchStepBytes = 16_777_216; // 16 MiB
@@ -29,8 +30,8 @@ export class MemoryReport {
   readonly #watches: Pick<WatchMemory, "bytes">;
   /** The memory of watches for which all budgets leave room. */
   #spareWatchBytes = 0;
-  /** The members whose rows are being written. */
-  readonly #inFlight = new Set<string>();
+  /** Its keys are member IDs. */
+  readonly #reconciler: SettingReconciler<string>;
 
   constructor(
     replica: Replica,
@@ -43,6 +44,9 @@ export class MemoryReport {
     this.usage = new UsageReport(replica, usedBytes);
     this.#replica = replica;
     this.#nodeId = nodeId;
+    this.#reconciler = new SettingReconciler(replica, {
+      command: (id) => (id === nodeId ? this.#ownRowCommand() : rowCommand(id, undefined)),
+    });
     this.ownLimits = limitsWithin(own, this.#usedBytes);
     this.resize(own);
   }
@@ -58,18 +62,14 @@ export class MemoryReport {
    * row precedes even the first script after startup in the log.
    */
   submit(): void {
-    const { store, unavailability } = this.#replica;
-    const stored = store.settings.memberMemory.get(this.#nodeId);
-    const own = this.#own && this.#withoutWatches(this.#own);
+    const { store } = this.#replica;
     // A larger member reports too, because the smallest may be down, and replay these entries later.
     const containerBytes = Math.min(
       store.settings.smallest.processBytes,
-      own?.processBytes ?? Number.POSITIVE_INFINITY,
+      this.#own?.processBytes ?? Number.POSITIVE_INFINITY,
     );
     if (containerBytes < Number.POSITIVE_INFINITY) this.usage.submit(containerBytes);
-    if (stored?.processBytes === own?.processBytes && stored?.heapBytes === own?.heapBytes) return;
-    if (unavailability?.everything === undefined && this.#isMember(this.#nodeId))
-      void this.#write(this.#nodeId, own);
+    this.#reconciler.reconcile(this.#nodeId);
   }
 
   /** Retries `submit`. The leader also clears the rows of members that have left. */
@@ -83,7 +83,7 @@ export class MemoryReport {
     }
     if (!leads) return;
     for (const id of store.settings.memberMemory.keys())
-      if (!this.#isMember(id)) void this.#write(id, undefined);
+      if (!isMember(this.#replica, this.#nodeId, id)) this.#reconciler.reconcile(id);
   }
 
   /** Subtracts the memory of watches from the heap once it exceeds their reserve, so that the budgets of scripts shrink while they exist. */
@@ -93,17 +93,14 @@ export class MemoryReport {
     return { ...memory, heapBytes: heapLimitOf(memory) - Math.ceil(bytes / watchStepBytes) * watchStepBytes };
   }
 
-  #isMember(id: string): boolean {
-    return (
-      this.#replica.status?.configuration.members.some((member) => member.id === id) ?? id === this.#nodeId
-    );
-  }
-
-  async #write(id: string, memory: MemberMemory | undefined): Promise<void> {
-    if (this.#inFlight.has(id)) return;
-    this.#inFlight.add(id);
-    await storeMemberMemory(this.#replica, id, memory);
-    this.#inFlight.delete(id);
+  #ownRowCommand(): CallArgument[] | undefined {
+    const { store, availability } = this.#replica;
+    const stored = store.settings.memberMemory.get(this.#nodeId);
+    const own = this.#own && this.#withoutWatches(this.#own);
+    if (stored?.processBytes === own?.processBytes && stored?.heapBytes === own?.heapBytes) return undefined;
+    return availability.hasData && isMember(this.#replica, this.#nodeId)
+      ? rowCommand(this.#nodeId, own)
+      : undefined;
   }
 }
 
@@ -113,12 +110,9 @@ export function storeMemberMemory(
   id: string,
   memory: MemberMemory | undefined,
 ): Promise<Reply> {
-  return call(replica, [
-    "KVORUM",
-    "SETTINGS",
-    "ALWAYS",
-    0,
-    memoryRowPrefix + id,
-    memory ? encodeMemberMemory(memory) : "",
-  ]);
+  return call(replica, rowCommand(id, memory));
+}
+
+function rowCommand(id: string, memory: MemberMemory | undefined): CallArgument[] {
+  return ["KVORUM", "SETTINGS", "ALWAYS", 0, memoryRowPrefix + id, memory ? encodeMemberMemory(memory) : ""];
 }

@@ -26,8 +26,6 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
   readonly evictor: Pick<Evictor, "leaderEvicts" | "isCatchingUp" | "wasWithinDefault" | "reconfigure">;
   readonly etcdDatabase: Pick<EtcdDatabase, "refresh">;
   readonly clock: Clock;
-  /** Called when this member has caught up with the leader. */
-  readonly onCaughtUp: () => void;
   /** See `SharedState.spreadSettings`. */
   readonly spread: (names: readonly string[]) => Promise<void> | undefined;
 }
@@ -80,8 +78,6 @@ export class ReplicatedSettings {
   /** The last line that was logged about each setting. */
   readonly #logged = new Map<Setting, string>();
   #upgradeGraceEndMs = Number.NEGATIVE_INFINITY;
-  /** The store's count of snapshot loads (`snapshotLoads`) when this member last caught up. */
-  #caughtUpAtLoad: number | undefined;
   #isReadInFlight = false;
 
   constructor(parts: ReplicatedSettingsParts) {
@@ -96,6 +92,7 @@ export class ReplicatedSettings {
       onValues: (values, changedAtMs) => this.#adopt(values, changedAtMs),
       onLeaderEvicts: (evicts) => this.#setLeaderEvicts(evicts),
     });
+    replica.availability.onCaughtUp(() => this.#applyStored());
     replica.store.settings.onChange = () => {
       parts.etcdDatabase.refresh();
       if (this.#isShared) this.#applyStored();
@@ -155,11 +152,11 @@ export class ReplicatedSettings {
    */
   tick(): void {
     const { replica, clock } = this.#parts;
-    if (replica.persistence === undefined || this.isCaughtUp) this.#storeEncodingSizes();
+    if (replica.persistence === undefined || replica.availability.isCaughtUp) this.#storeEncodingSizes();
     if (replica.persistence === undefined) this.#writer.flush();
     if (replica.persistence === undefined && this.#isShared) this.#applyStored();
-    if (replica.persistence === undefined || replica.unavailability?.everything !== undefined) return;
-    if (!this.isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
+    if (replica.persistence === undefined || !replica.availability.hasData) return;
+    if (!replica.availability.isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
     if (!replica.store.settings.isSupported) {
       if (replica.store.revision > 0) this.#upgradeGraceEndMs = clock.monotonicMs() + upgradeGraceMs;
       if (replica.leads) this.#sendLeaderEvicts();
@@ -167,10 +164,10 @@ export class ReplicatedSettings {
     }
     this.#applyStored();
     this.defaultLimit.refresh();
-    if (this.isCaughtUp) this.defaultLimit.record();
+    if (replica.availability.isCaughtUp) this.defaultLimit.record();
     for (const setting of clusterSettings) this.#recordPrecedence(setting);
     this.#offerLimit();
-    if (replica.leads && this.isCaughtUp) this.#recordLeaderEvicts();
+    if (replica.leads && replica.availability.isCaughtUp) this.#recordLeaderEvicts();
     this.#writer.flush();
   }
 
@@ -190,25 +187,11 @@ export class ReplicatedSettings {
     return this.#parts.settings.maxmemoryPolicy !== noEviction;
   }
 
-  /**
-   * Whether this member has caught up with the leader's log since startup or its last snapshot install. Until
-   * then, its stored settings may be arbitrarily stale.
-   */
-  get isCaughtUp(): boolean {
-    return this.#caughtUpAtLoad === this.#parts.replica.store.settings.snapshotLoads;
-  }
-
   /** Makes one attempt to catch up with the leader through a linearizable read. `tick` retries on failure. */
   async #catchUp(): Promise<void> {
-    const { replica } = this.#parts;
-    const { snapshotLoads } = replica.store.settings;
     this.#isReadInFlight = true;
-    const error = await catchUp(replica);
+    await catchUp(this.#parts.replica);
     this.#isReadInFlight = false;
-    if (error !== "") return;
-    this.#caughtUpAtLoad = snapshotLoads;
-    this.#parts.onCaughtUp();
-    this.#applyStored();
   }
 
   /** Replicates this node's current values. The result is as for `store`. */
@@ -269,7 +252,7 @@ export class ReplicatedSettings {
     if (Object.keys(changes).length > 0) current.update(changes);
     if (replica.persistence === undefined) return;
     const evicts = this.#storedLeaderEvicts;
-    if (!this.isCaughtUp) this.#setLeaderEvicts(undefined, true);
+    if (!replica.availability.isCaughtUp) this.#setLeaderEvicts(undefined, true);
     else if (evicts !== undefined || clock.monotonicMs() > this.#upgradeGraceEndMs)
       this.#setLeaderEvicts(evicts ?? false);
     else this.#setLeaderEvicts(this.#parts.evictor.leaderEvicts);

@@ -30,12 +30,8 @@ export class SettingsWriter {
 
   /** Whether a write is likely to succeed now: all members support KVORUM SETTINGS, and there is a leader. */
   get #canWrite(): boolean {
-    const { store, unavailability, leads, status } = this.#replica;
-    return (
-      store.settings.isSupported &&
-      unavailability?.everything === undefined &&
-      (leads || status?.leaderId !== undefined)
-    );
+    const { store, availability } = this.#replica;
+    return store.settings.isSupported && availability.receivesChanges;
   }
 
   isPending(name: string): boolean {

@@ -46,7 +46,7 @@ export class SplitProbe {
 
   tick(): void {
     const { own, server } = this.#parts;
-    const { isCaughtUp } = server.replicatedSettings;
+    const { isCaughtUp } = server.replica.availability;
     own.state.usage.wallMs = server.clock.wallMs();
     own.state.usage.isCatchingUp = !isCaughtUp;
     if (isCaughtUp) this.#servingSinceMs ??= server.clock.monotonicMs();

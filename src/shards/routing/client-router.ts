@@ -144,7 +144,7 @@ export class ClientRouter implements Routing {
     const { own, server } = this.#parts;
     const { state } = this.#connection;
     // Admission control refuses the command, and must not reveal the layout first.
-    if (server.mustAuthenticate(state) || server.replica.unavailability?.everything !== undefined)
+    if (server.mustAuthenticate(state) || !server.replica.availability.hasData)
       return this.forwarding?.isBusy ? HOLD : EXECUTE;
     if (this.#isPlainAndForeign(command, place)) return this.#forward(command, args, place.span);
     const redirects = this.#redirects(place);

@@ -18,8 +18,6 @@ export class Gate implements ShardTask {
   /** When the held connections were last released because the gate was open, in monotonic ms. */
   #openedMs: number = Number.NEGATIVE_INFINITY;
   #frozenTicket = 0;
-  /** Since when this member has known no leader; undefined if it knows one. */
-  #leaderlessSinceMs: number | undefined;
 
   constructor(parts: ShardParts) {
     const { own } = parts;
@@ -42,8 +40,8 @@ export class Gate implements ShardTask {
   get isUnfit(): boolean {
     const { own, server } = this.#parts;
     if (server.coarseMs < this.departsUntilMs) return true;
-    const isCutOff = server.coarseMs - (this.#leaderlessSinceMs ?? server.coarseMs) > leaderlessMsMax;
-    const { unavailability, stall } = server.replica;
+    const { availability, unavailability, stall } = server.replica;
+    const isCutOff = own.state.isSharded && availability.leaderlessMs > leaderlessMsMax;
     return (isCutOff || (unavailability ?? stall) !== undefined) && !own.leads && own.info.members.length > 1;
   }
 
@@ -54,8 +52,6 @@ export class Gate implements ShardTask {
 
   tick(): void {
     const { own, server } = this.#parts;
-    const isLeaderless = own.state.isSharded && !own.leads && own.leaderPeer === undefined;
-    this.#leaderlessSinceMs = isLeaderless ? (this.#leaderlessSinceMs ?? server.coarseMs) : undefined;
     if (this.#held.size === 0) return;
     const { phase, ownership } = own.state;
     const isOpen = own.isCurrent && phase !== "frozen" && !own.state.isArriving(ownership.last + 1);

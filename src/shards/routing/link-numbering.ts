@@ -76,10 +76,8 @@ export class LinkNumbering implements ShardTask {
 
   /** The sender has no outstanding command, so an error cannot overtake a reply. */
   #submit(link: Connection, words: readonly CallArgument[]): boolean {
-    const { unavailability } = this.#parts.server.replica;
-    const error = this.#gate.isUnfit
-      ? memberUnfit
-      : (unavailability?.everything ?? unavailability?.everyWrite);
+    const { availability } = this.#parts.server.replica;
+    const error = this.#gate.isUnfit ? memberUnfit : availability.writeError;
     if (error !== undefined) {
       link.out.refuse(error);
       return true;

@@ -5,7 +5,7 @@ export function legacySplitNotice({ server }: ShardParts): ShardTask {
   let isLogged = false;
   return {
     tick() {
-      if (isLogged || !server.replicatedSettings.isCaughtUp || !server.clusterClients.isPortRecommended)
+      if (isLogged || !server.replica.availability.isCaughtUp || !server.clusterClients.isPortRecommended)
         return;
       isLogged = true;
       server.parts.logger.info(

@@ -1,4 +1,6 @@
 import { hasLegacySplit, redirectRecord } from "../../engine/state/shard/shard-state.ts";
+import type { CallArgument } from "../../replica/caller.ts";
+import { SettingReconciler } from "../../server/settings/setting-reconciler.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 
 /**
@@ -7,25 +9,24 @@ import type { ShardParts, ShardTask } from "../parts.ts";
  */
 export class RedirectRecord implements ShardTask {
   readonly #parts: ShardParts;
-  #isWriting = false;
+  readonly #reconciler: SettingReconciler;
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
+    this.#reconciler = new SettingReconciler(parts.server.replica, { command: () => this.#command() });
   }
 
   tick(): void {
+    this.#reconciler.reconcile();
+  }
+
+  #command(): CallArgument[] | undefined {
     const { own, server } = this.#parts;
-    if (!own.state.isActive || !own.leads || this.#isWriting) return;
+    if (!own.state.isActive || !own.leads) return undefined;
     const stored = own.state.record(redirectRecord);
     const { redirect } = server.settings;
     const hasLeftLegacyMode = hasLegacySplit(own.state) && !server.clusterClients.isLegacyMode;
     const wanted = redirect === "moved" || hasLeftLegacyMode ? redirect : "";
-    if (stored === wanted) return;
-    this.#isWriting = true;
-    // After a failure, the next tick retries.
-    const finish = (): void => {
-      this.#isWriting = false;
-    };
-    own.change("RECORD", redirectRecord, stored, wanted).then(finish, finish);
+    return stored === wanted ? undefined : ["KVORUM", "SHARD", "RECORD", redirectRecord, stored, wanted];
   }
 }

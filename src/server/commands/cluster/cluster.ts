@@ -70,7 +70,7 @@ function slotMapOf(server: ServerContext, topology: Topology): SlotMap | undefin
   if (replica.store.shard.isSharded)
     return isCurrent ? shardedSlotMap(server, shards.map, topology) : undefined;
   // A member of a later shard is in this state while it applies the part of its log before the first split.
-  const isBeforeFork = !isCurrent && replica.unavailability?.everything === undefined;
+  const isBeforeFork = !isCurrent && replica.availability.hasData;
   return isBeforeFork || isReplaying(server, topology) ? undefined : unsplitSlotMap(topology);
 }
 

@@ -8,7 +8,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Member } from "../../../raft/configuration.ts";
 import type { NodeStatus } from "../../../raft/raw-node.ts";
-import type { Administration, Unavailability } from "../../../replica/contract.ts";
+import type { Administration } from "../../../replica/contract.ts";
 import { leaderAddress, roleOf } from "../../cluster/node-status.ts";
 import { unreadiness } from "../../cluster/readiness.ts";
 import type { ClientContext, HealthView, LocalHandler } from "../../context.ts";
@@ -128,7 +128,7 @@ function status({ out, server, state: client }: ClientContext, args: Arguments):
   }
   client.followsTopology ||= args.count === 3;
   const { replica, parts } = server;
-  const { persistence, administration, unavailability } = replica;
+  const { persistence, administration, availability } = replica;
   const state = replica.status;
   const members = state?.configuration.members ?? [];
   const fields: [string, string | number][] = [
@@ -137,7 +137,7 @@ function status({ out, server, state: client }: ClientContext, args: Arguments):
     ["cluster", parts.clusterId()],
     ["version", version],
     ["role", roleOf(server)],
-    ["state", stateOf(unavailability)],
+    ["state", availability.growthError ?? "ok"],
     ["term", state?.term ?? 0],
     ["leader", state === undefined ? "" : (state.leaderId ?? "")],
     ["commit", state?.commitIndex ?? 0],
@@ -223,12 +223,6 @@ function writeField(out: ReplyWriter, name: string, value: string | number): voi
   out.bulkText(name);
   if (typeof value === "number") out.integer(value);
   else out.bulkText(value);
-}
-
-function stateOf(unavailability: Unavailability | undefined): string {
-  if (unavailability === undefined) return "ok";
-  const { everything, everyWrite, growth } = unavailability;
-  return everything ?? everyWrite ?? growth ?? "ok";
 }
 
 function votersIn({ configuration }: NodeStatus): number {

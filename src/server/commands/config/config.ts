@@ -71,7 +71,7 @@ function set(client: ClientContext, args: Arguments): void {
     return;
   }
   // A loading member cannot store the password, and the one that it loads would replace it.
-  const unavailable = server.replica.unavailability?.everything;
+  const unavailable = server.replica.availability.readError;
   if (changes.requirepass !== undefined && unavailable !== undefined) {
     out.error(unavailable);
     return;
@@ -116,9 +116,7 @@ function apply(
  */
 async function catchUpWithLeader({ replica }: ServerContext): Promise<boolean> {
   const error = await catchUp(replica);
-  const isLagging =
-    replica.status?.leaderId !== undefined && replica.unavailability?.everything === undefined;
-  if (error !== "" && isLagging) throw new Error(error);
+  if (error !== "" && replica.availability.receivesChanges) throw new Error(error);
   return error === "";
 }
 

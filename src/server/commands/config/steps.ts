@@ -101,8 +101,8 @@ function listenerSteps(
 }
 
 async function setFsync(server: ServerContext, fsync: Persistence["fsync"]): Promise<void> {
-  const { persistence, unavailability, status } = server.replica;
-  const unavailable = unavailability?.everything ?? unavailability?.everyWrite;
+  const { persistence, availability, status } = server.replica;
+  const unavailable = availability.writeError;
   if (unavailable !== undefined) throw new Error(unavailable);
   // Other members rely on the fsync mode that this node announced when it connected to them.
   if (fsync === "interval" && status?.configuration.members.length !== 1)

@@ -155,8 +155,8 @@ function percent(part: number, whole: number): string {
  */
 function persistenceFields(server: ServerContext): Field[] {
   const { replica } = server;
-  const { persistence, unavailability } = replica;
-  const isLoading = unavailability?.everything !== undefined;
+  const { persistence, availability } = replica;
+  const isLoading = !availability.hasData;
   const { count: saves = 0, startedMs = 0, lastDurationMs = -1000 } = persistence?.saves ?? {};
   const lastSeconds = Math.floor(lastDurationMs / 1000);
   const currentSeconds = persistence?.isSaving
@@ -288,7 +288,7 @@ function followerFields(topology: Topology | undefined, { replica, settings }: S
     ["master_port", leader?.client?.port ?? 0],
     ["master_link_status", leader === undefined ? "down" : "up"],
     ["master_last_io_seconds_ago", leader === undefined ? -1 : 0],
-    ["master_sync_in_progress", replica.unavailability?.everything === undefined ? 0 : 1],
+    ["master_sync_in_progress", replica.availability.hasData ? 0 : 1],
     ["slave_read_repl_offset", offset],
     ["slave_repl_offset", offset],
     ["slave_priority", 100],

@@ -93,7 +93,7 @@ export class FeedSource {
     this.#advance();
     this.#trim();
     if (!this.#isFit) this.#disconnect();
-    if (this.#streams.size > 0 || replica.unavailability?.everything !== undefined) this.keepRecording();
+    if (this.#streams.size > 0 || !replica.availability.hasData) this.keepRecording();
     else if (clock.monotonicMs() > this.#keptUntilMs) this.close();
   }
 
@@ -167,8 +167,8 @@ export class FeedSource {
 
   /** Sends the pending records, and tells the readers of later revisions that have none. */
   #advance(): void {
-    const { store, unavailability } = this.#parts.server.replica;
-    if (unavailability?.everything !== undefined) return;
+    const { store, availability } = this.#parts.server.replica;
+    if (!availability.hasData) return;
     if (this.#isInterrupted) this.#reset(store.revision);
     this.#flush();
     if (store.revision <= this.#revision) return;

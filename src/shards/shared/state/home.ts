@@ -36,7 +36,7 @@ export class Home implements Side {
     requests.onAction("locate-users", () => {
       if (server.access.configured.isStarting)
         throw new KvorumError("LOADING", "shard 0 is loading its users");
-      if (!server.replica.leads && server.replica.status?.leaderId === undefined)
+      if (!server.replica.availability.hasLeader)
         throw new KvorumError("CLUSTERDOWN", "shard 0 has no leader");
       const { users, settings, functions } = kinds;
       return {

@@ -1,0 +1,50 @@
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { Call, type CallArgument, encodeCall } from "../../replica/caller.ts";
+import type { Replica } from "../../replica/contract.ts";
+import { needsNewerRelease } from "../../replica/errors.ts";
+
+/** A value that this member wants in the replicated state. `Key` distinguishes several of one kind. */
+export interface WantedSetting<Key> {
+  /** Returns the command that stores the wanted value, or undefined if there is nothing to change. */
+  command(key: Key): readonly CallArgument[] | undefined;
+  /** Receives the reply to that command. It can run while a log entry is being applied. */
+  onReply?(reply: Reply, key: Key): void;
+}
+
+/** Writes a value to the log until it is stored. The writes bypass admission control. */
+export class SettingReconciler<Key = void> {
+  /** The error of the last write; "" if there was none. */
+  error = "";
+  readonly #replica: Replica;
+  readonly #wanted: WantedSetting<Key>;
+  readonly #inFlight = new Set<Key>();
+  #rejectingVersion: number | undefined;
+
+  constructor(replica: Replica, wanted: WantedSetting<Key>) {
+    this.#replica = replica;
+    this.#wanted = wanted;
+  }
+
+  /** Whether the current engine version has rejected the command, so that a rolling upgrade must finish first. */
+  get awaitsUpgrade(): boolean {
+    return this.#rejectingVersion === this.#replica.store.version;
+  }
+
+  /** Submits the write if one is needed and none is in flight. Call it periodically, which also retries a failure. */
+  reconcile(key: Key): void {
+    const command = this.#wanted.command(key);
+    if (command === undefined || this.#inFlight.has(key)) return;
+    this.#inFlight.add(key);
+    new Call(this.#replica, encodeCall(command), {}, (reply) => {
+      this.#inFlight.delete(key);
+      this.error = reply instanceof ReplyError ? reply.message : "";
+      if (needsNewerRelease(this.error)) this.#rejectingVersion = this.#replica.store.version;
+      this.#wanted.onReply?.(reply, key);
+    }).submit();
+  }
+}
+
+/** Whether `id` is in the cluster's configuration. Without one, the node `ownId` is the only member. */
+export function isMember({ status }: Replica, ownId: string, id: string = ownId): boolean {
+  return status?.configuration.members.some((member) => member.id === id) ?? id === ownId;
+}
