@@ -124,10 +124,11 @@ export const configurationPath: string = join(import.meta.dirname, "../../docs/r
 /** Returns docs/reference/configuration.md with current tables between its `generated` markers. */
 export function configurationPage(): string {
   const tables = [...sections].map(([title, settings]) =>
-    table(title, ["setting", "flag", "variable", "default", "scope", "meaning"], settings.map(settingRow)),
+    table(title, ["setting", "default", "scope", "meaning"], settings.map(settingRow)),
   );
-  const configOnly = configOnlySettings.map((setting) => settingRow(setting).toSpliced(1, 2));
-  tables.push(table("Parameters of CONFIG only", ["parameter", "default", "scope", "meaning"], configOnly));
+  tables.push(
+    table("Parameters of CONFIG only", ["parameters and defaults", "scope", "meaning"], configOnlyRows()),
+  );
   return readFileSync(configurationPath, "utf8").replace(
     /(?<=<!-- generated: .* -->\n)[\s\S]*(?=<!-- end of generated -->)/,
     () => `\n${tables.join("\n")}\n`,
@@ -135,11 +136,26 @@ export function configurationPage(): string {
 }
 
 function settingRow(setting: Setting): string[] {
-  const { name, flag, variable, type, placeholder = type.placeholder, scope, help, aliases = [] } = setting;
-  const code = (text: string): string => (text === "" ? "none" : `\`${text}\``);
+  const { flag, type, placeholder = type.placeholder, scope, help, aliases = [] } = setting;
   const usage = placeholder === undefined ? flag : `${flag} ${placeholder}`;
   const meaning = [help, ...aliases.map((alias) => `CONFIG also accepts the name ${code(alias)}`)].join("; ");
-  return [code(name), code(usage), code(variable), code(setting.default), scope, meaning];
+  return [code(usage), code(setting.default), scope, meaning];
+}
+
+/** Parameters with the same scope and meaning share a row. */
+function configOnlyRows(): string[][] {
+  const rows: string[][] = [];
+  for (const { name, aliases = [], default: initial, scope, help } of configOnlySettings) {
+    const parameter = `${[name, ...aliases].map(code).join(" or ")} (${code(initial)})`;
+    const row = rows.find((cells) => cells[1] === scope && cells[2] === help);
+    if (row === undefined) rows.push([parameter, scope, help]);
+    else row[0] += `, ${parameter}`;
+  }
+  return rows;
+}
+
+function code(text: string): string {
+  return text === "" ? "none" : `\`${text}\``;
 }
 
 function table(title: string, head: readonly string[], rows: readonly (readonly string[])[]): string {

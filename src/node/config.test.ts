@@ -399,10 +399,11 @@ test("the documentation names every setting with its flag, variable and default"
     "utf8",
   ).split("\n");
   for (const { name, flag, variable, default: initial } of settings) {
-    const row = lines.find((line) => line.startsWith(`| \`${name}\` |`));
+    const row = lines.find((line) => new RegExp(`^\\| \`${flag}[ \`]`).test(line));
     assert.ok(row !== undefined, `docs/reference/configuration.md has no row for ${name}`);
-    for (const word of [flag, variable, initial])
-      assert.ok(row.includes(word), `the row of ${name} lacks ${word}`);
+    assert.ok(row.includes(initial), `the row of ${name} lacks ${initial}`);
+    // The page gives this rule instead of listing all three names.
+    assert.deepEqual([flag, variable], [`--${name}`, `KVORUM_${name.toUpperCase().replaceAll("-", "_")}`]);
   }
 });
 
