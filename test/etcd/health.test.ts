@@ -29,7 +29,11 @@ function watchHealth(client: GrpcClient, service: string = "") {
 }
 
 function setUnavailability(front: Front, value: Unavailability | undefined): void {
-  Object.defineProperty(front.redis.server.replica, "unavailability", { value, configurable: true });
+  const sinceMs = performance.now();
+  Object.defineProperties(front.redis.server.replica, {
+    unavailability: { value, configurable: true },
+    cutOffMs: { get: () => (value ? performance.now() - sinceMs : 0), configurable: true },
+  });
 }
 
 test("the health service needs no login, grants none, and knows only the whole server", async () => {
