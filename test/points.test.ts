@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { points } from "../sim/run/points.ts";
 import { stormFaults } from "../sim/world/knobs.ts";
-import { points } from "../src/base/points.ts";
 import { observeReached, reached } from "../src/base/reached.ts";
 
 const source = join(import.meta.dirname, "../../src");

@@ -50,7 +50,7 @@ export interface RunResult {
    */
   readonly undecided: number;
   readonly faults: readonly (readonly [kind: string, count: number])[];
-  /** How often each named state in src/base/points.ts was reached. */
+  /** How often each named state in points.ts was reached. */
   readonly reached: readonly (readonly [point: string, count: number])[];
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { points } from "../../src/base/points.ts";
 import { simLimits } from "../limits.ts";
+import { points } from "./points.ts";
 import type { RunResult } from "./run.ts";
 import { Totals } from "./totals.ts";
 

@@ -1,5 +1,5 @@
-import { points } from "../../src/base/points.ts";
 import { simLimits } from "../limits.ts";
+import { points } from "./points.ts";
 import type { RunResult } from "./run.ts";
 
 /** Aggregates the results of many runs into a report. */

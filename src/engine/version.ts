@@ -8,9 +8,9 @@ import { readU32, writeU32 } from "../base/numbers.ts";
  *
  * A cluster keeps its version until all members support a higher one; then the leader raises it permanently
  * with a log entry. Code therefore checks `state.rules.something`, and keeps the old behaviour
- * for rolling upgrades.
+ * permanently, because old log entries must replay with their old results.
  */
-export const introducedIn = {
+const replayRules = {
   /**
    * Absolute expiry times (EXAT, EXPIREAT) follow the wall clock when it is adjusted, while relative TTLs are
    * unaffected (deadline.ts). Snapshot format 3.
@@ -70,12 +70,6 @@ export const introducedIn = {
   keyUseByOptions: 8,
   /** Snapshots have format 8. */
   snapshotFormat8: 8,
-  /** A member accepts further parts of a snapshot before it has acknowledged the last. */
-  snapshotWindows: 8,
-  /** Members compare the hashes of their states. */
-  stateChecks: 8,
-  /** Members exchange their alarms. */
-  alarmReports: 8,
   /** etcd requests may delete any number of keys, and revoking a lease deletes all its keys in one revision. */
   largeEtcdRequests: 8,
   /** A new leader extends leases by the time without a leader. */
@@ -85,8 +79,6 @@ export const introducedIn = {
    * history can be stopped.
    */
   historyJournal: 8,
-  /** A member needs no reply to a forwarded batch that it receives back in an append. */
-  implicitForwardReplies: 8,
   /** Database 0 can be split into shards. */
   shards: 8,
 
@@ -112,8 +104,6 @@ export const introducedIn = {
   chunkedStrings: 9,
   /** JSON documents, with their commands and DUMP payloads. */
   jsonDocuments: 9,
-  /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
-  backlogReports: 9,
   /** A numbered batch is interrupted when its commands have taken too long, and continues in a later entry. */
   interruptedBatches: 9,
   /** Replies, errors and the order of argument checks are those of Redis 8 where it differs from Redis 7.0. */
@@ -126,16 +116,8 @@ export const introducedIn = {
   storedEncodingSizes: 9,
   /** SORT is charged for the field names of its patterns. */
   countedSortFields: 9,
-  /** Members tell the leader how far they have applied the log. */
-  appliedReports: 9,
-  /** A follower understands commit offers. */
-  commitOffers: 9,
   /** A test can advance the time of an embedded cluster. */
   advancedTime: 9,
-  /** Members report when they last read a key. */
-  readTimes: 9,
-  /** Members answer requests for read leases. */
-  readLeases: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. */
   confirmedDelivery: 9,
   /** Commands from another shard are numbered in the session of their link, so that each is applied once. */
@@ -150,16 +132,10 @@ export const introducedIn = {
    * that receives a request enforces the configured limits.
    */
   raisedEtcdLimits: 9,
-  /** A member that etcd's MemberAdd has registered may join under any ID, and keeps its etcd member ID. */
-  assignedEtcdIds: 9,
   /** A shard can be merged into its lower neighbor. */
   shardMerges: 9,
   /** Scripts get subscriber counts from PUBLISH, SPUBLISH and PUBSUB. */
   subscribersInScripts: 9,
-  /** Members relay the positions of their scripts' Pub/Sub messages among their other messages. */
-  orderedScriptMessages: 9,
-  /** An idle leader may skip every second heartbeat. */
-  idleHeartbeats: 9,
   /** A forced split may begin while database 0 has a history, and discards it once the slots have moved. */
   splitDiscardsHistory: 9,
   /** Shards record when libraries change, and copy the changes that one has missed. */
@@ -189,6 +165,40 @@ export const introducedIn = {
   /** RESTORE no longer counts decompression in addition to the elements that result from it. */
   prepaidDecoding: 10,
 } as const;
+
+/**
+ * The engine version from which a member understands each feature of the peer protocol. No log entry depends on these,
+ * so their fallbacks are needed only for rolling upgrades.
+ */
+const peerAbilities = {
+  /** A member accepts further parts of a snapshot before it has acknowledged the last. */
+  snapshotWindows: 8,
+  /** Members compare the hashes of their states. */
+  stateChecks: 8,
+  /** Members exchange their alarms. */
+  alarmReports: 8,
+  /** A member needs no reply to a forwarded batch that it receives back in an append. */
+  implicitForwardReplies: 8,
+  /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
+  backlogReports: 9,
+  /** Members tell the leader how far they have applied the log. */
+  appliedReports: 9,
+  /** A follower understands commit offers. */
+  commitOffers: 9,
+  /** Members report when they last read a key. */
+  readTimes: 9,
+  /** Members answer requests for read leases. */
+  readLeases: 9,
+  /** A member that etcd's MemberAdd has registered may join under any ID, and keeps its etcd member ID. */
+  assignedEtcdIds: 9,
+  /** Members relay the positions of their scripts' Pub/Sub messages among their other messages. */
+  orderedScriptMessages: 9,
+  /** An idle leader may skip every second heartbeat. */
+  idleHeartbeats: 9,
+} as const;
+
+/** The engine version that introduces each replay rule and peer ability. */
+export const introducedIn: typeof replayRules & typeof peerAbilities = { ...replayRules, ...peerAbilities };
 
 /** The highest engine version that this release supports. */
 export const engineVersionMax: number = Math.max(...Object.values(introducedIn));

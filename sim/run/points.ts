@@ -413,7 +413,3 @@ export const points = {
     "full-leader-hands-over": { of: ["full disk"], is: "a leader with a full disk transfers leadership" },
   },
 } as const;
-
-type Files = typeof points;
-
-export type Point = { [File in keyof Files]: keyof Files[File] & string }[keyof Files];
