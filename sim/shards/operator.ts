@@ -1,6 +1,6 @@
-import type { PeerReply } from "../../src/peers/requests.ts";
+import type { SplitPlan } from "../../src/peers/actions/operations.ts";
+import type { ActionName, ReplyOf, RequestOf } from "../../src/peers/actions/table.ts";
 import { slotCount } from "../../src/protocol/key-slot.ts";
-import type { SplitPlan, SplitProgress } from "../../src/shards/split-parent.ts";
 import type { Prng } from "../prng.ts";
 import type { SimWorld } from "../world/world.ts";
 import type { Faults } from "./faults.ts";
@@ -129,7 +129,7 @@ export class SplitOperator {
 
   async #drive(parent: number, plan: SplitPlan): Promise<"released" | "canceled"> {
     for (; ; await this.#pause(pollMs)) {
-      const progress = (await this.#ask(parent, "split", plan)) as SplitProgress | undefined;
+      const progress = await this.#ask(parent, "split", plan);
       if (progress?.phase === "released" || progress?.phase === "canceled") return progress.phase;
     }
   }
@@ -170,7 +170,11 @@ export class SplitOperator {
   }
 
   /** Sends an action to a shard through one of its members. Resolves with undefined if it fails. */
-  #ask(shard: number, action: string, fields: PeerReply): Promise<PeerReply | undefined> {
+  #ask<Name extends ActionName>(
+    shard: number,
+    action: Name,
+    fields: RequestOf<Name>,
+  ): Promise<ReplyOf<Name> | undefined> {
     const members = this.#membersOf(shard);
     if (members.length === 0) return Promise.resolve(undefined);
     const { machine, running } = this.#random.pick(members);

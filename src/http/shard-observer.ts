@@ -1,6 +1,6 @@
 import { decodeAbout } from "../peers/about.ts";
+import type { ReplyOf } from "../peers/actions/table.ts";
 import { dataSizeOf, homeShard } from "../protocol/shard-map.ts";
-import type { ShardOperation } from "../protocol/shard-operation.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Sharding } from "./api.ts";
 
@@ -67,7 +67,7 @@ export class ShardObserver {
     const operation = shards!.ask(homeShard, "operation").then(runningOf, () => ({}));
     const loads = shards!.map.map(({ shard }) =>
       shards!.ask(shard, "load").then(
-        ({ commandsPerSecond }) => this.#loads.set(shard, Number(commandsPerSecond)),
+        ({ commandsPerSecond }) => this.#loads.set(shard, commandsPerSecond),
         () => this.#loads.delete(shard),
       ),
     );
@@ -77,7 +77,7 @@ export class ShardObserver {
 }
 
 /** Returns the running operation in the reply to the action "operation". */
-function runningOf({ operation }: { readonly operation?: ShardOperation }): Running {
+function runningOf({ operation }: ReplyOf<"operation">): Running {
   if (operation?.state !== "running" || operation.phase === "") return {};
   const { kind, shard, newShard, first, phase, percent, error: obstacle } = operation;
   if (kind === "rebalance") {

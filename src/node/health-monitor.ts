@@ -3,7 +3,7 @@ import type { Alarm } from "../base/health.ts";
 import { limits } from "../base/limits.ts";
 import { rulesAt } from "../engine/version.ts";
 import type { PeerNetwork } from "../peers/network.ts";
-import type { PeerReply, PeerRequest } from "../peers/requests.ts";
+import type { PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { HealthView, ServerContext } from "../server/context.ts";
@@ -88,7 +88,7 @@ export class HealthMonitor implements HealthView {
   }
 
   /** Handles the request "alarms" from another member. */
-  receive({ alarms }: PeerRequest, from: NodeId): PeerReply {
+  receive({ alarms }: PeerRequest, from: NodeId): Record<string, never> {
     if (this.isConnected(from) && Array.isArray(alarms))
       this.#received.set(from, { alarms: alarms.filter(isAlarm), atMs: this.#clock.monotonicMs() });
     return {};

@@ -1,7 +1,7 @@
 import { parseAddress } from "../base/address.ts";
 import { type ErrorCode, isTransient, KvorumError } from "../base/errors.ts";
 import type { PeerNetwork } from "../peers/network.ts";
-import type { PeerReply, PeerRequest } from "../peers/requests.ts";
+import type { PeerRequest } from "../peers/requests.ts";
 import type { Clock } from "../platform/clock.ts";
 import { type PollOptions, retry } from "../platform/retry.ts";
 import type { Change } from "../raft/configuration.ts";
@@ -53,7 +53,7 @@ export class LeaderForwarder implements MemberChanges {
   }
 
   /** Executes a request that another member has forwarded to this leader. */
-  async answer(request: PeerRequest): Promise<PeerReply> {
+  async answer(request: PeerRequest): Promise<{ refusal?: ErrorCode; message?: string }> {
     const { change, leader } = request as Administer;
     const { member } = this.#parts;
     try {

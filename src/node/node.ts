@@ -16,6 +16,7 @@ import type { Disk } from "../platform/disk/disk.ts";
 import { MemoryDisk } from "../platform/disk/disk-memory.ts";
 import { type Logger, nonThrowing } from "../platform/logger.ts";
 import { type Platform, systemPlatform } from "../platform/platform.ts";
+import { withTimeout } from "../platform/retry.ts";
 import type { Config as RaftConfig } from "../raft/config.ts";
 import type { MemberChanges, Replica } from "../replica/contract.ts";
 import { DurableMember } from "../replica/durable-member.ts";
@@ -504,15 +505,8 @@ async function durable(
     async handOver() {
       durable.replica.member?.beginShutdown();
       if (!durable.replica.leads) return;
-      await new Promise<void>((resolve) => {
-        const timer = clock.after(limits.handOverMsMax, resolve);
-        // A failed transfer is ignored, because the other members then hold an election.
-        const finish = (): void => {
-          timer.cancel();
-          resolve();
-        };
-        durable.member.transferLeadership().then(finish, finish);
-      });
+      // A failed transfer is ignored, because the other members then hold an election.
+      await withTimeout(clock, limits.handOverMsMax, durable.member.transferLeadership()).catch(() => {});
     },
     async close(saves) {
       traces?.close();

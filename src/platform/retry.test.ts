@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { mockedClock } from "../../test/support/mocked-clock.ts";
-import { poll, retry } from "./retry.ts";
+import { poll, retry, withTimeout } from "./retry.ts";
 
 /** Runs `task` for a second of mocked time. Returns its result or error, and when it ended. */
 async function timed({ mock }: TestContext, task: () => Promise<unknown>): Promise<unknown[]> {
@@ -47,3 +47,15 @@ test("polling ends once the result is no longer wanted", async (context) => {
     poll(mockedClock, { ...options, isWanted: () => Date.now() < 20 }, () => undefined);
   assert.deepEqual(await timed(context, task), [undefined, 30]);
 });
+
+for (const [name, work, expected] of [
+  ["the result", () => Promise.resolve(1), 1],
+  ["the error", () => Promise.reject("failed"), "failed"],
+  ["undefined if the work does not finish", () => new Promise(() => {}), undefined],
+] as const)
+  test(`withTimeout settles with ${name}`, async (t) => {
+    const [result] = await timed(t, () =>
+      withTimeout<unknown>(mockedClock, 100, work()).catch((error) => error),
+    );
+    assert.equal(result, expected);
+  });

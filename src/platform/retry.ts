@@ -83,11 +83,25 @@ export async function retry<T>(clock: Clock, options: RetryOptions, attempt: () 
   throw new KvorumError("UNKNOWN_OUTCOME", `timed out after ${options.timeoutMs} ms${earlier}`);
 }
 
-/** Waits for `work` for at most `timeoutMs`, and resolves with whether it has finished. The work is not canceled. */
+/** Settles like `work`, or resolves with undefined after `timeoutMs`. The work is not canceled. */
+export function withTimeout<T>(clock: Clock, timeoutMs: number, work: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(Math.max(0, timeoutMs), () => resolve(undefined));
+    void work.then(resolve, reject).then(() => timer.cancel());
+  });
+}
+
+/** Like `withTimeout`, but resolves with whether `work` has finished. */
 export async function finishesWithin(
   clock: Clock,
   timeoutMs: number,
   work: Promise<unknown>,
 ): Promise<boolean> {
-  return (await poll(clock, { timeoutMs, backoff: { minMs: 0 } }, () => work.then(() => true))) ?? false;
+  return (
+    (await withTimeout(
+      clock,
+      timeoutMs,
+      work.then(() => true),
+    )) ?? false
+  );
 }

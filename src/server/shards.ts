@@ -1,4 +1,4 @@
-import type { PeerReply } from "../peers/requests.ts";
+import type { ActionArguments, ActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
 
@@ -43,7 +43,15 @@ export interface Shards {
    * Executes an action at a member of a shard, which may be this one. Actions are idempotent, because a slow
    * member makes the next one execute it too. Rejects with KvorumError if it is refused or no member answers.
    */
-  ask(shard: number, action: string, fields?: PeerReply): Promise<PeerReply>;
+  ask<Name extends ActionName>(
+    shard: number,
+    action: Name,
+    ...fields: ActionArguments<Name>
+  ): Promise<ReplyOf<Name>>;
   /** Executes an action at the member with this peer address. Rejects like `ask`. */
-  askMember(peer: string, action: string, fields: PeerReply): Promise<PeerReply>;
+  askMember<Name extends ActionName>(
+    peer: string,
+    action: Name,
+    fields: RequestOf<Name>,
+  ): Promise<ReplyOf<Name>>;
 }

@@ -27,7 +27,7 @@ test("a new shard asks its parent at the addresses of the freeze, not at those o
     Object.assign(state, { locations: [locationAt("current:1")], ownership: { parent: 1 } });
     Object.assign(own, { number: 2, info: { shard: 2, first: 12_288, ticket: 2, members: [] } });
     directory.tick();
-    assert.deepEqual(await directory.ask(1, "release"), { peers: ["current:1", ...outdated] });
+    assert.deepEqual(await directory.ask(1, "release", { ticket: 1 }), { peers: ["current:1", ...outdated] });
   }
 });
 

@@ -1,6 +1,6 @@
 import type { Address } from "../base/address.ts";
 import { formatAddress } from "../base/address.ts";
-import type { PeerReply } from "../peers/requests.ts";
+import type { ActionArguments, ActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
 import type { Clock } from "../platform/clock.ts";
 import {
   homeShard,
@@ -89,7 +89,11 @@ export class Directory implements Shards {
     }
   }
 
-  ask(shard: number, action: string, fields: PeerReply = {}): Promise<PeerReply> {
+  ask<Name extends ActionName>(
+    shard: number,
+    action: Name,
+    ...[fields = {}]: ActionArguments<Name>
+  ): Promise<ReplyOf<Name>> {
     if (shard === this.#own.number && this.#own.isCurrent) return this.#requests.askOwn(action, fields);
     const { locations, ownership } = this.#own.state;
     const known = (this.map.find((one) => one.shard === shard) ?? this.#others.get(shard))?.members ?? [];
@@ -100,7 +104,11 @@ export class Directory implements Shards {
     return this.#requests.ask([...new Set(peers)], shard, action, fields);
   }
 
-  askMember(peer: string, action: string, fields: PeerReply): Promise<PeerReply> {
+  askMember<Name extends ActionName>(
+    peer: string,
+    action: Name,
+    fields: RequestOf<Name>,
+  ): Promise<ReplyOf<Name>> {
     return this.#requests.ask([peer], undefined, action, fields);
   }
 
@@ -176,14 +184,14 @@ export class Directory implements Shards {
   }
 
   /** What this member tells others. A new shard stays unknown until it has its slots. */
-  #report(): PeerReply {
+  #report(): ReplyOf<"exchange"> {
     const own = this.#own;
     this.#map = undefined;
     return own.isCurrent ? { from: own.number, id: own.id, shards: this.map, merged: this.#tombstones } : {};
   }
 
   /** Accepts a member's report on its own shard, and on those that this member does not know or cannot reach. */
-  #learn({ from, id, shards, merged }: PeerReply): void {
+  #learn({ from, id, shards, merged }: ReplyOf<"exchange">): void {
     Object.assign(this.#merged, merged);
     for (const info of Array.isArray(shards) ? (shards.filter(isShardLocation) as ShardInfo[]) : []) {
       const known = this.#others.get(info.shard);

@@ -1,15 +1,14 @@
 import { limits } from "../base/limits.ts";
 import { rulesAt } from "../engine/version.ts";
-import type { PeerReply } from "../peers/requests.ts";
+import type { KeyId } from "../peers/actions/members.ts";
+import type { ReplyOf } from "../peers/actions/table.ts";
+import { withTimeout } from "../platform/retry.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { commandNamed, execCommand } from "../protocol/commands/table.ts";
 import { type HeldClient, holdUntil } from "../replica/hold.ts";
 import type { ClientState, Transaction } from "../server/connection/client-state.ts";
 import type { ShardParts } from "./parts.ts";
-
-/** The hash of a key is the same at all members of a shard. */
-type KeyId = readonly [db: number, hash: number];
 
 interface Lookup {
   readonly keys: readonly KeyId[];
@@ -102,28 +101,21 @@ export class IdleTimes {
   }
 
   /** Resolves with a member's report, which is empty if it cannot provide one in time. */
-  async #ask(id: string, keys: readonly KeyId[]): Promise<PeerReply> {
+  async #ask(id: string, keys: readonly KeyId[]): Promise<ReplyOf<"last-read">> {
     const { server, network, requests, own } = this.#parts;
     if (!network.isUp(id) || this.#overdue.has(id) || !rulesAt(network.engineVersionOf(id)).readTimes)
       return {};
-    return new Promise((resolve) => {
-      const timer = server.clock.after(limits.idleTimeWaitMsMax, () => {
-        this.#overdue.add(id);
-        resolve({});
-      });
-      const finish = (report: PeerReply): void => {
-        timer.cancel();
-        this.#overdue.delete(id);
-        resolve(report);
-      };
-      requests
-        .ask([network.addressOf(id) ?? ""], own.number, "last-read", { keys })
-        .then(finish, () => finish({}));
-    });
+    const reply = requests
+      .ask([network.addressOf(id) ?? ""], own.number, "last-read", { keys })
+      .catch(() => ({}));
+    const report = await withTimeout(server.clock, limits.idleTimeWaitMsMax, reply);
+    if (report === undefined) this.#overdue.add(id);
+    void reply.then(() => this.#overdue.delete(id));
+    return report ?? {};
   }
 
   /** Replaces a missing report. None is needed under an LRU policy, where members announce their reads. */
-  #assumedReport(id: string, keys: readonly KeyId[]): PeerReply {
+  #assumedReport(id: string, keys: readonly KeyId[]): ReplyOf<"last-read"> {
     const { server, network } = this.#parts;
     const { timeMs, store } = server.replica;
     if (timeMs === undefined || store.eviction.accesses.kind === "lru") return {};
@@ -132,7 +124,7 @@ export class IdleTimes {
   }
 
   /** Returns when this member last read each key, and when it restarted and lost all earlier reads, in cluster time. */
-  #report(keys: readonly KeyId[]): PeerReply {
+  #report(keys: readonly KeyId[]): ReplyOf<"last-read"> {
     const { server, network } = this.#parts;
     const { timeMs, store } = server.replica;
     const { accesses } = store.eviction;
@@ -146,7 +138,7 @@ export class IdleTimes {
     return { readTimes, ...(network.self.boot > 1 && { restartedMs: timeMs - uptimeMs }) };
   }
 
-  #merge(keys: readonly KeyId[], { readTimes, restartedMs }: PeerReply): void {
+  #merge(keys: readonly KeyId[], { readTimes, restartedMs }: ReplyOf<"last-read">): void {
     const { timeMs, store } = this.#parts.server.replica;
     const { accesses } = store.eviction;
     if (timeMs === undefined || !Array.isArray(readTimes) || accesses.kind === "lfu") return;

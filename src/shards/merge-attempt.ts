@@ -1,19 +1,11 @@
 import { isTransient, KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { ShardExport } from "../engine/snapshot/merge/export.ts";
-import type { PeerReply } from "../peers/requests.ts";
+import type { ImportPart, ImportPosition, MergePlan } from "../peers/actions/operations.ts";
+import type { ActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
 import { pause } from "../platform/clock.ts";
-import type { ImportPart, ImportPosition } from "./merge-target.ts";
 import type { ShardParts } from "./parts.ts";
 import { untilReady } from "./split-parent.ts";
-
-/** The fields of the action "merge". */
-export type MergePlan = {
-  /** The number of the attempt. It must be higher than those of all earlier splits and merges in the cluster. */
-  readonly ticket: number;
-  /** The target: the lower neighbor of the shard that executes the action. */
-  readonly into: number;
-};
 
 /** The parts that await their commit at the same time. More would delay the target's clients. */
 const windowParts = 4;
@@ -165,7 +157,7 @@ export class MergeAttempt {
   async #measureOffset(expectedMs?: number): Promise<number> {
     const { own } = this.#parts;
     const before = await own.clusterTime();
-    const target = (await this.#ask("cluster-time", {})) as typeof before;
+    const target = await this.#ask("cluster-time", {});
     const after = await own.clusterTime();
     const guessMs = expectedMs ?? after.wallAheadMs - target.wallAheadMs;
     this.#check();
@@ -173,7 +165,7 @@ export class MergeAttempt {
   }
 
   /** Sends an action to the target, and retries while that is unavailable. */
-  async #ask(action: string, fields: PeerReply): Promise<PeerReply> {
+  async #ask<Name extends ActionName>(action: Name, fields: RequestOf<Name>): Promise<ReplyOf<Name>> {
     const { directory, server } = this.#parts;
     const endMs = server.clock.monotonicMs() + limits.mergeStalledMsMax;
     for (; ; await pause(server.clock, retryMs)) {

@@ -1,13 +1,8 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import { MergeAttempt, type MergePlan } from "./merge-attempt.ts";
+import type { MergePlan, MergeProgress } from "../peers/actions/operations.ts";
+import { MergeAttempt } from "./merge-attempt.ts";
 import type { ShardParts, ShardTask } from "./parts.ts";
-import type { SplitProgress } from "./split-parent.ts";
-
-export type { MergePlan };
-
-/** The result of the actions "merge" and "cancel-merge". "released" means that the target serves the slots. */
-export type MergeProgress = Exclude<SplitProgress, { readonly phase: "joining" }>;
 
 /**
  * The source's side of a merge. Only the leader that has begun an attempt knows which keys it has sent, so any
@@ -25,18 +20,17 @@ export class MergeSource implements ShardTask {
   constructor(parts: ShardParts) {
     this.#parts = parts;
     const { requests } = parts;
-    requests.onLeaderAction("merge", (fields) => {
-      const plan = fields as MergePlan;
+    requests.onLeaderAction("merge", (plan) => {
       const isNew = plan.ticket > parts.own.state.ownership.lastTicket;
       if (isNew && this.#attempt === undefined) void this.#run(plan);
       return this.#progressOf(plan.ticket);
     });
     requests.onAction("cancel-merge", async ({ ticket }) => {
-      await this.#cancel(Number(ticket), "it was canceled on request", true);
-      return this.#progressOf(Number(ticket));
+      await this.#cancel(ticket, "it was canceled on request", true);
+      return this.#progressOf(ticket);
     });
     requests.onLeaderAction("merge-outcome", ({ ticket }) => ({
-      isReleased: this.#isReleased(Number(ticket)),
+      isReleased: this.#isReleased(ticket),
     }));
   }
 

@@ -1,19 +1,6 @@
 import { KvorumError } from "../base/errors.ts";
-import type { Import } from "../engine/state/shard/ownership.ts";
+import type { ImportPart, ImportPosition } from "../peers/actions/operations.ts";
 import type { ShardParts, ShardTask } from "./parts.ts";
-
-/** The fields of the action "import-part". See PART in engine/commands/shard/merge.ts. */
-export type ImportPart = {
-  readonly ticket: number;
-  readonly sequence: number;
-  readonly total: number;
-  readonly offset: number;
-  /** The bytes in base64. */
-  readonly data: string;
-};
-
-/** The reply to "import-part". It is empty if the import has ended. */
-export type ImportPosition = Partial<Pick<Import, "next" | "status">>;
 
 const pollMs = 500;
 /** The share of maxmemory that an import leaves free, so that it fails before the writes of clients do. */
@@ -33,17 +20,16 @@ export class MergeTarget implements ShardTask {
     requests.onLeaderAction("begin-import", async ({ ticket, shard, first, last, sequence, bytes }) => {
       const dataBytesMax = server.settings.maxmemoryBytes - server.budget.programBytes;
       // Imported keys cannot be evicted, so this shard would evict all of its own and then fail.
-      if (server.evictor.isOn && Number(bytes) > dataBytesMax * importedShareMax)
-        throw tooLittleMemory(own.number);
+      if (server.evictor.isOn && bytes > dataBytesMax * importedShareMax) throw tooLittleMemory(own.number);
       return {
-        isOpen: await own.change("IMPORT", ...[ticket, shard, first, last, sequence].map(Number)),
+        isOpen: await own.change("IMPORT", ticket, shard, first, last, sequence),
         isSwept: own.state.ownership.sweepAt === undefined,
       };
     });
-    requests.onLeaderAction("import-part", (part) => this.#addPart(part as ImportPart));
+    requests.onLeaderAction("import-part", (part) => this.#addPart(part));
     requests.onLeaderAction("cluster-time", () => own.clusterTime());
     requests.onLeaderAction("end-import", async ({ ticket, isReleased }) => {
-      await this.#end(Number(ticket), isReleased === true);
+      await this.#end(ticket, isReleased === true);
       return { merged: own.state.ownership.merged ?? {} };
     });
   }

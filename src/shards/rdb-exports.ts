@@ -1,7 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import type { PeerReply } from "../peers/requests.ts";
-import type { RdbExtent, RdbReader, RdbSource } from "../server/transfer/rdb-exports.ts";
+import type { AskAction, ReplyOf, RequestOf } from "../peers/actions/table.ts";
+import type { RdbReader, RdbSource } from "../server/transfer/rdb-exports.ts";
 import type { ShardParts, ShardTask } from "./parts.ts";
 
 /** An export that a member of another shard is reading. */
@@ -15,7 +15,7 @@ interface Served {
 /** Lets one member read the RDB exports of all shards over the peer port, for SYNC. */
 export class ShardRdbExports implements ShardTask {
   readonly #parts: ShardParts;
-  readonly #served = new Map<unknown, Served>();
+  readonly #served = new Map<string, Served>();
 
   constructor(parts: ShardParts) {
     const { server, requests, network, random } = parts;
@@ -44,7 +44,7 @@ export class ShardRdbExports implements ShardTask {
       if (this.#parts.server.coarseMs - usedMs > limits.backupIdleMsMax) this.#release(id);
   }
 
-  async #read({ id, sequence }: PeerReply): Promise<PeerReply> {
+  async #read({ id, sequence }: RequestOf<"rdbRead">): Promise<ReplyOf<"rdbRead">> {
     const served = this.#served.get(id);
     if (served === undefined || sequence !== served.sequence++)
       throw new KvorumError("ERR", "the RDB transfer between shards was interrupted: try again");
@@ -53,7 +53,7 @@ export class ShardRdbExports implements ShardTask {
     return chunk === undefined ? { isDone: true } : { chunk: chunk.toString("base64") };
   }
 
-  #release(id: unknown): void {
+  #release(id: string): void {
     this.#served.get(id)?.reader.close();
     this.#served.delete(id);
   }
@@ -76,23 +76,20 @@ export class ShardRdbExports implements ShardTask {
     };
     const { extent, peer } = await directory.ask(shard, "rdbProbe").catch(fail);
     return {
-      extent: extent as RdbExtent,
-      open: () =>
-        openRemote((action, fields) => requests.ask([String(peer)], shard, action, fields).catch(fail)),
+      extent,
+      open: () => openRemote((action, fields) => requests.ask([peer], shard, action, fields).catch(fail)),
     };
   }
 }
 
-async function openRemote(
-  ask: (action: string, fields: PeerReply) => Promise<PeerReply>,
-): Promise<RdbReader> {
+async function openRemote(ask: AskAction): Promise<RdbReader> {
   const { id, extent } = await ask("rdbOpen", {});
   let sequence = 0;
   return {
-    extent: extent as RdbExtent,
+    extent,
     async read() {
-      const { isDone, chunk } = await ask("rdbRead", { id, sequence: sequence++ });
-      return isDone === true ? undefined : Buffer.from(chunk as string, "base64");
+      const reply = await ask("rdbRead", { id, sequence: sequence++ });
+      return reply.isDone ? undefined : Buffer.from(reply.chunk, "base64");
     },
     // If this request is lost, the idle timeout releases the export.
     close: () => void ask("rdbClose", { id }).catch(() => {}),

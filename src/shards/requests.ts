@@ -1,12 +1,15 @@
 import { parseAddress } from "../base/address.ts";
 import { type ErrorCode, isTransient, KvorumError } from "../base/errors.ts";
+import type { ActionName, LeaderActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { OwnShard } from "./own-shard.ts";
 
 /** Executes an action for another node. A KvorumError reaches that node with its code. */
-export type ActionHandler = (fields: PeerReply) => PeerReply | Promise<PeerReply>;
+export type ActionHandler<Name extends ActionName> = (
+  fields: RequestOf<Name>,
+) => ReplyOf<Name> | Promise<ReplyOf<Name>>;
 
 /** After this time without a reply, the next member of the shard is asked too. */
 const hedgeMs = 250;
@@ -16,7 +19,10 @@ export class ShardRequests {
   readonly #own: OwnShard;
   readonly #network: Asker;
   readonly #clock: Clock;
-  readonly #handlers = new Map<string, { readonly run: ActionHandler; readonly needsLeader: boolean }>();
+  readonly #handlers = new Map<
+    string,
+    { readonly run: (fields: never) => unknown; readonly needsLeader: boolean }
+  >();
 
   constructor(own: OwnShard, network: Asker, clock: Clock) {
     this.#own = own;
@@ -25,12 +31,12 @@ export class ShardRequests {
   }
 
   /** Registers an action that any member executes. */
-  onAction(action: string, run: ActionHandler): void {
+  onAction<Name extends Exclude<ActionName, LeaderActionName>>(action: Name, run: ActionHandler<Name>): void {
     this.#handlers.set(action, { run, needsLeader: false });
   }
 
   /** Registers an action that only the leader executes. Other members refer the sender to it. */
-  onLeaderAction(action: string, run: ActionHandler): void {
+  onLeaderAction<Name extends LeaderActionName>(action: Name, run: ActionHandler<Name>): void {
     this.#handlers.set(action, { run, needsLeader: true });
   }
 
@@ -45,7 +51,8 @@ export class ShardRequests {
     if (handler.needsLeader && !own.leads)
       return { refusal: "NOT_LEADER", message: `shard ${own.number} has no leader`, leader: own.leaderPeer };
     try {
-      return { result: await handler.run(Object(fields)) };
+      // The sender has proved that it knows the cluster secret, so its fields are trusted to match the table.
+      return { result: await handler.run(Object(fields) as never) };
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       return { refusal: error.code, message: error.message };
@@ -53,40 +60,40 @@ export class ShardRequests {
   }
 
   /** Executes an action at this member, or at its leader if the action needs that. */
-  async askOwn(action: string, fields: PeerReply): Promise<PeerReply> {
+  async askOwn<Name extends ActionName>(action: Name, fields: RequestOf<Name>): Promise<ReplyOf<Name>> {
     const request = { type: "shard", action, fields };
-    return resultOf(this.#network, await this.answer(request), request);
+    return resultOf<Name>(this.#network, await this.answer(request), request);
   }
 
   /** See `askShard`. */
-  ask(
+  ask<Name extends ActionName>(
     peers: readonly string[],
     to: number | undefined,
-    action: string,
-    fields: PeerReply,
-  ): Promise<PeerReply> {
+    action: Name,
+    fields: RequestOf<Name>,
+  ): Promise<ReplyOf<Name>> {
     return askShard({ network: this.#network, clock: this.#clock }, peers, { to, action, fields });
   }
 }
 
 type Asker = Pick<PeerNetwork, "ask">;
 
-export interface ShardRequest {
+export interface ShardRequest<Name extends ActionName> {
   /** The shard that must execute the action; undefined if any may. */
   readonly to: number | undefined;
-  readonly action: string;
-  readonly fields: PeerReply;
+  readonly action: Name;
+  readonly fields: RequestOf<Name>;
 }
 
 /**
  * Sends an action to the nodes at `peers` in turn, until one executes it or refuses it permanently. Rejects with
  * KvorumError otherwise.
  */
-export function askShard(
+export function askShard<Name extends ActionName>(
   { network, clock }: { readonly network: Asker; readonly clock: Clock },
   peers: readonly string[],
-  shardRequest: ShardRequest,
-): Promise<PeerReply> {
+  shardRequest: ShardRequest<Name>,
+): Promise<ReplyOf<Name>> {
   const request = { type: "shard", ...shardRequest };
   return new Promise((resolve, reject) => {
     let [started, pending] = [0, 0];
@@ -109,7 +116,7 @@ export function askShard(
       const attempt = send(network, peers[started++] ?? "", request);
       if (started < peers.length) timer = clock.after(hedgeMs, next);
       attempt
-        .then((reply) => resultOf(network, reply, request))
+        .then((reply) => resultOf<Name>(network, reply, request))
         .then((result) => {
           stop();
           resolve(result);
@@ -120,7 +127,11 @@ export function askShard(
 }
 
 /** Returns the result in a reply. If the reply names the leader, repeats the request there once. */
-async function resultOf(network: Asker, first: PeerReply, request: PeerRequest): Promise<PeerReply> {
+async function resultOf<Name extends ActionName>(
+  network: Asker,
+  first: PeerReply,
+  request: PeerRequest,
+): Promise<ReplyOf<Name>> {
   const { result, refusal, message } =
     typeof first.leader === "string" ? await send(network, first.leader, request) : first;
   if (refusal !== undefined) throw new KvorumError(refusal as ErrorCode, String(message));

@@ -3,41 +3,15 @@ import { limits } from "../base/limits.ts";
 import type { Freeze } from "../engine/state/shard/ownership.ts";
 import { rulesAt } from "../engine/version.ts";
 import { encodeAbout } from "../peers/about.ts";
+import type { ClientVerification } from "../peers/actions/members.ts";
+import type { SplitPlan, SplitProgress } from "../peers/actions/operations.ts";
 import { pause } from "../platform/clock.ts";
+import { withTimeout } from "../platform/retry.ts";
 import { catchUp } from "../replica/caller.ts";
-import {
-  type ClientVerification,
-  clientVerificationOf,
-  lostVerification,
-} from "../server/access/port-access.ts";
+import { clientVerificationOf, lostVerification } from "../server/access/port-access.ts";
 import { isForcible } from "./checks/split.ts";
 import type { OwnShard } from "./own-shard.ts";
 import type { ShardParts } from "./parts.ts";
-
-/** The fields of the action "split". */
-export type SplitPlan = {
-  /** The number of the split. Each attempt needs one that is higher than all before it in the cluster. */
-  readonly ticket: number;
-  /** The number and the first slot of the new shard. */
-  readonly shard: number;
-  readonly first: number;
-  /**
-   * The IDs of the new shard's members, its preferred leader first. They must join the parent with this ticket
-   * (`ClusterLinkConfig.split`).
-   */
-  readonly members: readonly string[];
-  /** Whether the split may discard the history of database 0. */
-  readonly isForced?: boolean;
-};
-
-/** The result of the actions "split" and "cancel-split". "released" and "canceled" are final. */
-export type SplitProgress =
-  /** `missing` lists the members that have not joined, or that the parent cannot reach. */
-  | { readonly phase: "joining"; readonly missing: readonly string[] }
-  | { readonly phase: "copying"; readonly percent: number }
-  | { readonly phase: "switching" | "released" }
-  /** `isRefused` means that another attempt would fail for the same reason. */
-  | { readonly phase: "canceled"; readonly reason: string; readonly isRefused: boolean };
 
 type Learner = OwnShard["splitLearners"][number];
 
@@ -71,23 +45,23 @@ export class SplitParent {
   constructor(parts: ShardParts) {
     this.#parts = parts;
     const { requests, own, server } = parts;
-    requests.onLeaderAction("split", (plan) => this.#split(plan as SplitPlan));
+    requests.onLeaderAction("split", (plan) => this.#split(plan));
     requests.onAction("check-split", async () => {
       await own.call("KVORUM", "SPLITTABLE");
       return {};
     });
     requests.onAction("cancel-split", async ({ ticket }) => {
-      await this.#cancel(Number(ticket), "it was canceled on request", true);
-      return this.#outcomeOf(Number(ticket))!;
+      await this.#cancel(ticket, "it was canceled on request", true);
+      return this.#outcomeOf(ticket)!;
     });
     requests.onAction("release", async ({ ticket }) => ({
-      isReleased: await own.change("RELEASE", Number(ticket)),
+      isReleased: await own.change("RELEASE", ticket),
     }));
     requests.onAction("get-ready", () => this.#getReady().then(() => ({})));
     requests.onAction("catch-up", async () => {
       const isLoading = !server.replica.availability.receivesChanges;
-      const late = pause(server.clock, caughtUpMs).then(() => "late");
-      const isCaughtUp = !isLoading && (await Promise.race([catchUp(server.replica), late])) === "";
+      const isCaughtUp =
+        !isLoading && (await withTimeout(server.clock, caughtUpMs, catchUp(server.replica))) === "";
       return { isCaughtUp, keys: own.info.keys, ...clientVerificationOf(server) };
     });
   }
@@ -204,7 +178,7 @@ export class SplitParent {
     );
     await this.#checkVerification(replies.filter((reply) => reply !== undefined));
     const silent = learners.filter((_, at) => replies[at] === undefined).map(({ id }) => id);
-    const keys = Math.min(...replies.map((reply) => Number(reply?.keys ?? 0)));
+    const keys = Math.min(...replies.map((reply) => reply?.keys ?? 0));
     const percent = Math.min(99, Math.floor((100 * keys) / Math.max(1, own.info.keys)));
     this.#copied = { ticket, percent, silent };
     return replies.every((reply) => reply?.isCaughtUp === true);
@@ -263,5 +237,5 @@ export async function untilReady(
     // The first attempt may have used a connection from before the node's restart.
     await ask().catch(ask);
   });
-  await Promise.race([Promise.allSettled(replies), pause(server.clock, readyMsMax)]);
+  await withTimeout(server.clock, readyMsMax, Promise.allSettled(replies));
 }

@@ -3,18 +3,19 @@ import { KvorumError } from "../base/errors.ts";
 import { candidateAddresses } from "../node/joining.ts";
 import type { NodeConfig } from "../node/node-config.ts";
 import { NodeTls } from "../node/tls.ts";
+import type { Assignments, MachineReport } from "../peers/actions/machines.ts";
+import type { ActionName, ReplyOf } from "../peers/actions/table.ts";
 import { type Hello, protocolVersion } from "../peers/hello.ts";
-import { ask, type PeerReply, type PeerRequest } from "../peers/requests.ts";
+import { ask, type PeerRequest } from "../peers/requests.ts";
 import { ClusterSecrets } from "../peers/secrets.ts";
 import { silentLogger } from "../platform/logger.ts";
 import type { Dialer, DialledStream } from "../platform/net/net-connect.ts";
 import type { Platform } from "../platform/platform.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import { Passwords } from "../server/access/passwords.ts";
-import { accessDifference, type PortAccess, type RuntimeAccess } from "../server/access/port-access.ts";
+import { accessDifference, type RuntimeAccess } from "../server/access/port-access.ts";
 import { shifted } from "../settings/member-settings.ts";
 import { type ServerSettings, Settings } from "../settings/settings.ts";
-import type { Assignments, MachineReport } from "../shards/control/reports.ts";
 import { askShard, type ShardRequest } from "../shards/requests.ts";
 
 /** A supervisor's requests to the leader of shard 0. They use the peer port, with the members' secret and TLS. */
@@ -67,7 +68,7 @@ export class ControllerLink {
     report: MachineReport,
     known: Assignments | undefined,
   ): Promise<Assignments> {
-    const request = { to: homeShard, action: "report", fields: { report, known } };
+    const request: ShardRequest<"report"> = { to: homeShard, action: "report", fields: { report, known } };
     const problems: string[] = [];
     const tried = new Set<string>();
     const tryAll = async (peers: readonly string[]): Promise<Assignments | undefined> => {
@@ -77,7 +78,7 @@ export class ControllerLink {
         const reply = await this.#ask(peer, cluster, request).catch(
           ({ message }: Error) => void problems.push(message),
         );
-        if (reply !== undefined) return reply as Assignments;
+        if (reply !== undefined) return reply;
       }
       return undefined;
     };
@@ -99,7 +100,7 @@ export class ControllerLink {
     const member = await this.#ask(peer, cluster, { to: homeShard, action: "access", fields: {} });
     this.#passwords ??= new Passwords();
     const own: ServerSettings = { ...this.#config.server, ...this.#settings };
-    return accessDifference(member as PortAccess, own, this.#tls?.info, this.#passwords);
+    return accessDifference(member, own, this.#tls?.info, this.#passwords);
   }
 
   /** Ends the requests in progress. */
@@ -124,16 +125,20 @@ export class ControllerLink {
   /** Returns the addresses of shard 0 from the first of `addresses` that answers. */
   async #seedsAt(addresses: readonly Address[], cluster: string, problems: string[]): Promise<string[]> {
     for (const address of addresses) {
-      const request = { to: undefined, action: "home", fields: {} };
+      const request: ShardRequest<"home"> = { to: undefined, action: "home", fields: {} };
       const reply = await this.#ask(formatAddress(address), cluster, request).catch(
         ({ message }: Error) => void problems.push(message),
       );
-      if (reply !== undefined) return reply.seeds as string[];
+      if (reply !== undefined) return reply.seeds;
     }
     return [];
   }
 
-  #ask(peer: string, cluster: string, request: ShardRequest): Promise<PeerReply> {
+  #ask<Name extends ActionName>(
+    peer: string,
+    cluster: string,
+    request: ShardRequest<Name>,
+  ): Promise<ReplyOf<Name>> {
     const send = async (address: Address, question: PeerRequest): ReturnType<typeof ask> => {
       const reply = await this.#send(address, cluster, question);
       if (request.action === "report" && reply.answer.result !== undefined)

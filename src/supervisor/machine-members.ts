@@ -1,11 +1,12 @@
 import { limits } from "../base/limits.ts";
 import type { NodeConfig } from "../node/node-config.ts";
+import type { Assignments, Join, MachineMemory } from "../peers/actions/machines.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Platform } from "../platform/platform.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import type { RuntimeAccess } from "../server/access/port-access.ts";
 import { memberShareOf } from "../server/memory/container.ts";
-import { type Assignments, type Join, type MachineMemory, memberIdOf } from "../shards/control/reports.ts";
+import { memberIdOf } from "../shards/control/reports.ts";
 import type { ClientRelay } from "./client-relay.ts";
 import type { Launcher } from "./launcher.ts";
 import type { MemberRole } from "./member-config.ts";

@@ -2,9 +2,10 @@ import { join } from "node:path";
 import { formatAddress, parseAddress } from "../base/address.ts";
 import { clusterClientPlanOf } from "../node/cluster-client-plan.ts";
 import type { NodeConfig } from "../node/node-config.ts";
+import type { Join } from "../peers/actions/machines.ts";
 import { homeShard, type ShardMember } from "../protocol/shard-map.ts";
 import { shardValues, shifted } from "../settings/member-settings.ts";
-import { type Join, memberIdOf } from "../shards/control/reports.ts";
+import { memberIdOf } from "../shards/control/reports.ts";
 
 /** What a supervisor tells a member's process with --shard-member. All other settings are those of the machine. */
 export interface MemberRole {

@@ -1,5 +1,5 @@
-import { pause } from "../platform/clock.ts";
-import type { RelayTarget } from "../shards/control/reports.ts";
+import type { RelayTarget } from "../peers/actions/machines.ts";
+import { withTimeout } from "../platform/retry.ts";
 import type { MachineOptions } from "./machine-members.ts";
 
 /** The longest wait for the members' replies, which delays the next report. A later reply counts in the next call. */
@@ -33,7 +33,7 @@ export class RelayTargets {
         this.#differences.delete(peer);
       }
     });
-    await Promise.race([Promise.all(checks), pause(platform.clock, replyMsMax)]);
+    await withTimeout(platform.clock, replyMsMax, Promise.all(checks));
     const same = members.filter(({ peer }) => this.#differences.get(peer) === "");
     const isRefused = same.length === 0 && members.some(({ peer }) => this.#differences.has(peer));
     return isRefused ? undefined : same.map(({ client }) => client);

@@ -1,12 +1,7 @@
 import { formatAddress } from "../base/address.ts";
+import type { Assignments, Join, MachineReport, MemberReport } from "../peers/actions/machines.ts";
 import { homeShard } from "../protocol/shard-map.ts";
-import {
-  type Assignments,
-  type Join,
-  type MachineReport,
-  type MemberReport,
-  memberIdOf,
-} from "../shards/control/reports.ts";
+import { memberIdOf } from "../shards/control/reports.ts";
 import { ControllerLink } from "./controller-link.ts";
 import { MachineFiles, type StoredMember } from "./machine-files.ts";
 import { MachineMembers, type MachineOptions } from "./machine-members.ts";

@@ -5,9 +5,9 @@ import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BackupRun } from "../../src/backups/backup-run.ts";
 import { limits } from "../../src/base/limits.ts";
+import type { ImportPart, MergeProgress } from "../../src/peers/actions/operations.ts";
 import type { ShardOperation } from "../../src/protocol/shard-operation.ts";
 import { Directory } from "../../src/shards/directory.ts";
-import type { MergeProgress } from "../../src/shards/merge-source.ts";
 import { ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { testSize } from "../support/test-size.ts";
@@ -57,7 +57,7 @@ function beforeEachBatch(t: TestContext, task: () => Promise<void>): void {
     "ask",
     async function (this: Directory, ...args: Parameters<typeof ask>) {
       if (args[1] === "import-part") {
-        if (args[2]?.offset === 0) done = done.then(task);
+        if ((args[2] as ImportPart).offset === 0) done = done.then(task);
         await done;
       }
       return ask.apply(this, args);

@@ -6,7 +6,8 @@ import { ownershipOf } from "../../log/check/shard-set.ts";
 import { entryKinds } from "../../log/entry.ts";
 import { baseOf } from "../../log/retention/retained-files.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
-import type { Clock, Timer } from "../../platform/clock.ts";
+import type { Timer } from "../../platform/clock.ts";
+import { withTimeout } from "../../platform/retry.ts";
 import { TransientError } from "../../platform/s3/errors.ts";
 import type { Entry, EntryId } from "../../raft/types.ts";
 import { catchUp } from "../../replica/caller.ts";
@@ -105,7 +106,7 @@ export class LogArchiver implements ArchiveState {
   /** Lets the last file cover the time up to the shutdown. Call this while the member still serves reads. */
   async beginShutdown(): Promise<void> {
     const history = this.#history;
-    if (history !== undefined) await waitAtMost(this.#parts.clock, confirmMsMax, this.#confirm(history));
+    if (history !== undefined) await withTimeout(this.#parts.clock, confirmMsMax, this.#confirm(history));
   }
 
   /** Stops archiving. With `flushes`, first archives the remaining entries, within a time limit. */
@@ -115,7 +116,7 @@ export class LogArchiver implements ArchiveState {
     this.#timer.cancel();
     if (flushes && history !== undefined) {
       const flushed = Promise.resolve(this.#work).then(() => this.#archive(history, true));
-      await waitAtMost(
+      await withTimeout(
         clock,
         limits.archiveCloseMsMax,
         flushed.catch((error: unknown) => this.#failed(error)),
@@ -393,15 +394,4 @@ async function readForFile(history: LogHistory, from: number, to: number): Promi
     }
   }
   return entries;
-}
-
-/** Waits for `work`, but for at most `ms`. */
-function waitAtMost(clock: Clock, ms: number, work: Promise<unknown>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = clock.after(ms, resolve);
-    void work.finally(() => {
-      timer.cancel();
-      resolve();
-    });
-  });
 }

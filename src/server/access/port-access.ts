@@ -1,22 +1,12 @@
 import { createHash } from "node:crypto";
 import { requirepassRow } from "../../engine/state/stored-settings.ts";
+import type { ClientVerification, PortAccess } from "../../peers/actions/members.ts";
 import type { TlsInfo } from "../../platform/net/tls-port.ts";
 import { requiresPassword } from "../../settings/acl-file.ts";
 import type { ServerSettings } from "../../settings/settings.ts";
 import type { SettingValues } from "../../settings/table.ts";
 import type { ServerContext } from "../context.ts";
 import type { Passwords } from "./passwords.ts";
-
-/** What a member requires of its clients. It is sent only to peers, and must not be logged. */
-export type PortAccess = {
-  /** The values that must be equal, by the name of their setting. */
-  readonly settings: Readonly<Record<string, string | undefined>>;
-  readonly needsPassword: boolean;
-  /** Whether the cluster stores a password that a member without `requirepass` would adopt at its start. */
-  readonly hasStoredPassword: boolean;
-  /** The salted scrypt hash of `requirepass`; absent if there is none, or the replicated users override it. */
-  readonly hash?: string | undefined;
-};
 
 const runtimeKeys = [
   "requirepass",
@@ -46,17 +36,6 @@ export function watchAccess(
     if (Object.keys(changes).some((key) => key in access)) listener(access);
   });
 }
-
-/** How a member verifies client certificates. Older releases omit fields. */
-export type ClientVerification = {
-  readonly tlsAuthClients?: string;
-  /** The hash of the CA file; absent without TLS. */
-  readonly clientCa?: string | undefined;
-  /** Whether only CONFIG SET has made certificates mandatory. */
-  readonly isRequiredAtRuntime?: boolean;
-  /** Whether CONFIG SET has replaced the CA file with which clients are verified. */
-  readonly isCaReplaced?: boolean;
-};
 
 export function clientVerificationOf({ settings, parts }: ServerContext): ClientVerification {
   const { tlsAuthClients, tlsCaCertFile, initial } = settings;

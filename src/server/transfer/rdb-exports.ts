@@ -1,17 +1,10 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import type { RdbExport } from "../../engine/snapshot/rdb/export.ts";
+import type { RdbExtent } from "../../peers/actions/members.ts";
 import { type Clock, type Timer, yieldToEventLoop } from "../../platform/clock.ts";
-import type { RdbVersion } from "../../rdb/version.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { confirmCurrent, refuseUnavailable } from "../take-backup.ts";
-
-/** The slots of one shard, and the oldest RDB version that can hold their keys. */
-export interface RdbExtent {
-  readonly first: number;
-  readonly last: number;
-  readonly version: RdbVersion;
-}
 
 /** Reads the keys of one shard at a point in time, as the body of an RDB file. */
 export interface RdbReader {

@@ -1,10 +1,11 @@
 import { KvorumError } from "../../base/errors.ts";
+import type { RdbExtent } from "../../peers/actions/members.ts";
 import { slotCount } from "../../protocol/key-slot.ts";
 import type { RdbVersion } from "../../rdb/version.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";
 import type { ServerContext } from "../context.ts";
 import { confirmCurrent } from "../take-backup.ts";
-import type { RdbExtent, RdbReader, RdbSource } from "./rdb-exports.ts";
+import type { RdbReader, RdbSource } from "./rdb-exports.ts";
 
 /** The keys that an RDB file contains. It always contains the function libraries. */
 export type RdbKeys = "none" | "own shard" | "all shards";

@@ -1,9 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import type { Conflict } from "../../engine/state/shard/usage.ts";
+import type { ConflictQuery, ConflictReply } from "../../peers/actions/operations.ts";
 import { pause } from "../../platform/clock.ts";
+import { withTimeout } from "../../platform/retry.ts";
 import type { SplitReport } from "../../protocol/split-report.ts";
 import type { ShardParts } from "../parts.ts";
-import type { ConflictQuery, ConflictReply } from "./probe.ts";
 
 export type Findings = Pick<SplitReport, "problems" | "notes">;
 
@@ -34,15 +35,14 @@ export async function checkCommands(
   const members = directory.map.flatMap((info) =>
     info.members.map((member) => ({ ...member, shard: info.shard })),
   );
-  const late = pause(server.clock, replyMsMax);
-  const replies = (await Promise.all(
+  const replies = await Promise.all(
     members.map(({ id, peer, shard }) => {
-      const ask = (): Promise<unknown> =>
+      const ask = (): Promise<ConflictReply> =>
         id === own.id ? requests.askOwn("conflicts", query) : requests.ask([peer], shard, "conflicts", query);
       // The first attempt may have used a connection from before the member's restart.
-      return Promise.race([ask().catch(ask), late]).catch(() => undefined);
+      return withTimeout(server.clock, replyMsMax, ask().catch(ask)).catch(() => undefined);
     }),
-  )) as (ConflictReply | undefined)[];
+  );
   const conflicts = replies.flatMap((reply) => reply?.conflicts ?? []).sort((a, b) => a.ageMs - b.ageMs);
   const observedMs = Math.max(...replies.map((reply) => reply?.observedMs ?? 0));
   if (conflicts.length === 0 && observedMs < observedMsMin) {

@@ -1,17 +1,17 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import type { MachineMemory } from "../../peers/actions/machines.ts";
+import type { ShardMemory } from "../../peers/actions/operations.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { refusalOf } from "../../protocol/split-report.ts";
 import { defaultMaxmemoryFor, memberShareOf } from "../../server/memory/container.ts";
 import type { Machines } from "../control/machines.ts";
 import type { Pair } from "../control/merge.ts";
 import { afterMove, type Cut, hasMember, membersOn, votersOf } from "../control/placement.ts";
-import type { MachineMemory } from "../control/reports.ts";
 import type { Move, SplitOperation } from "../control/state.ts";
 import { reservedShare } from "../merge-target.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Findings } from "./commands.ts";
-import type { ShardMemory } from "./probe.ts";
 
 /** What an operation does to the members of one machine. */
 export interface MemoryChange {
@@ -195,7 +195,7 @@ function measure(
         const movedBytes = "cut" in fields ? bytes / 2 : 0;
         return { residentBytes: bytes, keptBytes: bytes - movedBytes, movedBytes };
       });
-      return { ...info, ...(memory as ShardMemory) };
+      return { ...info, ...memory };
     }),
   );
 }

@@ -1,36 +1,8 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import type { Conflict } from "../../engine/state/shard/usage.ts";
+import type { ConflictQuery, ConflictReply, ShardMemory } from "../../peers/actions/operations.ts";
 import { yieldToEventLoop } from "../../platform/clock.ts";
 import type { ShardParts } from "../parts.ts";
-
-/** The fields of the action "conflicts": the slots of a shard, and the first slots of the shards that would split off. */
-export type ConflictQuery = {
-  readonly first: number;
-  readonly last: number;
-  readonly cuts: readonly number[];
-};
-
-export type ConflictReply = {
-  readonly conflicts: readonly (Omit<Conflict, "atMs"> & { readonly ageMs: number })[];
-  /** For how long the member has been serving clients. */
-  readonly observedMs: number;
-};
-
-/** The result of the action "memory". */
-export type ShardMemory = {
-  /** The memory of the data, including keys of other shards that await deletion. */
-  readonly residentBytes: number;
-  /** The data that the shard keeps, and that of a new shard if the request has the field `cut`. */
-  readonly keptBytes: number;
-  readonly movedBytes: number;
-  /** The explicit `maxmemory`, which is 0 for no limit; absent if it follows from the container's limit. */
-  readonly maxmemoryBytes?: number | undefined;
-  /** Whether the memory of the process comes on top of that limit. */
-  readonly excludesProcess?: boolean;
-  /** The data that can be added below that limit. */
-  readonly freeBytes?: number;
-};
 
 /** Answers the controller's questions about this member before a split. */
 export class SplitProbe {
@@ -39,8 +11,8 @@ export class SplitProbe {
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
-    parts.requests.onAction("conflicts", (query) => this.#conflicts(query as ConflictQuery));
-    parts.requests.onAction("memory", ({ cut }) => this.#memory(cut as number | undefined));
+    parts.requests.onAction("conflicts", (query) => this.#conflicts(query));
+    parts.requests.onAction("memory", ({ cut }) => this.#memory(cut));
     this.tick();
   }
 

@@ -19,7 +19,7 @@ function admitSixth(bytes: number, isNew: boolean, wantedShards: number | undefi
   const conflicts = async (): Promise<object> => ({ conflicts: [], observedMs: 60_000 });
   const parts = {
     own: { id: "n1" },
-    server: { clock: { after: () => {} } },
+    server: { clock: { after: () => ({ cancel() {} }) } },
     requests: { ask: conflicts, askOwn: conflicts },
     directory: { map, ask: async () => ({ residentBytes: bytes, keptBytes: bytes, movedBytes: 0 }) },
   } as unknown as ShardParts;

@@ -1,7 +1,8 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { rulesAt } from "../../engine/version.ts";
-import type { PeerReply } from "../../peers/requests.ts";
+import type { RebalanceRequest } from "../../peers/actions/operations.ts";
+import type { ReplyOf, RequestOf } from "../../peers/actions/table.ts";
 import { poll } from "../../platform/retry.ts";
 import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import { refusalOf } from "../../protocol/split-report.ts";
@@ -20,8 +21,7 @@ import {
   requestedCut,
   votersOf,
 } from "./placement.ts";
-import { checkErased, planRebalance, type RebalanceRequest } from "./rebalance-plan.ts";
-import type { MachineReport } from "./reports.ts";
+import { checkErased, planRebalance } from "./rebalance-plan.ts";
 import { OperationRunner } from "./runner.ts";
 import {
   ControlRecord,
@@ -71,15 +71,15 @@ export class Controller {
       own.leads && own.isCurrent && own.number === homeShard && this.#machines.release(id);
     requests.onLeaderAction("report", ({ report, known }) => {
       this.#activate();
-      return this.#machines.receive(report as MachineReport, known);
+      return this.#machines.receive(report, known);
     });
     requests.onLeaderAction("operation", () => this.#record.sync().then(() => this.#status()));
-    const cutOf = ({ shard, slot }: PeerReply): Cut =>
-      requestedCut(parts.directory.map, shard as number | undefined, slot as number | undefined);
-    for (const action of ["start-split", "start-checked-split"])
+    const cutOf = ({ shard, slot }: RequestOf<"preview-split">): Cut =>
+      requestedCut(parts.directory.map, shard, slot);
+    for (const action of ["start-split", "start-checked-split"] as const)
       requests.onLeaderAction(action, ({ token, isForced, ...fields }) =>
-        this.#start(String(token), (state) =>
-          this.#beginSplit(state, String(token), () => cutOf(fields), { isForced: isForced === true }),
+        this.#start(token, (state) =>
+          this.#beginSplit(state, token, () => cutOf(fields), { isForced: isForced === true }),
         ),
       );
     // This is an action of its own, because release 0.2.0 would ignore a field of "start-split", and split.
@@ -89,17 +89,13 @@ export class Controller {
       return reportOn(parts, this.#machines, await this.#place(cutOf(fields)));
     });
     requests.onLeaderAction("start-merge", ({ token, shard, force }) =>
-      this.#start(String(token), (state) =>
-        this.#beginMerge(state, String(token), shard as number | undefined, force === true),
-      ),
+      this.#start(token, (state) => this.#beginMerge(state, token, shard, force === true)),
     );
-    for (const action of ["start-rebalance", "start-full-rebalance"])
+    for (const action of ["start-rebalance", "start-full-rebalance"] as const)
       requests.onLeaderAction(action, ({ token, ...request }) =>
-        this.#start(String(token), (state) =>
-          this.#beginRebalance(state, String(token), request as RebalanceRequest),
-        ),
+        this.#start(token, (state) => this.#beginRebalance(state, token, request)),
       );
-    requests.onLeaderAction("cancel-operation", ({ id }) => this.#cancel(Number(id)));
+    requests.onLeaderAction("cancel-operation", ({ id }) => this.#cancel(id));
   }
 
   get isActive(): boolean {
@@ -176,7 +172,7 @@ export class Controller {
     if (!(await this.#grow(state))) await this.#leaders.step();
   }
 
-  async #status(): Promise<PeerReply> {
+  async #status(): Promise<ReplyOf<"operation">> {
     const status = await monotonicStatus(this.#parts.own, () => {
       const { operation } = this.#record.read();
       return operation && this.#runner.statusOf(operation);
@@ -186,7 +182,7 @@ export class Controller {
   }
 
   /** Starts an operation with `begin`, unless the request with this token has done so already. */
-  async #start(token: string, begin: (state: ControlState) => Promise<void>): Promise<PeerReply> {
+  async #start(token: string, begin: (state: ControlState) => Promise<void>): Promise<ReplyOf<"operation">> {
     this.#activate();
     await this.#record.sync();
     try {
@@ -201,7 +197,7 @@ export class Controller {
     return this.#status();
   }
 
-  async #cancel(id: number): Promise<PeerReply> {
+  async #cancel(id: number): Promise<ReplyOf<"operation">> {
     await this.#record.sync();
     const state = this.#record.read();
     const operation = runningOf(state);

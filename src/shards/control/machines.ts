@@ -1,12 +1,13 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import type { Assignments, Join, MachineReport, MemberReport } from "../../peers/actions/machines.ts";
+import type { MoveRequest } from "../../peers/actions/operations.ts";
 import { poll } from "../../platform/retry.ts";
-import { homeShard, type ShardInfo, type ShardMember } from "../../protocol/shard-map.ts";
+import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
-import type { MoveProgress, MoveRequest } from "./member-actions.ts";
 import { isErasable } from "./merge.ts";
 import { hasMember, votersMin, votersOf } from "./placement.ts";
-import { type Assignments, type Join, type MachineReport, type MemberReport, memberIdOf } from "./reports.ts";
+import { memberIdOf } from "./reports.ts";
 import { type ControlRecord, runningOf, type Vacated } from "./state.ts";
 
 const pollMs = 50;
@@ -227,7 +228,7 @@ export class Machines {
       // With `undo`, the leader changes nothing, and replies "moved" only if the removal is committed.
       const request: MoveRequest = { add: undefined, remove: memberIdOf(id, shard), undo: true };
       const reply = await directory.ask(shard, "move-member", request).catch(() => undefined);
-      return (reply as MoveProgress | undefined)?.phase === "moved" ? [incarnation] : [];
+      return reply?.phase === "moved" ? [incarnation] : [];
     });
     return (await Promise.all(removed)).flat();
   }
@@ -269,7 +270,7 @@ export class Machines {
    */
   async #rejoinOf({ shard }: ShardInfo, machine: string): Promise<Join | undefined> {
     const reply = await this.#parts.directory.ask(shard, "members").catch(() => undefined);
-    const members = (reply?.members ?? []) as ShardMember[];
+    const members = reply?.members ?? [];
     const member = members.find(({ id }) => id === memberIdOf(machine, shard));
     const leader = members[0];
     if (member === undefined || member === leader) return undefined;

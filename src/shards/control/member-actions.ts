@@ -1,27 +1,10 @@
 import { KvorumError } from "../../base/errors.ts";
 import { rulesAt } from "../../engine/version.ts";
+import type { MoveProgress, MoveRequest } from "../../peers/actions/operations.ts";
 import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
 import type { Administration } from "../../replica/contract.ts";
 import { accessDescriber } from "../../server/access/port-access.ts";
 import type { ShardParts } from "../parts.ts";
-
-/** The result of the action "move-member". */
-export type MoveProgress = {
-  readonly phase: "joining" | "copying" | "switching" | "moved" | "undone";
-  readonly percent?: number;
-};
-
-/** The fields of the action "move-member". */
-export type MoveRequest = {
-  /** The ID of the new member, which joins as a learner; undefined if a member is only removed. */
-  readonly add: string | undefined;
-  /** The ID of the voter that it replaces. */
-  readonly remove: string | undefined;
-  /** Whether to stop the move. The old member then stays, and the new one is removed unless it is a voter already. */
-  readonly undo: boolean;
-  /** Whether the move ends with `add` as a learner, instead of promoting it or, with `undo`, removing it. */
-  readonly keepsLearner?: boolean;
-};
 
 /** A voter gets the leadership only if it lags by less than this, because writes wait until it has caught up. */
 const transferLagMsMax = 250;
@@ -39,9 +22,8 @@ export function addMemberActions(parts: ShardParts): void {
     merged: own.state.ownership.merged,
     isSupported: rulesAt(parts.server.replica.store.version).shardMerges,
   }));
-  requests.onLeaderAction("move-member", (request) => moveMember(parts, request as MoveRequest));
-  requests.onLeaderAction("transfer", async (fields) => {
-    const id = String(fields.id);
+  requests.onLeaderAction("move-member", (request) => moveMember(parts, request));
+  requests.onLeaderAction("transfer", async ({ id }) => {
     if (id === own.id) return {};
     const administration = administrationOf(parts);
     if (!network.isUp(id) || (administration.lags.get(id)?.ms ?? 0) > transferLagMsMax)
@@ -86,7 +68,7 @@ async function catchUp(
   promotes: boolean,
 ): Promise<MoveProgress> {
   const { isCaughtUp, keys } = await parts.requests.ask([peer], undefined, "catch-up", {});
-  const percent = Math.min(99, Math.floor((100 * Number(keys)) / Math.max(1, parts.own.info.keys)));
+  const percent = Math.min(99, Math.floor((100 * keys) / Math.max(1, parts.own.info.keys)));
   if (isCaughtUp !== true) return { phase: "copying", percent };
   if (!promotes) return onceCommitted(parts, "moved");
   await administrationOf(parts).changeMembers({ type: "promote", id });

@@ -1,8 +1,8 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import type { MergePlan } from "../../peers/actions/operations.ts";
 import { dataSizeOf, homeShard, type ShardInfo, type Tombstones } from "../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
-import type { MergePlan, MergeProgress } from "../merge-source.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Machines } from "./machines.ts";
 import { type ControlState, type MergeOperation, runningOf } from "./state.ts";
@@ -96,7 +96,7 @@ async function copy(
 ): Promise<MergeStep> {
   const { shard, into, ticket, attempts, ending } = operation;
   const plan: MergePlan = { ticket, into };
-  const progress = (await directory.ask(shard, ending ? "cancel-merge" : "merge", plan)) as MergeProgress;
+  const progress = await directory.ask(shard, ending ? "cancel-merge" : "merge", plan);
   if (progress.phase === "copying") return { phase: "copying", percent: progress.percent, error: "" };
   if (progress.phase === "released") await directory.refresh(into);
   if (progress.phase !== "canceled") return { phase: "switching", percent: 100, error: "" };

@@ -1,15 +1,9 @@
 import { KvorumError } from "../../base/errors.ts";
+import type { RebalanceRequest } from "../../peers/actions/operations.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import type { Machines } from "./machines.ts";
 import { afterMove, allMoves, defaultVoters, hasMember, membersOn } from "./placement.ts";
 import type { ControlState, Move } from "./state.ts";
-
-/** The fields of the action "start-rebalance". */
-export type RebalanceRequest = {
-  readonly drained: readonly string[];
-  readonly isForced?: boolean;
-  readonly voters?: number;
-};
 
 interface RebalancePlan extends Pick<ControlState, "retired" | "voters"> {
   readonly targets: readonly string[];

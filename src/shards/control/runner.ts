@@ -1,11 +1,10 @@
 import { limits } from "../../base/limits.ts";
+import type { MoveRequest, SplitPlan, SplitProgress } from "../../peers/actions/operations.ts";
 import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
 import { checkMoveMemory } from "../checks/memory.ts";
 import type { ShardParts } from "../parts.ts";
-import type { SplitPlan, SplitProgress } from "../split-parent.ts";
 import type { Machines } from "./machines.ts";
-import type { MoveProgress, MoveRequest } from "./member-actions.ts";
 import { stepMerge } from "./merge.ts";
 import { hasMember, nextMove, votersAfterRebalance, votersOf } from "./placement.ts";
 import { memberIdOf } from "./reports.ts";
@@ -109,7 +108,7 @@ export class OperationRunner {
     );
     if (late === undefined) return false;
     const request: MoveRequest = { add: memberIdOf(late.to, late.shard), remove: undefined, undo: true };
-    const { phase } = (await directory.ask(late.shard, "move-member", request)) as MoveProgress;
+    const { phase } = await directory.ask(late.shard, "move-member", request);
     // A member that has become a voter stays.
     if (phase === "moved")
       await this.#record.update(state, { undone: state.undone!.filter((one) => one !== late) });
@@ -133,7 +132,7 @@ export class OperationRunner {
     const { parent, shard, first, ticket, machines, ending } = operation;
     const members = machines.map((id) => memberIdOf(id, shard));
     const plan: SplitPlan = { ticket, shard, first, members, isForced: operation.isChecked === false };
-    const progress = (await directory.ask(parent, ending ? "cancel-split" : "split", plan)) as SplitProgress;
+    const progress = await directory.ask(parent, ending ? "cancel-split" : "split", plan);
     if (progress.phase === "canceled") return this.#endAttempt(state, operation, progress);
     if (progress.phase === "released") {
       this.#progress = { phase: "switching", percent: 100, error: "" };
@@ -188,10 +187,10 @@ export class OperationRunner {
       undo: ending !== undefined,
       keepsLearner: ending ? isStandby : isLearner,
     };
-    const progress = (await this.#parts.directory.ask(shard, "move-member", request).catch(async (error) => {
+    const progress = await this.#parts.directory.ask(shard, "move-member", request).catch(async (error) => {
       await this.#failIfStalled(state, operation, shard, targets);
       throw error;
-    })) as MoveProgress;
+    });
     const { phase, percent = phase === "joining" ? 0 : 100 } = progress;
     if (phase === "moved" || phase === "undone") {
       const next = { ...operation, move: undefined, moves: moves + Number(phase === "moved") };

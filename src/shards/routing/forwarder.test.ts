@@ -19,7 +19,10 @@ async function failureMsOf(line: string): Promise<number | undefined> {
   const clock = {
     monotonicMs: () => nowMs,
     nextTurn: queueMicrotask,
-    after: (_: number, task: () => void) => queueMicrotask(task),
+    after: (_: number, task: () => void) => {
+      queueMicrotask(task);
+      return { cancel: ignore };
+    },
   };
   const parts = {
     server: { clock, coarseMs: 0, settings: { writeTimeoutMs: 5_000 }, replica: {} },

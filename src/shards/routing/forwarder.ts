@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
-import { pause } from "../../platform/clock.ts";
+import { withTimeout } from "../../platform/retry.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { type HOLD, WaitList } from "../../replica/hold.ts";
 import type { Connection } from "../../server/connection/connection.ts";
@@ -129,7 +129,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
       const reply = await (peer === ""
         ? requests.askOwn("unblock", fields)
         : requests.ask([peer], shard, "unblock", fields));
-      return reply.outcome as boolean | string;
+      return reply.outcome;
     });
     return Promise.all(asked).then(
       (outcomes) => outcomes.find((outcome) => outcome !== false) ?? false,
@@ -335,7 +335,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
     }
     const delayMs = Math.min((retries - 1) * retryStepMs, retryMsMax);
     const refreshed = Promise.all(doubted.map((shard) => directory.refresh(shard)));
-    void Promise.race([refreshed, pause(server.clock, refreshMsMax)]).then(() =>
+    void withTimeout(server.clock, refreshMsMax, refreshed).then(() =>
       server.clock.after(delayMs, () => this.#retry()),
     );
   }

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../base/errors.ts";
-import type { PeerReply } from "../../peers/requests.ts";
+import type { ReplyOf } from "../../peers/actions/table.ts";
 import { poll } from "../../platform/retry.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -20,7 +20,7 @@ export class Guests {
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
-    parts.requests.onAction("session", ({ id }) => this.#describe(Number(id)));
+    parts.requests.onAction("session", ({ id }) => this.#describe(id));
   }
 
   /** Checks the session of a command that this shard is about to execute, if it has the prefix SESSION ID. */
@@ -78,11 +78,11 @@ export class Guests {
   }
 
   /** Resolves with undefined while a merge moves the session. */
-  async #askOrigin(id: number, origin: number): Promise<PeerReply | undefined> {
+  async #askOrigin(id: number, origin: number): Promise<ReplyOf<"session"> | undefined> {
     const { directory } = this.#parts;
     const isKnown = (): boolean => directory.map.some(({ shard }) => shard === directory.successorOf(origin));
     if (!isKnown()) await directory.refresh();
-    const reply: PeerReply = isKnown()
+    const reply: ReplyOf<"session"> = isKnown()
       ? await directory.ask(directory.successorOf(origin), "session", { id })
       : {};
     if (reply.isElsewhere !== true) return reply;
@@ -90,7 +90,7 @@ export class Guests {
     return undefined;
   }
 
-  async #describe(id: number): Promise<PeerReply> {
+  async #describe(id: number): Promise<ReplyOf<"session">> {
     const { store } = this.#parts.server.replica;
     await this.#catchUp();
     if (this.#originOf(id) !== this.#parts.own.number) return { isElsewhere: true };

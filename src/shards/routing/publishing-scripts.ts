@@ -18,7 +18,7 @@ export class PublishingScripts {
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
-    parts.requests.onAction("inspectScript", ({ digest }) => ({ publishes: this.#inspect(String(digest)) }));
+    parts.requests.onAction("inspectScript", ({ digest }) => ({ publishes: this.#inspect(digest) }));
   }
 
   /** Whether a command for `shard` runs a script that names PUBLISH or SPUBLISH, or whose code is still unknown. */

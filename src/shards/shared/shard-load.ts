@@ -1,4 +1,4 @@
-import { pause } from "../../platform/clock.ts";
+import { withTimeout } from "../../platform/retry.ts";
 import type { ShardParts } from "../parts.ts";
 
 /** A member that does not reply within this time is left out of the sum. */
@@ -13,9 +13,9 @@ export function serveShardLoad({ own, requests, server }: ShardParts): void {
     const others = own.info.members.filter(({ id }) => id !== own.id);
     const replies = others.map(async ({ peer }) => {
       const { commandsPerSecond } = await requests.ask([peer], own.number, "member-load", {});
-      sum += Number(commandsPerSecond);
+      sum += commandsPerSecond;
     });
-    await Promise.race([Promise.allSettled(replies), pause(server.clock, replyMsMax)]);
+    await withTimeout(server.clock, replyMsMax, Promise.allSettled(replies));
     return { commandsPerSecond: Math.round(sum) };
   });
 }

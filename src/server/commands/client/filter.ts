@@ -1,20 +1,11 @@
 import { parseAddress } from "../../../base/address.ts";
 import { limits } from "../../../base/limits.ts";
+import type { ClientFilter } from "../../../peers/actions/members.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientState } from "../../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
 import { syntaxError } from "../parsing.ts";
 import { flagsOf } from "./describe.ts";
-
-/** The filters of CLIENT LIST and CLIENT KILL, which a client must all match. Members exchange them as JSON. */
-export interface ClientFilter {
-  ids?: number[];
-  excludedIds: number[];
-  /** Whether to omit the links on which members forward commands. They would count their clients twice. */
-  readonly skipsLinks?: boolean;
-  /** The values of the other filters by their lowercase name, such as "user" or "not-user". */
-  readonly values: Record<string, string>;
-}
 
 interface Criterion {
   matches(client: ClientContext, value: string): boolean;

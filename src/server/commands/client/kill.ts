@@ -1,6 +1,7 @@
+import type { ClientFilter } from "../../../peers/actions/members.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
-import { type ClientFilter, findClients, readFilter } from "./filter.ts";
+import { findClients, readFilter } from "./filter.ts";
 import { askOtherMembers } from "./other-members.ts";
 
 /** `CLIENT KILL addr` replies OK. `CLIENT KILL filter value …` returns the number of disconnected clients. */
@@ -28,7 +29,7 @@ export function kill(me: ClientContext, args: Arguments): void {
     else out.error("ERR No such client");
   };
   if (killedHere >= named) reply([], "");
-  else askOtherMembers(me, async (ask) => Number((await ask("killClients", { filter })).killed), reply);
+  else askOtherMembers(me, async (ask) => (await ask("killClients", { filter })).killed, reply);
 }
 
 /** Disconnects the matching clients of this member, and returns their number. `me` still gets its reply. */

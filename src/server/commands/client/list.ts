@@ -1,9 +1,10 @@
 import { limits } from "../../../base/limits.ts";
-import type { PeerReply } from "../../../peers/requests.ts";
+import type { ClientFilter } from "../../../peers/actions/members.ts";
+import type { ReplyOf } from "../../../peers/actions/table.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
 import { describeClient } from "./describe.ts";
-import { type ClientFilter, findClients, readFilter } from "./filter.ts";
+import { findClients, readFilter } from "./filter.ts";
 import { type AskMember, askOtherMembers } from "./other-members.ts";
 
 /** CLIENT LIST [filter value ...]. Applications poll it, so it must not fail while a member is unreachable. */
@@ -25,8 +26,8 @@ export function list(client: ClientContext, args: Arguments): void {
 
 async function readPages(ask: AskMember, filter: ClientFilter): Promise<string> {
   let lines = "";
-  for (let fromId: unknown = 0; fromId !== undefined; ) {
-    const page = await ask("listClients", { filter, fromId });
+  for (let fromId: number | undefined = 0; fromId !== undefined; ) {
+    const page: ReplyOf<"listClients"> = await ask("listClients", { filter, fromId });
     lines += page.lines;
     fromId = page.nextId;
   }
@@ -34,7 +35,11 @@ async function readPages(ask: AskMember, filter: ClientFilter): Promise<string> 
 }
 
 /** Returns as many `lines` as fit in a reply to another member, and the `nextId` if there are more. */
-export function listPage(server: ServerContext, filter: ClientFilter, fromId: number): PeerReply {
+export function listPage(
+  server: ServerContext,
+  filter: ClientFilter,
+  fromId: number,
+): ReplyOf<"listClients"> {
   const clients = [...new Set(findClients(server, filter))].filter(({ state }) => state.id >= fromId);
   let lines = "";
   for (const client of clients.sort((a, b) => a.state.id - b.state.id)) {

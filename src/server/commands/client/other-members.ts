@@ -1,12 +1,15 @@
 import { limits } from "../../../base/limits.ts";
+import type { ClientActionName, ReplyOf, RequestOf } from "../../../peers/actions/table.ts";
 import { connectionRefused } from "../../../peers/greeting.ts";
-import type { PeerReply } from "../../../peers/requests.ts";
-import type { Timer } from "../../../platform/clock.ts";
+import { withTimeout } from "../../../platform/retry.ts";
 import type { ShardMember } from "../../../protocol/shard-map.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
 
 /** Executes an action of shards/shared/remote-clients.ts at one member. */
-export type AskMember = (action: string, fields: PeerReply) => Promise<PeerReply>;
+export type AskMember = <Name extends ClientActionName>(
+  action: Name,
+  fields: Omit<RequestOf<Name>, "member">,
+) => Promise<ReplyOf<Name>>;
 
 /** The other members, of all shards, whose clients a client's CLIENT commands cover. */
 function otherMembers({ server, state }: ClientContext): ShardMember[] {
@@ -46,15 +49,14 @@ export function askOtherMembers<Result>(
   }
 }
 
-function askInTime(
+async function askInTime<Name extends ClientActionName>(
   { shards, clock }: ServerContext,
   { id, peer }: ShardMember,
-  action: string,
-  fields: PeerReply,
-): Promise<PeerReply> {
-  let timer: Timer;
-  return new Promise<PeerReply>((resolve, reject) => {
-    timer = clock.after(limits.clientRequestMsMax, () => reject(new Error("no reply in time")));
-    shards!.askMember(peer, action, { ...fields, member: id }).then(resolve, reject);
-  }).finally(() => timer.cancel());
+  action: Name,
+  fields: Omit<RequestOf<Name>, "member">,
+): Promise<ReplyOf<Name>> {
+  const request = { ...fields, member: id } as RequestOf<Name>;
+  const reply = await withTimeout(clock, limits.clientRequestMsMax, shards!.askMember(peer, action, request));
+  if (reply === undefined) throw new Error("no reply in time");
+  return reply;
 }

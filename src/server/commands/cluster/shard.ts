@@ -1,7 +1,7 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../../base/node-id.ts";
-import type { PeerReply } from "../../../peers/requests.ts";
+import type { ActionName, OperationActionName, ReplyOf, RequestOf } from "../../../peers/actions/table.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
@@ -16,10 +16,10 @@ export const shardHandlers: Readonly<Record<string, LocalHandler>> = {
   "shard|list": (connection, args) => {
     if (args.count === 2) reply(connection, list);
     else if (args.count === 3 && args.is(2, "machines"))
-      reply(connection, async (shards) => (await ask(shards, "operation")).machines as string[]);
+      reply(connection, async (shards) => (await ask(shards, "operation", {})).machines);
     else connection.out.error(syntaxError);
   },
-  "shard|status": (connection) => reply(connection, (shards) => control(shards, "operation")),
+  "shard|status": (connection) => reply(connection, (shards) => control(shards, "operation", {})),
   "shard|split": split,
   "shard|merge": merge,
   "shard|rebalance": rebalance,
@@ -58,8 +58,7 @@ function split(connection: ClientContext, args: Arguments): void {
   if (hasSlot && (count !== at + 2 || !args.is(at, "at"))) connection.out.error(syntaxError);
   else if (shard !== undefined && !(shard >= 0)) connection.out.error("ERR Invalid shard");
   else if (slot !== undefined && !(slot >= 0 && slot < slotCount)) connection.out.error("ERR Invalid slot");
-  else if (mode === "dryrun")
-    reply(connection, (shards) => ask(shards, "preview-split", { shard, slot }) as Promise<Value>);
+  else if (mode === "dryrun") reply(connection, (shards) => ask(shards, "preview-split", { shard, slot }));
   else {
     const fields = { token: tokenOf(connection), shard, slot, isForced: mode === "force" };
     // Release 0.2.0 knows only "start-split", and would split without the checks.
@@ -101,21 +100,25 @@ function rebalance(connection: ClientContext, args: Arguments): void {
 }
 
 async function cancel(shards: Shards): Promise<Value> {
-  const operation = await control(shards, "operation");
+  const operation = await control(shards, "operation", {});
   if (operation?.state !== "running")
     throw new KvorumError("ERR", "no split, merge or rebalance is in progress");
   return control(shards, "cancel-operation", { id: operation.id });
 }
 
-async function control(
+async function control<Name extends OperationActionName>(
   shards: Shards,
-  action: string,
-  fields?: PeerReply,
+  action: Name,
+  fields: RequestOf<Name>,
 ): Promise<ShardOperation | undefined> {
-  return (await ask(shards, action, fields)).operation as ShardOperation | undefined;
+  return (await ask(shards, action, fields)).operation;
 }
 
-function ask(shards: Shards, action: string, fields?: PeerReply): Promise<PeerReply> {
+function ask<Name extends ActionName>(
+  shards: Shards,
+  action: Name,
+  fields: RequestOf<Name>,
+): Promise<ReplyOf<Name>> {
   return shards.ask(homeShard, action, fields).catch((error: Error) => {
     if (!/unknown (question|action)/.test(error.message)) throw error;
     // Releases without shards reply "unknown question".

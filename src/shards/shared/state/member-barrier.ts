@@ -1,13 +1,11 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import { finishesWithin, poll } from "../../../platform/retry.ts";
+import type { ChangeTimes } from "../../../peers/actions/members.ts";
+import { finishesWithin, poll, withTimeout } from "../../../platform/retry.ts";
 import type { ShardMember } from "../../../protocol/shard-map.ts";
 import { catchUp } from "../../../replica/caller.ts";
 import { notCaughtUp } from "../../../replica/errors.ts";
 import type { ShardParts } from "../../parts.ts";
-
-/** The names of stored settings, each with the time of a change. */
-type ChangeTimes = readonly (readonly [name: string, changedAtMs: number])[];
 
 /** How long a change waits for a member that is starting, or that did not respond last time. */
 const briefWaitMs = 250;
@@ -25,7 +23,7 @@ export class MemberBarrier {
   constructor(parts: ShardParts) {
     this.#parts = parts;
     parts.requests.onAction("apply-changes", async ({ times }) => ({
-      isBehind: await this.#staysBehind(times as ChangeTimes),
+      isBehind: await this.#staysBehind(times),
     }));
   }
 
@@ -57,11 +55,11 @@ export class MemberBarrier {
       .askMember(member.peer, "apply-changes", { times })
       .catch(() => directory.askMember(member.peer, "catch-up", {}))
       .then(
-        (reply) => reply.isBehind === true,
+        (reply) => "isBehind" in reply && reply.isBehind,
         () => false,
       );
     if (!(await this.#responds(member))) return false;
-    return (await finishesWithin(clock, endMs - clock.monotonicMs(), isBehind)) ? isBehind : true;
+    return (await withTimeout(clock, endMs - clock.monotonicMs(), isBehind)) ?? true;
   }
 
   /** Resolves with false if a ping times out, unless the member has reported that a long command blocks it. */

@@ -1,5 +1,5 @@
 import { isTransient, KvorumError } from "../../../base/errors.ts";
-import type { PeerReply } from "../../../peers/requests.ts";
+import type { ReplyOf } from "../../../peers/actions/table.ts";
 import { finishesWithin, poll, retry } from "../../../platform/retry.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { homeShard } from "../../../protocol/shard-map.ts";
@@ -73,7 +73,7 @@ export class Reconciler implements SharedState, ShardTask {
       return {};
     });
     requests.onLeaderAction("set-script-time", ({ ms }) =>
-      parts.own.call("KVORUM", "SCRIPTTIME", Number(ms)).then(() => ({})),
+      parts.own.call("KVORUM", "SCRIPTTIME", ms).then(() => ({})),
     );
     // A merge asks this first, because it would discard whatever only the source has.
     requests.onLeaderAction("reconcile", () =>
@@ -148,7 +148,7 @@ export class Reconciler implements SharedState, ShardTask {
       try {
         const { shards } = await this.#askToCopy(kind, shard, endMs);
         if (shard === own.number) await this.#catchUp();
-        await Promise.all((shards as number[]).map(copyTo));
+        await Promise.all(shards.map(copyTo));
       } catch {
         lacking.push(shard);
       }
@@ -216,7 +216,7 @@ export class Reconciler implements SharedState, ShardTask {
   }
 
   /** Makes a shard reconcile one kind. Retries until the monotonic time `endMs`, and then rejects. */
-  async #askToCopy(kind: KindName, shard: number, endMs: number): Promise<PeerReply> {
+  async #askToCopy(kind: "users" | "settings", shard: number, endMs: number): Promise<ReplyOf<"copy-users">> {
     const { directory, server } = this.#parts;
     const { clock } = server;
     let failure = new KvorumError(
@@ -236,7 +236,7 @@ export class Reconciler implements SharedState, ShardTask {
     throw failure;
   }
 
-  async #answerCopy(kind: KindName): Promise<PeerReply> {
+  async #answerCopy(kind: KindName): Promise<ReplyOf<"copy-users">> {
     const { own } = this.#parts;
     await (own.number === homeShard ? this.#catchUp() : this.#reconcileSoon(kind)).catch((error) => {
       if (!(error instanceof LegacySettingsError)) throw error;
