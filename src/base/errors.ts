@@ -66,6 +66,19 @@ export function appliedBy(code: string): Applied | undefined {
   return Object.hasOwn(errorCodes, code) ? errorCodes[code as ErrorCode].applied : undefined;
 }
 
+/** The cause of an error, for callers that must distinguish errors with the same code. It is not sent to clients. */
+export type ErrorKind =
+  /** A newer release wrote the data. It is not damaged, and must be neither skipped nor replaced. */
+  | "newerRelease"
+  /** A snapshot, backup or archive file has failed verification. */
+  | "damaged"
+  /** No process listens at the other member's address. */
+  | "connectionRefused"
+  /** The other member runs an older release, which lacks this action. */
+  | "unknownAction"
+  /** The other member runs an older release, which lacks this type of request. Release 0.1.0 has no actions at all. */
+  | "unknownRequest";
+
 /**
  * An expected operational error, such as bad input or a lost connection. It is reported, and the process
  * continues.
@@ -73,15 +86,30 @@ export function appliedBy(code: string): Applied | undefined {
 export class KvorumError extends Error {
   override readonly name = "KvorumError";
   readonly code: ErrorCode;
+  readonly kind: ErrorKind | undefined;
 
-  constructor(code: ErrorCode, message: string, options?: ErrorOptions) {
+  constructor(
+    code: ErrorCode,
+    message: string,
+    options?: ErrorOptions & { readonly kind?: ErrorKind | undefined },
+  ) {
     super(message, options);
     this.code = code;
+    this.kind = options?.kind;
   }
 
   get applied(): Applied {
     return errorCodes[this.code].applied;
   }
+}
+
+export function kindOf(error: unknown): ErrorKind | undefined {
+  return error instanceof KvorumError ? error.kind : undefined;
+}
+
+/** Returns the error for data that this release cannot read. `what` names the data and its version. */
+export function newerReleaseError(what: string, advice: string = "start that one"): KvorumError {
+  return new KvorumError("ERR", `a newer kvorum wrote ${what}: ${advice}`, { kind: "newerRelease" });
 }
 
 const transientCodes: readonly ErrorCode[] = [

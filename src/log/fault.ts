@@ -10,6 +10,8 @@ export interface LogFault {
   readonly reason: string;
   /** True if the log is not corrupt but belongs to another cluster or was written by a newer release. */
   readonly isForeign: boolean;
+  /** Set if a newer release wrote the segment or the record. */
+  readonly kind?: "newerRelease" | undefined;
 }
 
 /** Error that aborts a log scan and carries the fault. */
@@ -23,18 +25,6 @@ export class LogDamage extends Error {
   }
 }
 
-/**
- * Returns the common wording of all errors about data written by a newer release. `what` is a path or "it".
- */
-export function newerKvorumWrote(what: string): string {
-  return `a newer kvorum wrote ${what}`;
-}
-
-/** Whether an error message reports data from a newer release rather than corruption. */
-export function isNewer(reason: string): boolean {
-  return reason.includes(newerKvorumWrote(""));
-}
-
 /** Formats a fault as one line: file, offset, record sequence number, log index and reason. */
 export function describeFault({ file, offset, sequence, index, reason }: LogFault): string {
   const locationParts = [`offset ${offset}`];
@@ -45,8 +35,12 @@ export function describeFault({ file, offset, sequence, index, reason }: LogFaul
 
 /** Creates the startup error for a log with this fault. */
 export function startupError(fault: LogFault, directory: string): KvorumError {
-  if (fault.isForeign) return new KvorumError("ERR", `the log is not this node's: ${describeFault(fault)}`);
-  return new KvorumError("ERR", `the log is corrupt: ${describeFault(fault)}. ${corruptionHelp(directory)}`);
+  const { kind } = fault;
+  if (fault.isForeign)
+    return new KvorumError("ERR", `the log is not this node's: ${describeFault(fault)}`, { kind });
+  return new KvorumError("ERR", `the log is corrupt: ${describeFault(fault)}. ${corruptionHelp(directory)}`, {
+    kind,
+  });
 }
 
 /**

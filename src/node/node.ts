@@ -473,7 +473,11 @@ async function durable(
       peers: link.network,
       bind: () => link.bind(),
       memberReplaced: () => link.serve(durable.member),
-      startAgain: () => endedBy({ reason: "the master has lost what this replica has", startsAgain: true }),
+      startAgain: () =>
+        endedBy({
+          reason: "the master has lost log entries that this replica has: a full resynchronization is needed",
+          startsAgain: true,
+        }),
       exit: (reason) => endedBy({ reason, startsAgain: false }),
       raft,
     },

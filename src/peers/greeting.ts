@@ -112,7 +112,10 @@ export class HandshakeConnection implements ConnectHandler {
       return;
     }
     const isRefusal = (error as NodeJS.ErrnoException | undefined)?.code === "ECONNREFUSED";
-    this.#fail(isRefusal ? connectionRefused : (error?.message ?? "it closed the connection"), isRefusal);
+    this.#fail(
+      isRefusal ? "nothing listens there" : (error?.message ?? "it closed the connection"),
+      isRefusal,
+    );
   }
 
   async #processLines(): Promise<void> {
@@ -160,6 +163,3 @@ export class HandshakeConnection implements ConnectHandler {
     this.#parts.failed({ reason, isRefusal, isRejected, theirs });
   }
 }
-
-/** The reason for a failed connection to an address at which no process is listening. */
-export const connectionRefused = "nothing listens there";

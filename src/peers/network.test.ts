@@ -352,6 +352,8 @@ test("requests are answered, and refusals are reported", async () => {
   const { from, answer } = await two.network.ask(at, { type: "name" });
   assert.deepEqual([from.id, answer], ["n1", { name: "one", to: "n2" }]);
   await assert.rejects(two.network.ask(at, { type: "other" }), /not that/);
+  one.network.answer(({ type }) => Promise.reject(new Error(`unknown question '${type}'`)));
+  await assert.rejects(two.network.ask(at, { type: "shard" }), { kind: "unknownRequest" });
 });
 
 test("a connection that sends no valid greeting is closed, and delays no other one", async () => {

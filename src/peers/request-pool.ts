@@ -92,7 +92,8 @@ export class RequestPool {
 }
 
 async function replyTo(request: JsonObject | undefined, answer: Answer): Promise<PeerReply> {
-  if (typeof request?.type !== "string") return { error: "the question is not valid" };
+  if (typeof request?.type !== "string")
+    return { error: "invalid peer request: expected a JSON object with a type" };
   try {
     return await answer(request as PeerRequest);
   } catch (error) {

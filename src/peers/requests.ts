@@ -1,11 +1,12 @@
 import { type Address, formatAddress } from "../base/address.ts";
-import { KvorumError } from "../base/errors.ts";
+import { type ErrorKind, KvorumError } from "../base/errors.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Stream } from "../platform/net/net.ts";
 import type { Dialer } from "../platform/net/net-connect.ts";
 import { HandshakeConnection } from "./greeting.ts";
 import type { Hello } from "./hello.ts";
 import { JsonLines, type JsonObject } from "./json-lines.ts";
+import { peerError } from "./peer-error.ts";
 import type { ClusterSecrets } from "./secrets.ts";
 
 /**
@@ -66,7 +67,7 @@ export class RequestConnection {
     this.#handshake = new HandshakeConnection("dialer", {
       ...parts,
       authorize: () => undefined,
-      failed: ({ reason }) => this.#fail(reason),
+      failed: ({ reason, isRefusal }) => this.#fail(reason, isRefusal ? "connectionRefused" : undefined),
       opened: (stream, from) => this.#opened(stream, from),
     });
     this.#handshake.use(parts.dialer.connect({ ...address, keepAliveMs: 0, handler: this.#handshake }));
@@ -116,23 +117,25 @@ export class RequestConnection {
     }
     this.#pending.delete(serial);
     pending.timer.cancel();
-    if (typeof answer.error === "string") pending.reject(this.#errorOf(answer.error));
+    const reason = typeof answer.error === "string" ? answer.error : undefined;
+    const error = reason === undefined ? undefined : peerError("ERR", this.#describe(reason));
+    if (error !== undefined) pending.reject(error);
     else pending.resolve({ from, answer });
     if (answer.serial !== undefined) return;
     this.#lines!.end();
-    this.#fail(typeof answer.error === "string" ? answer.error : "it closed the connection");
+    this.#fail(reason ?? "it closed the connection", error?.kind);
   }
 
-  #fail(reason: string): void {
+  #fail(reason: string, kind?: ErrorKind): void {
     this.isOpen = false;
     for (const { timer, reject } of this.#pending.values()) {
       timer.cancel();
-      reject(this.#errorOf(reason));
+      reject(new KvorumError("ERR", this.#describe(reason), { kind }));
     }
     this.#pending.clear();
   }
 
-  #errorOf(reason: string): KvorumError {
-    return new KvorumError("ERR", `${formatAddress(this.#address)}: ${reason}`);
+  #describe(reason: string): string {
+    return `${formatAddress(this.#address)}: ${reason}`;
   }
 }

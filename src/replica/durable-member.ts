@@ -1,10 +1,9 @@
 import { assert } from "../base/assert.ts";
-import { KvorumError } from "../base/errors.ts";
+import { KvorumError, kindOf } from "../base/errors.ts";
 import type { Histogram } from "../base/histogram.ts";
 import { reached } from "../base/reached.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
-import { isNewer } from "../log/fault.ts";
 import type { Clock } from "../platform/clock.ts";
 import { DiskError } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -273,7 +272,7 @@ export class DurableMember implements Persistence, FailureHandler {
 
   failed(error: unknown): void {
     const message = error instanceof Error ? error.message : String(error);
-    if (isNewer(message)) this.#outdated(message);
+    if (kindOf(error) === "newerRelease") this.#outdated(message);
     else this.#diskFailed(error instanceof DiskError ? error.code : "EIO", message);
   }
 

@@ -70,8 +70,8 @@ export class ShardRdbExports implements ShardTask {
 
   async #probe(shard: number): Promise<RdbSource> {
     const { directory, requests } = this.#parts;
-    const fail = ({ code, message }: KvorumError): never => {
-      const cause = message.startsWith("unknown action") ? "upgrade its members first" : message;
+    const fail = ({ code, kind, message }: KvorumError): never => {
+      const cause = kind === "unknownAction" ? "upgrade its members first" : message;
       throw new KvorumError(code, `shard ${shard} cannot be exported: ${cause}`);
     };
     const { extent, peer } = await directory.ask(shard, "rdbProbe").catch(fail);

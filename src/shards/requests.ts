@@ -1,7 +1,8 @@
 import { parseAddress } from "../base/address.ts";
-import { type ErrorCode, isTransient, KvorumError } from "../base/errors.ts";
+import { type ErrorCode, isTransient, KvorumError, kindOf } from "../base/errors.ts";
 import type { ActionName, LeaderActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
 import type { PeerNetwork } from "../peers/network.ts";
+import { peerError } from "../peers/peer-error.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { OwnShard } from "./own-shard.ts";
@@ -134,7 +135,7 @@ async function resultOf<Name extends ActionName>(
 ): Promise<ReplyOf<Name>> {
   const { result, refusal, message } =
     typeof first.leader === "string" ? await send(network, first.leader, request) : first;
-  if (refusal !== undefined) throw new KvorumError(refusal as ErrorCode, String(message));
+  if (refusal !== undefined) throw peerError(refusal as ErrorCode, String(message));
   return Object(result);
 }
 
@@ -144,6 +145,6 @@ async function send(network: Asker, peer: string, request: PeerRequest): Promise
   try {
     return (await network.ask(address, request)).answer;
   } catch (error) {
-    throw new KvorumError("CLUSTERDOWN", (error as Error).message);
+    throw new KvorumError("CLUSTERDOWN", (error as Error).message, { kind: kindOf(error) });
   }
 }

@@ -22,7 +22,6 @@ import {
   isStateMismatchMark,
 } from "../../log/check/check.ts";
 import { filesOfNode } from "../../log/directory/identity.ts";
-import { isNewer } from "../../log/fault.ts";
 import { isCode } from "../../log/file-helpers.ts";
 import { zeroTornTail } from "../../log/wal/recover.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
@@ -148,11 +147,7 @@ async function checkFile({ source }: BackupLocation, file: string, json: boolean
   await refuseOtherFormat(source, file);
   const meta = await verifyWithProgress(source, file, new PhaseBars()).catch(async (error: unknown) => {
     if (!json || !(error instanceof KvorumError)) throw error;
-    const state = isNewer(error.message)
-      ? "newer"
-      : error.message.includes(" is damaged")
-        ? "corrupt"
-        : undefined;
+    const state = error.kind === "newerRelease" ? "newer" : error.kind === "damaged" ? "corrupt" : undefined;
     if (state !== undefined)
       await write(process.stdout, `${JSON.stringify({ file, state, text: error.message })}\n`);
     throw error;

@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import { KvorumError } from "../../base/errors.ts";
+import { newerReleaseError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { limitsOf, type ReplicatedLimits } from "../replicated-limits.ts";
 import { Accesses } from "../storage/keys/accesses.ts";
@@ -454,7 +454,7 @@ export class State {
   raiseVersion(version: number): void {
     if (version > engineVersionMax) {
       const versions = `engine version ${version}, and this one knows ${engineVersionMax}`;
-      throw new KvorumError("ERR", `a newer kvorum wrote this state (${versions}): start that one`);
+      throw newerReleaseError(`this state (${versions})`);
     }
     if (!this.rules.markedEtcdKeys && rulesAt(version).markedEtcdKeys) recordEtcdFlagStart(this);
     this.version = Math.max(this.version, version);

@@ -8,7 +8,7 @@ import { testSize } from "../../../test/support/test-size.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
-import { ArchiveDamage, decodeArchive, encodeArchive, readArchive } from "./archive-file.ts";
+import { decodeArchive, encodeArchive, readArchive } from "./archive-file.ts";
 import { archiveName, parseArchiveName } from "./archive-name.ts";
 
 const name = archiveName(sample.header);
@@ -35,7 +35,7 @@ test("a changed byte, a truncation, appended data and a wrong name are detected"
   for (let at = 0; at < encoded.length; at++) {
     const changed = Buffer.from(encoded).fill(encoded[at]! ^ (1 << (at % 8)), at, at + 1);
     for (const bytes of [changed, encoded.subarray(0, at), Buffer.concat([encoded, encoded.subarray(at)])])
-      assert.throws(() => decodeArchive(name, bytes), ArchiveDamage);
+      assert.throws(() => decodeArchive(name, bytes), { kind: "damaged" });
   }
   assert.throws(() => decodeArchive(archiveName({ ...sample.header, group: 4 }), encoded), /content of/);
 });

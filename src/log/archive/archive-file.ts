@@ -1,12 +1,11 @@
 import { basename } from "node:path";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, newerReleaseError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { FileSource, ReadableFile } from "../../platform/disk/disk.ts";
 import type { Entry, EntryKind } from "../../raft/types.ts";
 import { isSkippedCommand, type SkippedCommand } from "../directory/skipped-commands.ts";
 import { entryKinds } from "../entry.ts";
-import { newerKvorumWrote } from "../fault.ts";
 import { withFile } from "../file-helpers.ts";
 import { type ArchiveName, archiveName, parseArchiveName } from "./archive-name.ts";
 
@@ -22,9 +21,6 @@ export interface ArchiveFile {
   readonly header: ArchiveHeader;
   readonly entries: readonly Entry[];
 }
-
-/** An archive file could be read, but its content is invalid. */
-export class ArchiveDamage extends KvorumError {}
 
 const magic = "kvorumla";
 const format = 1;
@@ -112,8 +108,7 @@ function decodeHeader(
   if (end + crcBytes > Math.min(bytes.length, headerBytesMax)) throw damaged(path, "its header is truncated");
   const crc = crc32(bytes, 0, end);
   if (crc !== bytes.readUInt32LE(end)) throw damaged(path, "the checksum of its header is wrong");
-  if (bytes.readUInt32LE(8) > format)
-    throw new KvorumError("ERR", `${newerKvorumWrote(path)}: use that release`);
+  if (bytes.readUInt32LE(8) > format) throw newerReleaseError(path, "use that release");
   const header = parseHeader(bytes.toString("utf8", prefixBytes, end));
   if (header === undefined) throw damaged(path, "its header is invalid");
   const name = archiveName(header);
@@ -151,5 +146,5 @@ async function readStart(file: ReadableFile, bytesMax: number): Promise<Buffer> 
 }
 
 function damaged(path: string, reason: string): KvorumError {
-  return new ArchiveDamage("ERR", `the archive file ${path} is damaged: ${reason}`);
+  return new KvorumError("ERR", `the archive file ${path} is damaged: ${reason}`, { kind: "damaged" });
 }

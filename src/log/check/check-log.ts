@@ -1,6 +1,6 @@
 import { basename, relative } from "node:path";
 import type { Disk } from "../../platform/disk/disk.ts";
-import { isNewer, type LogFault } from "../fault.ts";
+import type { LogFault } from "../fault.ts";
 import { lostRecords, type ScannedLog, scanLog, type TornTail } from "../wal/scan.ts";
 import type { Segment } from "../wal/segment.ts";
 import type { FileReport } from "./check.ts";
@@ -105,7 +105,7 @@ function damageOf(directory: string, fault: LogFault): FileReport {
   const { file, offset, index, reason, isForeign } = fault;
   return {
     file: relative(directory, file),
-    state: isNewer(reason) ? "newer" : isForeign ? "foreign" : "corrupt",
+    state: fault.kind === "newerRelease" ? "newer" : isForeign ? "foreign" : "corrupt",
     text: reason,
     offset,
     ...(index !== undefined && { index }),

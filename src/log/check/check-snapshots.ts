@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
-import { isNewer } from "../fault.ts";
 import { isCode } from "../file-helpers.ts";
 import type { SnapshotMeta } from "../snapshots/snapshot-file.ts";
 import { manifest, snapshotNames } from "../snapshots/snapshots.ts";
@@ -72,7 +71,11 @@ async function valueOrReport<T>(
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     const { message: text } = error;
-    files.push({ file: `snapshots/${name}`, state: isNewer(text) ? "newer" : "corrupt", text });
+    files.push({
+      file: `snapshots/${name}`,
+      state: error.kind === "newerRelease" ? "newer" : "corrupt",
+      text,
+    });
     return undefined;
   }
 }

@@ -7,7 +7,6 @@ import { type Identity, readIdentity, unfinishedWork } from "../directory/identi
 import { readPeerBoots } from "../directory/peer-boots.ts";
 import { stateFolders } from "../directory/reset-state.ts";
 import { readSkipped, type SkippedCommand, skippedFile } from "../directory/skipped-commands.ts";
-import { isNewer } from "../fault.ts";
 import { isCode, listIfExists } from "../file-helpers.ts";
 import { checkLog, type LogReport } from "./check-log.ts";
 import { checkSnapshots, type SnapshotsReport } from "./check-snapshots.ts";
@@ -123,7 +122,7 @@ async function readOrReport<T>(file: string, value: Promise<T | undefined>): Pro
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     const { message: text } = error;
-    return { fault: [{ file, state: isNewer(text) ? "newer" : "corrupt", text }] };
+    return { fault: [{ file, state: error.kind === "newerRelease" ? "newer" : "corrupt", text }] };
   }
 }
 

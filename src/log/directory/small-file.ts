@@ -1,11 +1,10 @@
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, newerReleaseError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { Disk, DiskError, DiskFile } from "../../platform/disk/disk.ts";
-import { newerKvorumWrote } from "../fault.ts";
 import { isCode, isOutOfSpace, removeIfExists, syncFile, withFile, writeTo } from "../file-helpers.ts";
 
 /**
@@ -42,7 +41,7 @@ export async function readSmallFile(
   const value = JSON.parse(`${fields}}`) as SmallFile;
   if (value.format > format) {
     const versions = `format ${value.format}, and this one knows ${format}`;
-    throw new KvorumError("ERR", `${newerKvorumWrote(path)} (${versions}): start that one`);
+    throw newerReleaseError(`${path} (${versions})`);
   }
   return value;
 }

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../base/errors.ts";
+import { newerReleaseError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { allocateBuffer } from "../../base/memory/allocations.ts";
 import { readU32, writeU32, writeU48 } from "../../base/numbers.ts";
@@ -8,7 +8,6 @@ import type { Clock } from "../../platform/clock.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { DiskFile, FileSource, ReadableFile } from "../../platform/disk/disk.ts";
 import type { Configuration } from "../../raft/configuration.ts";
-import { newerKvorumWrote } from "../fault.ts";
 import { syncFile, withFile, writeTo } from "../file-helpers.ts";
 import { bytesWithDigest } from "./etcd-tail.ts";
 import {
@@ -212,7 +211,7 @@ function parseMeta(path: string, frame: Buffer): SnapshotMeta {
 function refuseNewer(path: string, what: string, found: number, known: number): void {
   if (found <= known) return;
   const versions = `${what} ${found}, and this one knows ${known}`;
-  throw new KvorumError("ERR", `${newerKvorumWrote(path)} (${versions}): start that one`);
+  throw newerReleaseError(`${path} (${versions})`);
 }
 
 /** Reads snapshot frames sequentially through a sliding buffer (window) of limited size. */

@@ -60,8 +60,5 @@ export function frameProblem(head: Buffer, crc: number, number: number, salt: nu
 }
 
 export function snapshotCorruptError(path: string, offset: number, why: string): KvorumError {
-  return new SnapshotDamage("ERR", `snapshot ${path} is damaged at byte ${offset}: ${why}`);
+  return new KvorumError("ERR", `snapshot ${path} is damaged at byte ${offset}: ${why}`, { kind: "damaged" });
 }
-
-/** A snapshot file could be read, but its content is invalid. */
-export class SnapshotDamage extends KvorumError {}

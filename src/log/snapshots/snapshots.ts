@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, kindOf } from "../../base/errors.ts";
 import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { type Disk, DiskError, type DiskFile } from "../../platform/disk/disk.ts";
@@ -7,7 +7,6 @@ import { noTrash, type Trash } from "../../platform/disk/trash.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { EntryId } from "../../raft/types.ts";
 import { readSmallFile, replaceSmallFile } from "../directory/small-file.ts";
-import { isNewer } from "../fault.ts";
 import { isOutOfSpace, removeIfExists } from "../file-helpers.ts";
 import { isRetainedName } from "../retention/retained-files.ts";
 import { HeldSnapshot } from "./held-snapshot.ts";
@@ -97,7 +96,7 @@ export class SnapshotStore {
       } catch (error) {
         const { message } = error as Error;
         // A snapshot of a newer release is never skipped: the user can start that release instead.
-        if (kept.length + names.length === 0 || isNewer(message)) throw error;
+        if (kept.length + names.length === 0 || kindOf(error) === "newerRelease") throw error;
         logger.error(`${message}; there is another one`);
       }
     }

@@ -22,7 +22,7 @@ export async function verifySnapshot(
   );
   const problem = countProblem(found, meta);
   if (problem === "") return meta;
-  throw new KvorumError("ERR", `${path} is damaged: ${problem}`);
+  throw new KvorumError("ERR", `${path} is damaged: ${problem}`, { kind: "damaged" });
 }
 
 /**

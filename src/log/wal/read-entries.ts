@@ -62,5 +62,5 @@ export function corruptionError(
 ): KvorumError {
   const reason = view.reason === "" ? "it is not there any more" : view.reason;
   const fault = { file: segment.path, offset, sequence, index, reason, isForeign: false };
-  return new KvorumError("ERR", `the log is corrupt: ${describeFault(fault)}`);
+  return new KvorumError("ERR", `the log is corrupt: ${describeFault(fault)}`, { kind: view.faultKind });
 }

@@ -1,5 +1,5 @@
 import { crc32 } from "../../platform/crc32.ts";
-import { CORRUPT, type RecordStatus, RecordView, recordHeaderBytes, TORN, VALID } from "./record.ts";
+import { type RecordStatus, RecordView, recordHeaderBytes, TORN, VALID } from "./record.ts";
 import type { SegmentHeader } from "./segment-header.ts";
 import type { Window } from "./window.ts";
 
@@ -45,9 +45,10 @@ export class RecordCursor {
     const status = view.readHeader(window.bytes, this.at, this.#header.salt);
     this.index = status === VALID ? view.index : undefined;
     if (status !== VALID) return status;
-    if (view.sequence !== this.sequence) return this.#corrupt(`record ${view.sequence} was found instead`);
+    if (view.sequence !== this.sequence)
+      return this.view.corrupt(`record ${view.sequence} was found instead`);
     const end = this.position + view.bytes;
-    if (end > this.#header.fileBytes) return this.#corrupt("it extends past the end of the file");
+    if (end > this.#header.fileBytes) return this.view.corrupt("it extends past the end of the file");
     if (!checksPayload) return VALID;
     this.#sum();
     if (!window.has(this.position, view.bytes)) return this.#more(view.bytes);
@@ -86,10 +87,5 @@ export class RecordCursor {
   #more(bytes: number): typeof MORE {
     this.#needed = bytes;
     return MORE;
-  }
-
-  #corrupt(reason: string): RecordStatus {
-    this.view.reason = reason;
-    return CORRUPT;
   }
 }

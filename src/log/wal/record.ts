@@ -3,7 +3,7 @@ import { readU32, readU48, writeU32, writeU48 } from "../../base/numbers.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { Entry, EntryKind } from "../../raft/types.ts";
 import { entryKinds } from "../entry.ts";
-import { newerKvorumWrote } from "../fault.ts";
+import type { LogFault } from "../fault.ts";
 import { hasBlankSector, isBlank, masked } from "./blank.ts";
 
 /** Records start at multiples of this many bytes, so a header never spans two sectors. */
@@ -90,6 +90,8 @@ export class RecordView {
   kind: EntryKind = entryKinds.noop;
   /** Describes the corruption after a check has returned CORRUPT. */
   reason = "";
+  /** Classifies `reason`. */
+  faultKind: LogFault["kind"];
   #payloadCrc = 0;
 
   /** On-disk size of the record in bytes. */
@@ -101,13 +103,14 @@ export class RecordView {
   readHeader(bytes: Uint8Array, at: number, salt: number): RecordStatus {
     if (bytes[at + recordHeaderBytes - 1] === 0) return TORN;
     if (!isHeader(bytes, at, salt)) {
-      this.reason = "its header has a wrong checksum";
+      this.corrupt("its header has a wrong checksum");
       return isBlank(bytes, at, at + recordHeaderBytes) ? TORN : CORRUPT;
     }
     this.loadHeader(bytes, at);
     if (this.length > limits.logPayloadBytesMax)
-      return this.#corrupt(`its length of ${this.length} is too large`);
-    if (!isKind(this.kind)) return this.#corrupt(`kind ${this.kind} is unknown: ${newerKvorumWrote("it")}`);
+      return this.corrupt(`its length of ${this.length} is too large`);
+    if (!isKind(this.kind))
+      return this.corrupt(`kind ${this.kind} is unknown: a newer kvorum wrote it`, "newerRelease");
     return VALID;
   }
 
@@ -132,10 +135,10 @@ export class RecordView {
     const last = bytes[from + this.length];
     if (last === 0) return TORN;
     if (crc === this.#payloadCrc) {
-      return last === recordMark ? VALID : this.#corrupt("its last byte is wrong");
+      return last === recordMark ? VALID : this.corrupt("its last byte is wrong");
     }
     if (hasBlankSector(bytes, from, this.length, position + recordHeaderBytes)) return TORN;
-    return this.#corrupt("its payload has a wrong checksum");
+    return this.corrupt("its payload has a wrong checksum");
   }
 
   /** Returns the entry's payload: a view of `bytes`, or an unmasked copy if it was stored XOR-masked. */
@@ -145,8 +148,10 @@ export class RecordView {
     return this.mask === 0 ? stored : masked(stored, this.mask);
   }
 
-  #corrupt(reason: string): RecordStatus {
+  /** Records why the record cannot be read. */
+  corrupt(reason: string, kind?: LogFault["kind"]): RecordStatus {
     this.reason = reason;
+    this.faultKind = kind;
     return CORRUPT;
   }
 }

@@ -223,7 +223,7 @@ class Scan implements ScannedLog {
     next: Segment | undefined,
   ): Promise<void> {
     const { position, sequence, view } = walk;
-    if (found === CORRUPT) this.#throwCorruption(segment, walk, view.reason);
+    if (found === CORRUPT) this.#throwCorruption(segment, walk, view.reason, view.faultKind);
     if (next !== undefined)
       this.#throwCorruption(
         segment,
@@ -245,8 +245,13 @@ class Scan implements ScannedLog {
     this.#options.onProgress?.(this.#doneBytes + window.position, this.#totalBytes);
   }
 
-  #throwCorruption({ path }: Segment, { position, sequence, index }: RecordCursor, reason: string): never {
+  #throwCorruption(
+    { path }: Segment,
+    { position, sequence, index }: RecordCursor,
+    reason: string,
+    kind?: LogFault["kind"],
+  ): never {
     const fault = { file: path, offset: position, sequence, index: index ?? this.runs.nextIndex };
-    throw new LogDamage({ ...fault, reason, isForeign: false });
+    throw new LogDamage({ ...fault, reason, isForeign: false, ...(kind && { kind }) });
   }
 }

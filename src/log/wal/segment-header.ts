@@ -1,6 +1,6 @@
 import { readU32, readU48, writeU32, writeU48 } from "../../base/numbers.ts";
 import { crc32 } from "../../platform/crc32.ts";
-import { newerKvorumWrote } from "../fault.ts";
+import type { LogFault } from "../fault.ts";
 import { sectorBytes } from "./blank.ts";
 
 /** Offset of the first record. It follows the header sector and the sector that links to the next segment. */
@@ -56,7 +56,9 @@ export function encodeSegmentHeader(header: SegmentHeader, version: number = for
  * Returns the reason why a segment header cannot be read, or undefined if it is valid. Magic, version and
  * checksum have the same offsets in every format version.
  */
-export function segmentHeaderFault(sector: Buffer): { reason: string; isForeign: boolean } | undefined {
+export function segmentHeaderFault(
+  sector: Buffer,
+): Pick<LogFault, "reason" | "isForeign" | "kind"> | undefined {
   if (crc32(sector, 0, crcOffset) !== readU32(sector, crcOffset))
     return { reason: "the segment's header has a wrong checksum", isForeign: false };
   if (!sector.subarray(0, magic.length).equals(magic))
@@ -64,7 +66,11 @@ export function segmentHeaderFault(sector: Buffer): { reason: string; isForeign:
   const version = readU32(sector, 8);
   if (version === formatVersion) return undefined;
   const versions = `format ${version}, and this one knows ${formatVersion}`;
-  return { reason: `${newerKvorumWrote("it")} (${versions}): start that one`, isForeign: true };
+  return {
+    reason: `a newer kvorum wrote it (${versions}): start that one`,
+    isForeign: true,
+    kind: "newerRelease",
+  };
 }
 
 /** Decodes a header that `segmentHeaderFault` has accepted. */

@@ -85,7 +85,8 @@ export class SegmentList {
       await file.read(bytes, 0, bytes.length, 0);
       const fault = segmentHeaderFault(bytes.subarray(0, sectorBytes));
       const sequence = sequenceInName(name)!;
-      if (fault !== undefined) throw corruptionError(path, 0, sequence, fault.reason, fault.isForeign);
+      if (fault !== undefined)
+        throw new LogDamage({ file: path, offset: 0, sequence, index: undefined, ...fault });
       const header = decodeSegmentHeader(bytes);
       this.#checkChain(path, header, sequence);
       await checkSize(file, header);

@@ -1,6 +1,6 @@
+import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import {
-  ArchiveDamage,
   type ArchiveFile,
   type ArchiveHeader,
   encodeArchive,
@@ -55,7 +55,7 @@ export class ArchiveStore {
     this.#previous = last;
     if (last === undefined) return undefined;
     return readArchiveHeader(this.#log, archiveName(last)).catch((error: unknown) => {
-      if (!(error instanceof ArchiveDamage)) throw error;
+      if (!(error instanceof KvorumError) || error.kind !== "damaged") throw error;
       this.#logger.error(`${error.message}; the log archive continues from a backup`);
       return undefined;
     });

@@ -1,8 +1,8 @@
+import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { ownershipOf } from "../../log/check/shard-set.ts";
 import { backupName, parseBackupName } from "../../log/snapshots/backup-name.ts";
 import { readSnapshotMeta, type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
-import { SnapshotDamage } from "../../log/snapshots/snapshot-frame.ts";
 import { decodeAbout } from "../../peers/about.ts";
 import { TransientError } from "../../platform/s3/errors.ts";
 import type { Configuration } from "../../raft/configuration.ts";
@@ -109,7 +109,7 @@ export class BackupCatalog {
   async metaOf(name: string): Promise<SnapshotMeta | undefined> {
     if (this.#metas.has(name)) return this.#metas.get(name);
     const meta = await readSnapshotMeta(this.#destination, name).catch((error: unknown): undefined => {
-      if (!(error instanceof SnapshotDamage)) throw error;
+      if (!(error instanceof KvorumError) || error.kind !== "damaged") throw error;
       this.#parts.logger.error(`${error.message}; delete it from ${this.#plan.directory}`);
     });
     this.#metas.set(name, meta);

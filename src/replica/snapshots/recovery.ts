@@ -1,11 +1,10 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError, newerReleaseError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { batchHeaderBytes, readBatchTime } from "../../engine/executor/batch.ts";
 import { finishLoading, loadSteps } from "../../engine/snapshot/chunk.ts";
 import { entryKinds } from "../../log/entry.ts";
-import { isNewer, newerKvorumWrote } from "../../log/fault.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
 import { countProblem } from "../../log/snapshots/verify-snapshot.ts";
@@ -60,7 +59,7 @@ export async function loadNewest(
 /** Whether an error means that the snapshot is damaged or unreadable. */
 function isSnapshotDamage(error: unknown): error is Error {
   if (error instanceof DiskError) return true;
-  return error instanceof KvorumError && error.code === "ERR" && !isNewer(error.message);
+  return error instanceof KvorumError && error.code === "ERR" && error.kind !== "newerRelease";
 }
 
 /** Loads a snapshot into an empty engine. */
@@ -169,8 +168,7 @@ async function nextTurn(applier: Applier, clock: Clock): Promise<void> {
  */
 function refuseUnknown({ kind, index }: Entry): void {
   if (!unknownKinds.includes(kind)) return;
-  const what = newerKvorumWrote(`entry ${index}`);
-  throw new KvorumError("ERR", `${what} (of kind ${kind}, which this one does not know): start that one`);
+  throw newerReleaseError(`entry ${index} (of kind ${kind}, which this one does not know)`);
 }
 
 const unknownKinds: readonly EntryKind[] = [entryKinds.system];

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../base/errors.ts";
+import { kindOf } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import type { MachineMemory } from "../../peers/actions/machines.ts";
 import type { ShardMemory } from "../../peers/actions/operations.ts";
@@ -190,7 +190,7 @@ function measure(
       const { shard, bytes } = info;
       const fields = shard === cut?.parent.shard ? { cut: cut.first } : {};
       const memory = await directory.ask(shard, "memory", fields).catch((error: unknown) => {
-        if (!(error instanceof KvorumError) || error.code !== "ERR") throw error;
+        if (kindOf(error) !== "unknownAction") throw error;
         // Release 0.2.0 does not have this action.
         const movedBytes = "cut" in fields ? bytes / 2 : 0;
         return { residentBytes: bytes, keptBytes: bytes - movedBytes, movedBytes };

@@ -40,7 +40,7 @@ export function requestedPair(map: readonly ShardInfo[], shard: number | undefin
 export async function checkMerge({ directory }: ShardParts, { source }: Pair): Promise<void> {
   for (const { shard } of directory.map) {
     const reply = await directory.ask(shard, "tombstones").catch((error: KvorumError) => {
-      if (error.code !== "ERR") throw error;
+      if (error.kind !== "unknownAction") throw error;
     });
     if (reply?.isSupported !== true)
       throw new KvorumError(

@@ -1,6 +1,6 @@
+import { kindOf } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ClientActionName, ReplyOf, RequestOf } from "../../../peers/actions/table.ts";
-import { connectionRefused } from "../../../peers/greeting.ts";
 import { withTimeout } from "../../../platform/retry.ts";
 import type { ShardMember } from "../../../protocol/shard-map.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
@@ -36,8 +36,8 @@ export function askOtherMembers<Result>(
       results.push(await request((action, fields) => askInTime(client.server, member, action, fields)));
     } catch (error) {
       const { message } = error as Error;
-      const reason = message.startsWith("unknown action") ? "it runs an older release" : message;
-      if (!message.endsWith(connectionRefused)) failures.push(`${member.id} (${reason})`);
+      const reason = kindOf(error) === "unknownAction" ? "it runs an older release" : message;
+      if (kindOf(error) !== "connectionRefused") failures.push(`${member.id} (${reason})`);
     }
   };
   const askAll = async (): Promise<void> => void (await Promise.all(members.map(askOne)));

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../../base/errors.ts";
+import { KvorumError, kindOf } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../../base/node-id.ts";
 import type { ActionName, OperationActionName, ReplyOf, RequestOf } from "../../../peers/actions/table.ts";
@@ -120,9 +120,9 @@ function ask<Name extends ActionName>(
   fields: RequestOf<Name>,
 ): Promise<ReplyOf<Name>> {
   return shards.ask(homeShard, action, fields).catch((error: Error) => {
-    if (!/unknown (question|action)/.test(error.message)) throw error;
-    // Releases without shards reply "unknown question".
-    const isForcible = action === "start-checked-split" && error.message.includes("unknown action");
+    const kind = kindOf(error);
+    if (kind !== "unknownAction" && kind !== "unknownRequest") throw error;
+    const isForcible = action === "start-checked-split" && kind === "unknownAction";
     const override = isForcible ? ", or split without the checks with kvorum shard split --force" : "";
     throw new KvorumError(
       "ERR",
