@@ -123,8 +123,7 @@ export const storage: readonly Mutant[] = [
     point: 10,
     foundBy: ["simulator"],
     file: "replica/snapshots/snapshotter.js",
-    right:
-      "await log.compact(await (this.isShort ? store.keepNewest() : history.compactableIndex(store.oldestIndex)));",
+    right: "await log.compact(upTo);",
     wrong: "await log.compact(this.#parts.member.appliedIndex);",
   },
   {

@@ -53,6 +53,11 @@ export class MemberProcess {
     return this.#child.ended;
   }
 
+  /** Whether the process has exited after `stop`, so that it will not be restarted. */
+  get isStopped(): boolean {
+    return this.#isStopping && this.#hasEnded;
+  }
+
   /** Why the process keeps exiting; undefined unless it has done so repeatedly and recently. */
   get problem(): string | undefined {
     if (this.removal !== undefined) return this.#lastError;

@@ -1,4 +1,5 @@
 import { basename, dirname } from "node:path";
+import { assert } from "../base/assert.ts";
 import { listIfExists } from "../log/file-helpers.ts";
 import type { Node } from "../node/node.ts";
 import type { Disk } from "../platform/disk/disk.ts";
@@ -51,6 +52,7 @@ export class Rejoin {
 
   /** Deletes the node's files from the data directory. The node must have stopped. */
   erase(): Promise<void> {
+    assert(this.isAllowed, "a member that has had a leader in this pod keeps its data");
     return eraseNode(this.#platform.disk, this.#directory);
   }
 }

@@ -1,4 +1,5 @@
 import { formatAddress } from "../base/address.ts";
+import { assert } from "../base/assert.ts";
 import type { Assignments, Join, MachineReport, MemberReport } from "../peers/actions/machines.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import { memberIdOf } from "../shards/control/reports.ts";
@@ -242,6 +243,7 @@ export class MachineSupervisor {
     relayTo,
   }: Assignments): Promise<void> {
     const { members } = this;
+    assert(!merged.includes(homeShard), "shard 0 is never merged into another shard");
     const hasHome = members.processes.has(homeShard);
     this.isRetiring = isRetiring;
     members.isReleased =
@@ -340,6 +342,7 @@ export class MachineSupervisor {
       // A directory that is partly erased must never be opened again.
       erasure.isNeeded = undefined;
     }
+    assert(members.processes.get(shard)?.isStopped !== false, "a member is erased only after it has stopped");
     await this.#files.erase(shard);
     await members.stop(shard);
     if (erasure.reason !== undefined)

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { u48Max } from "../../base/numbers.ts";
@@ -85,6 +86,7 @@ export async function replaceWithBackup(
 ): Promise<SnapshotMeta> {
   const { disk, directory, clock, random, nodeId } = options;
   const identity = { ...newIdentity(nodeId, random, backup.hashKey), ...shared };
+  assert(mark.isRestoring || mark.isRecovering, "a directory is marked before its files are removed");
   await saveIdentity(disk, directory, { ...identity, ...mark });
   await clearClusterFiles(disk, directory);
   const revision = Math.max(restoredRevision(backup, clock.wallMs()), options.revisionMin ?? 0);

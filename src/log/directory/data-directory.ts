@@ -284,7 +284,8 @@ async function tryFreeSpace(disk: Disk, directory: string, bytes: number): Promi
  * Removes an obsolete log and its snapshots, and resets the directory to that of a newly joined member, but
  * keeps term and vote. The `isVoid` flag is cleared last, so that the reset is repeated after a crash.
  */
-async function resetVoidState(parts: DataDirectoryParts, { isVoid: _, ...own }: Identity): Promise<Identity> {
+async function resetVoidState(parts: DataDirectoryParts, { isVoid, ...own }: Identity): Promise<Identity> {
+  assert(isVoid, "only a log that is marked as obsolete is removed");
   const { disk, directory } = parts;
   await clearState(disk, directory);
   await beginLog(parts, own.clusterId, { term: 0, index: 0 });

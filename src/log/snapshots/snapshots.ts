@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { assert } from "../../base/assert.ts";
 import { KvorumError, kindOf } from "../../base/errors.ts";
 import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
@@ -349,6 +350,8 @@ export class SnapshotStore {
 
   /** Removes a file that the manifest does not list. If a crash undoes that, startup repeats it. */
   async #discard(name: string): Promise<void> {
+    assert(!this.#kept.some(({ file }) => file === name), "a snapshot in the manifest is not removed");
+    assert(!this.#pins.has(name), "a snapshot that is in use is not removed");
     const path = join(this.directory, name);
     // A snapshot after the newest one was never committed, or has failed to load.
     const isOlder = isRetainedName(name) && name < (this.#kept[0]?.file ?? "");

@@ -415,7 +415,9 @@ export class Wal {
   async #compact(upTo: number): Promise<void> {
     await this.#writer.syncWritten();
     if (!this.#isWritable()) return;
-    await this.#writer.dropBefore(this.#neededFrom(upTo), (first) => this.#runs.dropBefore(first));
+    const needed = this.#neededFrom(upTo);
+    assert(needed <= this.#writer.durableSequence, "the first record that compaction keeps is durable");
+    await this.#writer.dropBefore(needed, (first) => this.#runs.dropBefore(first));
   }
 
   /**

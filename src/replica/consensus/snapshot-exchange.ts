@@ -80,11 +80,15 @@ export class SnapshotExchange {
 
   /** Replaces the log and the engine's state with the received snapshot. Resolves when it is durable and loaded. */
   async install(snapshot: Snapshot): Promise<void> {
-    const { log, installer } = this.#parts;
+    const { log, installer, directory } = this.#parts;
     assert(this.#loading === undefined, "one snapshot is loaded at a time");
     this.#loading = "install";
     await this.receiver.adopt(snapshot);
     if (!this.#isClosed) installer.suspend();
+    assert(
+      directory.snapshots.newest()?.index === snapshot.index,
+      "a snapshot is stored before it replaces the log",
+    );
     log.reset(snapshot);
     await log.sync();
     if (!this.#isClosed) await installer.install(snapshot);

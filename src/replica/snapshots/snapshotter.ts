@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
@@ -157,9 +158,10 @@ export class Snapshotter {
    */
   async dropLog(): Promise<void> {
     const { store, log, history } = this.#parts;
-    await log.compact(
-      await (this.isShort ? store.keepNewest() : history.compactableIndex(store.oldestIndex)),
-    );
+    const coveredIndex = store.newest()?.index ?? 0;
+    const upTo = await (this.isShort ? store.keepNewest() : history.compactableIndex(store.oldestIndex));
+    assert(upTo <= coveredIndex, "only entries that a snapshot covers are removed");
+    await log.compact(upTo);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { rulesAt } from "../../engine/version.ts";
 import type { MoveProgress, MoveRequest } from "../../peers/actions/operations.ts";
@@ -92,6 +93,7 @@ async function dismiss(parts: ShardParts, id: string): Promise<MoveProgress> {
 
 /** Moves a member's clients to the others before its removal. One that is down or too old for that is removed anyway. */
 async function departAndRemove(parts: ShardParts, id: string): Promise<void> {
+  assert(id !== parts.own.id, "a leader transfers leadership before it is removed");
   const { network, requests } = parts;
   const peers = network.isUp(id) ? [network.addressOf(id) ?? ""] : [];
   const { epoch } = parts.own;

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import type { MergePlan } from "../../peers/actions/operations.ts";
@@ -76,6 +77,7 @@ export async function stepMerge(
       operation: { ...operation, stage: "redirecting" },
     };
   }
+  assert(shard !== homeShard && shard !== into, "a merge removes neither shard 0 nor its target");
   const removing = { phase: "removing", percent: 100, error: "" } as const;
   if (stage === "redirecting") {
     for (const other of directory.map) if (!(await hasTombstone(parts, other.shard, shard))) return removing;
