@@ -36,6 +36,14 @@ export function parseDuration(text: string, unit: string): number | undefined {
   return isValid ? Math.round(micros) / microsOf(unit)! : undefined;
 }
 
+/** Returns a warning if a duration has the unit "M", which means months in systemd and Grafana. `name` is its option. */
+export function durationWarnings(name: string, text: string): string[] {
+  if (!/\d ?M(?![A-Za-z])/.test(text) || parseDuration(text, "seconds") === undefined) return [];
+  return [
+    `${name}: the M in ${text.trim()} means minutes, not months; write m for minutes, or 30d for a month`,
+  ];
+}
+
 function microsOf(unit: string): number | undefined {
   return units.find(([spellings]) => spellings.test(unit.toLowerCase()))?.[1];
 }

@@ -3,7 +3,7 @@ import { type ConfiguredUser, loadAclFile, readUserLines } from "./acl-file.ts";
 import { ConfigError } from "./config-error.ts";
 import { applyDefaultVariables, completeDefaultAddresses } from "./default-variables.ts";
 import { Invalid } from "./definition.ts";
-import { isTimeUnit, parseDuration } from "./durations.ts";
+import { durationWarnings, isTimeUnit, parseDuration } from "./durations.ts";
 import { type FileEntry, type FileReading, Unquoted } from "./file-entries.ts";
 import type { Directive } from "./foreign/directive.ts";
 import { implyEtcdDefaults, translateEtcd } from "./foreign/etcd.ts";
@@ -71,6 +71,10 @@ export function readSettings(input: ConfigInput): StartupSettings {
     const value = parse(setting, withinCap(setting, entry, given));
     if (value instanceof Invalid) given.problems.push(invalidValue(setting, entry));
     else Object.assign(values, { [setting.key]: value });
+    if (isTimeUnit(setting.placeholder ?? setting.type.placeholder))
+      given.warnings.push(
+        ...durationWarnings(`${setting.name} (${entry.source})`, textOf(setting, entry.value) ?? ""),
+      );
   }
   readUsers(redis, values, given);
   if (given.problems.length > 0) throw new ConfigError(given.problems);

@@ -1,6 +1,6 @@
 import { type Address, formatAddress, isLoopback, parseAddress, widestAddress } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
-import { parseDuration } from "../durations.ts";
+import { durationWarnings, parseDuration } from "../durations.ts";
 import type { GivenValues } from "../given-values.ts";
 import { formatListenAddress } from "../listen-addresses.ts";
 import {
@@ -264,6 +264,7 @@ function translateLimits(t: Translation): void {
   }
   const interval = takeSet(t, "watch-progress-notify-interval");
   if (interval === undefined) return;
+  t.given.warnings.push(...durationWarnings(`${interval.name} (${interval.source})`, interval.value));
   // etcd's YAML has durations in nanoseconds.
   const ms = /^\d+$/.test(interval.value)
     ? Number(interval.value) / 1e6
@@ -289,6 +290,8 @@ function translateStorage(t: Translation): void {
   const [mode, retention] = [takeSet(t, "auto-compaction-mode"), takeSet(t, "auto-compaction-retention")];
   if (mode === undefined || mode.value.toLowerCase() === "periodic") {
     t.report(mode, sameBehavior);
+    if (retention !== undefined)
+      t.given.warnings.push(...durationWarnings(`${retention.name} (${retention.source})`, retention.value));
     // A number without a unit means hours.
     const seconds = retention && parseDuration(retention.value.replace(/^\d+$/, "$&h"), "seconds");
     t.apply(retention, "history-age", seconds === undefined ? retention?.value : String(Math.ceil(seconds)));
