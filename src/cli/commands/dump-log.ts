@@ -21,10 +21,11 @@ import { walDirectory } from "../../log/wal/scan.ts";
 import { systemDisk as disk } from "../../platform/disk/disk-system.ts";
 import { isS3 } from "../../platform/s3/location.ts";
 import { assertDirectoryExists } from "../data-directory.ts";
-import { parsePosition, parseTime, repeated } from "../log-options.ts";
+import { parsePosition, repeated } from "../log-options.ts";
 import { jsonLines, textLines } from "../print/log-lines.ts";
 import { LogPrinter, type LogSelection } from "../print/log-printer.ts";
 import { printNotes } from "../print/output.ts";
+import { readTime, timeFormats } from "../time-option.ts";
 
 export function addDumpLogCommand(program: Command): void {
   program
@@ -32,7 +33,7 @@ export function addDumpLogCommand(program: Command): void {
     .description("Print or search the log of a data directory or a log archive")
     .option("--command <NAME>", "only this command; can be repeated", repeated)
     .option("--key <PATTERN>", "only commands on this key, or on keys that match; can be repeated", repeated)
-    .option("--since <TIME>", "the earliest time to print, in ISO 8601 with a time zone")
+    .option("--since <TIME>", `the earliest time to print, such as ${timeFormats}`)
     .option("--until <TIME>", "the latest time to print")
     .option("--from <INDEX>", "the first entry to print; SHARD:INDEX also selects a shard", "1")
     .option("--to <INDEX>", "the last entry to print")
@@ -48,7 +49,7 @@ Columns: index (or shard:index), term, kind, time, [database], command. Long arg
 Examples:
   kvorum dump-log ./kvorum-data/n1 --from 1000 | head
   kvorum dump-log ./kvorum-data/n1 --command flushall --command flushdb
-  kvorum dump-log s3://backups/kvorum --key 'user:*' --since 2030-01-02T03:00:00Z`;
+  kvorum dump-log s3://backups/kvorum --key 'user:*' --since '2h ago'`;
 
 interface DumpOptions {
   readonly command?: readonly string[];
@@ -62,7 +63,7 @@ interface DumpOptions {
 }
 
 async function dumpLog(path: string, options: DumpOptions): Promise<void> {
-  const selection = selectionOf(options);
+  const selection = await selectionOf(options);
   if (!isS3(path)) await assertDirectoryExists(path);
   const location = await locateBackups(path);
   refuseLogFolder(location);
@@ -85,15 +86,23 @@ async function reportNoMatch(printers: readonly LogPrinter[], { isSearch }: LogS
     await printNotes(printers.map((printer) => `no match in ${printer.describeRange()}`));
 }
 
-function selectionOf({ command, key, since, until, from, to, json }: DumpOptions): LogSelection {
+async function selectionOf({
+  command,
+  key,
+  since,
+  until,
+  from,
+  to,
+  json,
+}: DumpOptions): Promise<LogSelection> {
   const first = parsePosition("--from", from);
   const last = to === undefined ? undefined : parsePosition("--to", to);
   return {
     shard: first.shard ?? last?.shard,
     from: first.index,
     to: last?.index ?? Number.POSITIVE_INFINITY,
-    sinceMs: since === undefined ? Number.NEGATIVE_INFINITY : parseTime("--since", since),
-    untilMs: until === undefined ? Number.POSITIVE_INFINITY : parseTime("--until", until),
+    sinceMs: since === undefined ? Number.NEGATIVE_INFINITY : await readTime("--since", since),
+    untilMs: until === undefined ? Number.POSITIVE_INFINITY : await readTime("--until", until),
     filter:
       (command ?? key) && new CommandFilter(command?.flatMap((names) => names.split(",")) ?? [], key ?? []),
     isSearch: (command ?? key ?? since ?? until) !== undefined,

@@ -19,10 +19,11 @@ import { entryKinds } from "../../log/entry.ts";
 import { listIfExists } from "../../log/file-helpers.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
-import { parsePosition, parseTime } from "../log-options.ts";
+import { parsePosition } from "../log-options.ts";
 import { BackupProgress } from "../print/backup-progress.ts";
 import { textLines } from "../print/log-lines.ts";
 import { printNotes } from "../print/output.ts";
+import { readTime } from "../time-option.ts";
 
 /** The options of `kvorum restore` that point-in-time recovery uses. */
 export interface PointOptions {
@@ -33,9 +34,9 @@ export interface PointOptions {
 }
 
 /** Returns the point that `--until` or `--before` names, or undefined if neither is given. */
-export function recoveryPointOf({ until, before }: PointOptions): RecoveryPoint | undefined {
+export async function recoveryPointOf({ until, before }: PointOptions): Promise<RecoveryPoint | undefined> {
   if (until !== undefined && before !== undefined) throw new UsageError("specify either --until or --before");
-  if (until !== undefined) return { untilMs: parseTime("--until", until) };
+  if (until !== undefined) return { untilMs: await readTime("--until", until) };
   if (before === undefined) return undefined;
   const positions = before.flatMap((list) => list.split(",")).map((text) => parsePosition("--before", text));
   if (new Set(positions.map(({ shard = 0 }) => shard)).size < positions.length)

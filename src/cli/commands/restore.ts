@@ -24,6 +24,7 @@ import { BackupProgress } from "../print/backup-progress.ts";
 import { ownCommand } from "../print/banner.ts";
 import { printNotes, write } from "../print/output.ts";
 import { shellQuote } from "../print/shell-quote.ts";
+import { timeFormats } from "../time-option.ts";
 import { type PointOptions, recoveryPointOf, replaySource } from "./restore-point.ts";
 
 export function addRestoreCommand(program: Command): void {
@@ -38,7 +39,7 @@ export function addRestoreCommand(program: Command): void {
         .makeOptionMandatory(),
     )
     .addOption(new Option("--id <ID>", "name of the node").env("KVORUM_ID").default("n1", "n1"))
-    .option("--until <TIME>", "replay the log up to this time, in ISO 8601 with a time zone")
+    .option("--until <TIME>", `replay the log up to this time, such as ${timeFormats}`)
     .option(
       "--before <INDEX>",
       "replay the log, and stop before this entry; with shards, SHARD:INDEX,…",
@@ -74,7 +75,7 @@ async function restore(path: string, command: RestoreCommandOptions): Promise<vo
   const { data, id } = command;
   if (!nodeIdPattern.test(id))
     throw new UsageError(`--id: expected ${nodeIdExpected}, got ${JSON.stringify(id)}`);
-  const point = recoveryPointOf(command);
+  const point = await recoveryPointOf(command);
   const location = await locateBackups(path);
   const { source, files: listed } = location;
   const progress = new BackupProgress();
