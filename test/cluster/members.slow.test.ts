@@ -122,7 +122,7 @@ test("status shows all members from any node, and transfer moves leadership to t
   while (text.includes("No leader is known"));
   assert.match(
     text,
-    /^MEMBER +ROLE +CLIENTS +TERM .*\nn1 .*\nn2 .*\nn3 .*\n\nn\d is the leader\.\nStrong: W 2 \+ R 2 > N 3/,
+    /^MEMBER +ROLE +CLIENTS +TERM .*\nn1 .*\nn2 .*\nn3 .*\n\nn\d is the leader\.\n1 member may fail: 3 of 3/,
   );
 });
 

@@ -31,7 +31,7 @@ test("status and the metrics cover all shards, and ignore the learners of a spli
   await using cluster = await startShards();
   assert.match(
     outputOf(await runAt(cluster, "n1.1", "status")),
-    /^Shard 0, slots 0-8191\nMEMBER.*\nn1 +leader.*\n\nShard 1, slots 8192-16383\nMEMBER.*\nn1\.1 +leader.*\n\n(?:Point-in-time recovery .*\n)?All 2 shards are healthy\.\n$/,
+    /^Shard 0, slots 0-8191\nMEMBER.*\nn1 +leader.*\n\nShard 1, slots 8192-16383\nMEMBER.*\nn1\.1 +leader.*\n\nThe cluster ID is .*\n(?:Point-in-time recovery .*\n)?Each shard: no member may fail: .*\nAll 2 shards are healthy\.\n$/,
   );
   assert.equal(
     await shardMetrics(cluster, "n1.1"),
@@ -43,7 +43,7 @@ test("status and the metrics cover all shards, and ignore the learners of a spli
   await cluster.kill("n1.2");
   assert.match(
     outputOf(await runAt(cluster, "n1", "status")),
-    /\nn1\.2 +splitting .*\n\n(?:Point-in-time recovery .*\n)?All 2 shards are healthy/,
+    /\nn1\.2 +splitting .*\n\nThe cluster ID is .*\n(?:Point-in-time recovery .*\n)?Each shard: no member may fail: .*\nAll 2 shards are healthy/,
   );
 
   await cluster.kill("n1.1");

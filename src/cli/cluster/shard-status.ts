@@ -4,7 +4,14 @@ import { type Health, healthFrom, type Problem } from "../../base/health.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { type ClusterStatus, clusterStatus } from "../../remote/cluster-status.ts";
 import type { Target } from "../../remote/target.ts";
-import { clusterIdLines, healthOf, problemLines, recoveryLines, tableText } from "./status-text.ts";
+import {
+  clusterIdLines,
+  healthOf,
+  problemLines,
+  recoveryLines,
+  tableText,
+  toleranceLine,
+} from "./status-text.ts";
 
 /** A shard with the status of its members, or with the reason why none of them has replied. */
 export type ShardStatus = Pick<ShardInfo, "shard" | "first" | "last"> &
@@ -55,7 +62,25 @@ export function shardsText(shards: readonly ShardStatus[], notes: readonly strin
     health.severity === "ok" ? [`All ${shards.length} shards are healthy.`] : problemLines(health, colors);
   const reachable = shards.flatMap((one) => ("status" in one ? [one.status] : []));
   const recovery = reachable.length === shards.length ? recoveryLines(reachable) : [];
-  return `${[...tables, ...clusterIdLines(reachable[0]), ...recovery, ...clusterPortLines(reachable), ...notes, ...summary].join("\n")}\n`;
+  return `${[...tables, ...clusterIdLines(reachable[0]), ...recovery, ...clusterPortLines(reachable), ...toleranceLines(shards), ...notes, ...summary].join("\n")}\n`;
+}
+
+/** Says how many members may fail, in one line for all shards with the same result. */
+function toleranceLines(shards: readonly ShardStatus[]): string[] {
+  const groups = new Map<string, number[]>();
+  for (const one of shards) {
+    const line = "status" in one ? toleranceLine(one.status) : "No member is reachable.";
+    groups.set(line, [...(groups.get(line) ?? []), one.shard]);
+  }
+  return [...groups].map(([line, ids]) => {
+    const where =
+      groups.size === 1
+        ? "Each shard"
+        : ids.length === 1
+          ? `Shard ${ids[0]}`
+          : `Shards ${ids.join(", ")} (each)`;
+    return `${where}: ${line.toLowerCase()}`;
+  });
 }
 
 /** Recommends the remaining upgrade step of a cluster that release 0.2.0 has split. It does not affect the health. */

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import colors from "picocolors";
 import type { ClusterStatus, MemberStatus, NodeReport } from "../../remote/cluster-status.ts";
-import { statusText } from "./status-text.ts";
+import { shardsText } from "./shard-status.ts";
+import { statusText, toleranceLine } from "./status-text.ts";
 
 const plain = colors.createColors(false);
 const report: NodeReport = {
@@ -48,9 +49,56 @@ test("voters that the leader cannot reach either, or whose loss leaves no leader
 test("a voter whose connection has just closed is down, even if the leader heard from it recently", () => {
   const text = render("n1", { lag, heardMs: 40, isConnected: false });
   assert.match(text, /1 of 3 voters is available/);
-  assert.doesNotMatch(text, /without any|still connected to the leader/);
+  assert.doesNotMatch(text, /may fail|still connected to the leader/);
 });
 
 test("a leader that its follower has lost contact with does not count as leader", () => {
   assert.match(render("n2", { isConnected: false }), /CRITICAL There is no leader/);
+});
+
+function clusterOf(writeQuorum: number, ...states: Partial<MemberStatus>[]): ClusterStatus {
+  const members = states.map(
+    (state, i): MemberStatus => ({
+      id: `n${i + 1}`,
+      kind: "voter",
+      address: "",
+      isAwaited: false,
+      alarms: [],
+      ...state,
+    }),
+  );
+  return { leader: "n1", term: 1, writeQuorum, members };
+}
+
+const up = { report };
+const down = { heardMs: 5_000 };
+
+test("the status says how many members may fail", () => {
+  const failing = { report, alarms: [{ severity: "critical", summary: "disk failed", detail: "" }] } as const;
+  for (const [cluster, start] of [
+    [clusterOf(1, up), "No member may fail: 1 of 1 voter is healthy, and a write needs 1."],
+    [clusterOf(2, up, up, up), "1 member may fail: 3 of 3 voters are healthy, and a write needs 2."],
+    [clusterOf(3, up, up, up), "No member may fail: 3 of 3"],
+    [clusterOf(3, up, up, up, up, up), "2 members may fail"],
+    [clusterOf(3, up, up, up, up, down), "1 more member may fail: 4 of 5"],
+    [clusterOf(2, up, up, down), "No more members may fail: 2 of 3"],
+    [clusterOf(2, up, up, failing), "No more members may fail: 2 of 3"],
+    [clusterOf(2, up, up, {}), "No more members may fail: 2 of 3 voters are known to be healthy"],
+    [clusterOf(2, up, down, down), "Too few members are available: 1 of 3"],
+    [clusterOf(2, up, up, up, { ...down, kind: "learner" }), "1 voter may fail: 3 of 3"],
+  ] as const)
+    assert.equal(toleranceLine(cluster).slice(0, start.length), start);
+});
+
+test("shards that tolerate fewer failures are named", () => {
+  const shards = [up, down, up].map((third, shard) => ({
+    shard,
+    first: shard,
+    last: shard,
+    status: clusterOf(2, up, up, third),
+  }));
+  assert.match(
+    shardsText([...shards, { shard: 3, first: 3, last: 3, problem: "no answer" }], [], plain),
+    /\nShards 0, 2 \(each\): 1 member may fail: .*\nShard 1: no more members may fail: .*\nShard 3: no member is reachable/,
+  );
 });

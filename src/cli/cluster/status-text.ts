@@ -2,13 +2,13 @@ import type { Colors } from "picocolors/types.js";
 import { assessHealth, countVoters, type Health, isUnjoined, type MemberHealth } from "../../base/health.ts";
 import type { ClusterStatus, MemberStatus } from "../../remote/cluster-status.ts";
 
-/** Formats the cluster status for humans: one row per member, a summary of the quorums, and any problems. */
+/** Formats the cluster status for humans: one row per member, the fault tolerance, and any problems. */
 export function statusText(cluster: ClusterStatus, colors: Colors): string {
   const health = healthOf(cluster);
   const lines = [
     tableText(cluster, colors),
     "",
-    ...sentences(cluster, health),
+    ...sentences(cluster),
     ...clusterIdLines(cluster),
     ...recoveryLines([cluster]),
     ...problemLines(health, colors),
@@ -160,19 +160,38 @@ export function columns(rows: readonly (readonly string[])[]): string[] {
   );
 }
 
-function sentences(cluster: ClusterStatus, health: Health): string[] {
+function sentences(cluster: ClusterStatus): string[] {
   const { leader, members, writeQuorum } = cluster;
   if (isUnjoined(members)) return [];
-  const { voters, majority, spare } = countVoters(memberHealthOf(cluster), writeQuorum);
-  const tolerance =
-    spare === 0 ? "; tolerates no voter failure" : `; keeps working without any ${spare} of them`;
+  const { voters } = countVoters(memberHealthOf(cluster), writeQuorum);
   const learners = members.filter(({ split }) => split === undefined).length - voters;
+  const replicas =
+    learners > 0 ? `, ${learners} ${learners === 1 ? "replica" : "replicas"} (asynchronous)` : "";
   return [
     leader === "" ? "No leader is known: writes wait, stale reads are served." : `${leader} is the leader.`,
-    voters === 1
-      ? `One voter${learners > 0 ? `, ${learners} ${learners === 1 ? "replica" : "replicas"} (asynchronous)` : ""}: acknowledged writes are ${whereFor(members)}.`
-      : `Strong: W ${writeQuorum} + R ${majority} > N ${voters}, so a read sees every acknowledged write${health.severity === "ok" ? tolerance : ""}.`,
+    toleranceLine(cluster),
+    ...(voters === 1 ? [`One voter${replicas}: acknowledged writes are ${whereFor(members)}.`] : []),
   ];
+}
+
+/** Says how many members may fail before writes stop. It relies only on voters that are known to be healthy. */
+export function toleranceLine(cluster: ClusterStatus): string {
+  const all = memberHealthOf(cluster);
+  const members = all.map((member) => {
+    const { report } = cluster.members.find(({ id }) => id === member.id)!;
+    const isImpaired =
+      (report?.state ?? "ok") !== "ok" || member.alarms.some(({ severity }) => severity === "critical");
+    return { ...member, isUp: member.isUp === true && !isImpaired };
+  });
+  const { voters, writes, alive, spare } = countVoters(members, cluster.writeQuorum);
+  // Learners may always fail.
+  const noun = members.length > voters ? "voter" : "member";
+  const count = `${spare > 0 ? spare : "No"} ${alive < voters ? "more " : ""}${noun}${spare > 1 || (spare <= 0 && alive < voters) ? "s" : ""}`;
+  const healthy = `${alive} of ${voters} ${voters === 1 ? "voter" : "voters"} ${alive === 1 ? "is" : "are"}`;
+  const isUncertain = all.some(({ isVoter, isUp }) => isVoter && isUp === undefined);
+  const verdict =
+    countVoters(all, cluster.writeQuorum).spare < 0 ? "Too few members are available" : `${count} may fail`;
+  return `${verdict}: ${healthy} ${isUncertain ? "known to be " : ""}healthy, and a write needs ${writes}.`;
 }
 
 /** Describes how durable acknowledged writes are in a cluster with a single voter. */
