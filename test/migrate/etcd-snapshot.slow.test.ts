@@ -104,8 +104,25 @@ test(
     const smallHeap = { nodeOptions: ["--max-old-space-size=64", "--max-semi-space-size=1"] };
     match(
       (await runKvorum(["import", file, "-c", `127.0.0.1:${port}`], smallHeap)).stderr,
-      /exceed the heap/,
+      /exceed the heap: remove or raise --max-old-space-size/,
     );
+    // Without the options in execArgv, the small heap appears to be the default.
+    const smallDefault = {
+      nodeOptions: [...smallHeap.nodeOptions, "--import=data:text/javascript,process.execArgv=[]"],
+    };
+    await using other = await Front.start();
+    for (const [flags, code] of [
+      [["--verify"], 1],
+      [[], 0],
+      [["--verify"], 0],
+    ] as const) {
+      const result = await runKvorum(
+        ["import", file, "-c", `127.0.0.1:${other.redis.port}`, ...flags],
+        smallDefault,
+      );
+      match(result.stderr, /starting again with a larger JavaScript heap/);
+      deepEqual(result.code, code, result.stderr);
+    }
     writeFileSync(file, readFileSync(file, "latin1").replace("live", "LIVE"), "latin1");
     const damaged = await importFrom(file, port);
     match(damaged.stderr, /^kvorum: \S+ is a damaged etcd snapshot: its SHA-256 hash does not match;.*\n$/);

@@ -74,17 +74,20 @@ async function importKeys(source: string, options: ImportCommandOptions): Promis
   const tls = Object.fromEntries(
     files.map(([name, path]) => [name, systemFiles.readText(path!, limits.certificateBytesMax)]),
   );
-  await runImport(source, {
-    username,
-    password,
-    tls: files.length === 0 ? undefined : tls,
-    target: wholeTargetOf(options),
-    isVerifying: options.verify === true,
-    isMirror: options.delete === true,
-    isFollowing: options.follow === true,
-    finishFile: options.finishFile,
-    skipsUsers: !options.users,
-    skipsFunctions: !options.functions,
-    asJson: options.json === true,
-  });
+  const { withEnoughHeap } = await import("../larger-heap.ts");
+  await withEnoughHeap(() =>
+    runImport(source, {
+      username,
+      password,
+      tls: files.length === 0 ? undefined : tls,
+      target: wholeTargetOf(options),
+      isVerifying: options.verify === true,
+      isMirror: options.delete === true,
+      isFollowing: options.follow === true,
+      finishFile: options.finishFile,
+      skipsUsers: !options.users,
+      skipsFunctions: !options.functions,
+      asJson: options.json === true,
+    }),
+  );
 }

@@ -6,6 +6,7 @@ import type { Message } from "../../etcd/messages/schema.ts";
 import { withFile } from "../../log/file-helpers.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { FileSource, ReadableFile } from "../../platform/disk/disk.ts";
+import { HeapLimitError } from "../../platform/heap-limit.ts";
 import type { SourceParts } from "../source.ts";
 import { BoltFile, DamageError, readExactly, sectorBytes } from "./bolt-file.ts";
 import type { EtcdAccounts, EtcdSource, LeaseTtl, ListedKey, Listing } from "./etcd-source.ts";
@@ -179,11 +180,10 @@ export class SnapshotSource implements EtcdSource {
 
   #tooManyKeys(): KvorumError {
     const { size } = this.#keys;
-    const reason =
-      size === keysMax
-        ? "which is the limit of an import"
-        : "whose names exceed the heap: raise its limit with NODE_OPTIONS=--max-old-space-size=MEGABYTES";
-    return new KvorumError("ERR", `${this.#parts.name} has more than ${size} keys, ${reason}`);
+    const problem = `${this.#parts.name} has more than ${size} keys`;
+    return size === keysMax
+      ? new KvorumError("ERR", `${problem}, which is the limit of an import`)
+      : new HeapLimitError(`${problem}, whose names exceed the heap`);
   }
 }
 
