@@ -6,14 +6,37 @@ import { withIncludes } from "../settings/foreign/redis-conf.ts";
 import { loadConfigFile } from "../settings/load-file.ts";
 import { configFileVariable } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
+import { advancedHeading } from "./help-headings.ts";
 import { normalizeArguments } from "./normalize-arguments.ts";
+
+/** The settings that docs/operations/production.md uses, in the order of the help. */
+const mainNames: readonly string[] = [
+  "id",
+  "listen",
+  "data",
+  "cluster",
+  "join",
+  "requirepass",
+  "tls-cert-file",
+  "tls-key-file",
+  "tls-ca-cert-file",
+  "tls-cluster",
+  "maxmemory",
+  "maxmemory-policy",
+  "backup-dir",
+  "backup-log-interval",
+  "etcd-listen",
+  "http-listen",
+  "redis-mode",
+];
 
 /** Adds --config and a flag for each setting to a command. `readConfigOf` handles the flags of Redis and etcd. */
 export function addSettingOptions(command: Command): Command {
   const formats = "YAML file of kvorum or etcd, or a redis.conf; flags and variables take precedence";
   command.addOption(new Option("--config <FILE>", formats).env(configFileVariable));
   command.addOption(new Option("--config-file <FILE>", "etcd's name for --config").hideHelp());
-  for (const setting of settings) {
+  const main = mainNames.map((name) => settings.find((setting) => setting.name === name)!);
+  for (const setting of new Set([...main, ...settings])) {
     const { flag, type, placeholder = type.placeholder, help, default: initial, variable } = setting;
     const more = [
       placeholder === undefined || initial === "" ? [] : [`default: ${initial}`],
@@ -21,6 +44,7 @@ export function addSettingOptions(command: Command): Command {
     ].flat();
     const usage = placeholder === undefined ? flag : `${flag} <${placeholder}>`;
     const option = new Option(usage, `${help} (${more.join("; ")})`);
+    if (!main.includes(setting)) option.helpGroup(advancedHeading);
     // Repeated --client-output-buffer-limit flags accumulate, because each can name another class of clients.
     if (setting.key === "outputLimits")
       option.argParser((value, before) => (before ? `${before} ${value}` : value));

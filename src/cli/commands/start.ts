@@ -9,6 +9,7 @@ import { ConfigError } from "../../settings/config-error.ts";
 import type { MemberRole } from "../../supervisor/member-config.ts";
 import { onStopSignals } from "../cluster/stop-signals.ts";
 import { exitCodeOf, exitCodes } from "../failure.ts";
+import { advancedHeading } from "../help-headings.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 
@@ -18,6 +19,7 @@ import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
  */
 export function addStartCommand(program: Command, addOptions: (command: Command) => Command): void {
   addOptions(program.command("start"))
+    .optionsGroup(advancedHeading)
     .addOption(
       new Option("--shard-member <JSON>", "run as a member that a supervisor has started").hideHelp(),
     )
@@ -46,7 +48,7 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
     .description("Run one node, or with --shards this machine's member of each shard")
     .addHelpText(
       "after",
-      "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000\n  kvorum start --shards 4",
+      "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000\n  kvorum start --shards 4\n\nFor complete configurations, see docs/operations/production.md.",
     )
     .action((_options: unknown, command: Command) => start(command).catch(exitSoon));
 }
