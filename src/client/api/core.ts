@@ -1,5 +1,5 @@
 import { stayAwake } from "../../platform/awake.ts";
-import { pause } from "../../platform/clock.ts";
+import { finishesWithin } from "../../platform/retry.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ClientNode } from "../cluster/node.ts";
 import { type ClientShard, ClientShards } from "../cluster/shards.ts";
@@ -241,7 +241,7 @@ export class ClientCore implements Coordinator, Listening {
     const tookMs = clock.monotonicMs() - startMs;
     const waitMs = Math.min(discoveryMsMax, Math.max(discoveryMsMin, 4 * tookMs));
     const discovered = Promise.all(this.#shards.all.map(({ cluster }) => cluster.discovered()));
-    await Promise.race([discovered, pause(clock, waitMs)]);
+    await finishesWithin(clock, waitMs, discovered);
     this.#refuseIfClosed();
   }
 
@@ -332,12 +332,7 @@ export class ClientCore implements Coordinator, Listening {
     const node = shard.cluster.leader;
     if (id === undefined || !node?.breaker.isClosed || !node.lane(asConfigured).isOpen) return;
     const closeRequest = ask(node.lane(asConfigured), ["SESSION", "CLOSE", id]).catch(() => {});
-    let timer: ReturnType<ClientEnvironment["clock"]["after"]> | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = this.#environment.clock.after(closeSessionMs, resolve);
-    });
-    await Promise.race([closeRequest, late]);
-    timer?.cancel();
+    await finishesWithin(this.#environment.clock, closeSessionMs, closeRequest);
   }
 
   #start(operation: Operation, options: OperationOptions | undefined): void {

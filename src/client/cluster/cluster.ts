@@ -1,5 +1,6 @@
 import { type Address, formatAddress, parseAddress, parseAddressOrPath } from "../../base/address.ts";
 import { pause, type Timer } from "../../platform/clock.ts";
+import { withTimeout } from "../../platform/retry.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import type { Events } from "../api/events.ts";
@@ -219,8 +220,7 @@ export class ClientCluster {
   async #queryLocated(): Promise<void> {
     const [first] = this.#located;
     const asked = Promise.resolve(first !== undefined && this.#queryTopology(this.node(first)));
-    if ((await Promise.race([asked, pause(this.#environment.clock, refreshGapMsMin)])) || this.#isClosed)
-      return;
+    if ((await withTimeout(this.#environment.clock, refreshGapMsMin, asked)) || this.#isClosed) return;
     const others = some(
       this.#all().filter(({ name }) => name !== first),
       askedMax,
