@@ -7,6 +7,7 @@ import { stallTexts, unreadiness } from "../server/cluster/readiness.ts";
 import { type Topology, topologyOf } from "../server/cluster/topology.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
+import { keyReads } from "../server/stats/totals.ts";
 import { endedConnectionsOf } from "./refusals.ts";
 import { isSplitting } from "./shard-observer.ts";
 
@@ -138,7 +139,7 @@ function aboutCommands(text: MetricsText, { stats, replica }: ServerContext): vo
 function aboutData(text: MetricsText, server: ServerContext): void {
   const { replica, settings, stats } = server;
   const { store } = replica;
-  const { hits, misses } = server.keyReads();
+  const { hits, misses } = keyReads(server);
   const databases = Array.from({ length: replica.store.settings.databases }, (_, db) => ({
     db,
     ...ownKeyspace(replica, db),

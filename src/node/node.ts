@@ -262,7 +262,7 @@ export async function startNode(
       if (ending === undefined) await shards?.requests.askOwn("depart", {});
       else if (ending.removal !== undefined) {
         // A removed member receives no more entries, so its pending commands could only time out.
-        for (const client of server.clients.values()) if (client.mayWait) client.kill();
+        for (const client of server.clients.values()) if (client.mayWait) client.close("now");
         storage.abort();
       }
       await etcd?.close();

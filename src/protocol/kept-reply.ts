@@ -1,6 +1,16 @@
+import { CommandObserver } from "./command-observer.ts";
 import { ReplyWriter } from "./reply-writer.ts";
 
 const CR = 13;
+
+/** Remembers an exceeded budget, so that it can be reported to the client's own observer. */
+class BudgetObserver extends CommandObserver {
+  hasExceededBudget = false;
+
+  override onBudgetExceeded(): void {
+    this.hasExceededBudget = true;
+  }
+}
 
 /**
  * Encodes the reply to a write for storage in the client's session (the replicated state that deduplicates
@@ -10,11 +20,7 @@ const CR = 13;
  */
 export class KeptReplyWriter extends ReplyWriter {
   override protocol = 3;
-  hasExceededBudget = false;
-
-  override exceededBudget(): void {
-    this.hasExceededBudget = true;
-  }
+  override readonly observer: BudgetObserver = new BudgetObserver();
 
   override nullArray(): void {
     this.raw(noArray);
@@ -23,7 +29,7 @@ export class KeptReplyWriter extends ReplyWriter {
   /** Resets the writer for the next reply, and releases its buffer if it has grown large. */
   clear(): void {
     this.overflowed = false;
-    this.hasExceededBudget = false;
+    this.observer.hasExceededBudget = false;
     this.hits = 0;
     this.misses = 0;
     if (this.buffer.length > bufferKeptMax) this.flush(() => true);

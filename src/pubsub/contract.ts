@@ -6,7 +6,7 @@ export interface Subscriber {
   readonly state?: { readonly hasClusterSemantics: boolean };
   push(message: PushMessage): void;
   /** Closes the client's connection, so that it knows that it may have missed messages. `reason` is for the log. */
-  disconnect(reason: string): void;
+  destroy(reason: string): void;
 }
 
 export type { TopicKind } from "../engine/state/scripts/subscriber-counts.ts";

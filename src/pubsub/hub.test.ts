@@ -20,7 +20,7 @@ test("a message that waits for the log skips later subscriptions, also of client
   const received: string[] = [];
   const [early, late] = ["early", "late"].map((name) => ({
     push: () => void received.push(name),
-    disconnect() {},
+    destroy() {},
   }));
   hub.join("channel", "news", early!);
   hub.join("channel", "other", late!);

@@ -48,7 +48,7 @@ export class Patterns extends Topics {
 
   #disconnect({ subscribers }: Topic): void {
     for (const subscriber of subscribers.keys()) {
-      if (!this.#disconnected.has(subscriber)) subscriber.disconnect(tooSlow);
+      if (!this.#disconnected.has(subscriber)) subscriber.destroy(tooSlow);
       this.#disconnected.add(subscriber);
     }
   }

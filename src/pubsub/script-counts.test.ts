@@ -20,7 +20,7 @@ test("the replicated counts converge despite lost updates, other proposers and s
     isLoading: () => false,
   });
   const live = subscribers.live!;
-  const client = new Subscriptions(hub, { push() {}, disconnect() {} });
+  const client = new Subscriptions(hub, { push() {}, destroy() {} });
   const chance = new Chance(1);
   const names = ["", "a", "a\0", "\xff*", "long".repeat(5_000)];
   const inFlight: (readonly CountChange[])[] = [];

@@ -60,7 +60,7 @@ export class SentinelCommands {
       malformedRequest(command, command, args) ||
       connection.server.admission.refusalAtSentinel(connection, command!);
     if (refusal === "") handler!(connection, args, command!);
-    else if (isHttpRequest(args)) connection.closeWhenSent();
+    else if (isHttpRequest(args)) connection.close("whenSent");
     else connection.out.error(refusal);
     return true;
   }

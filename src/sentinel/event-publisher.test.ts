@@ -39,7 +39,7 @@ class Sentinel {
     const received: string[] = [];
     this.#hub.join("channel", channel, {
       push: ({ body }) => void received.push(body.toString().split("\r\n").at(-2)!),
-      disconnect: () => {},
+      destroy: () => {},
     });
     return received;
   }

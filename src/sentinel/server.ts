@@ -82,7 +82,7 @@ export class SentinelServer implements SentinelHost {
     };
     server.messages.join("channel", helloChannel, {
       push: (message) => this.#onHostAnnounced(message),
-      disconnect: () => {},
+      destroy: () => {},
     });
     this.#timers = [
       server.clock.every(pollMs, () => this.#poll()),
@@ -111,7 +111,7 @@ export class SentinelServer implements SentinelHost {
   async close(): Promise<void> {
     for (const timer of this.#timers) timer.cancel();
     await this.#listener?.close();
-    for (const connection of this.#connections) connection.closeWhenSent();
+    for (const connection of this.#connections) connection.close("whenSent");
   }
 
   /** Announces the client's host to all members, so that the leader can disconnect it after a failover. */
@@ -131,10 +131,10 @@ export class SentinelServer implements SentinelHost {
   #accept(stream: Stream): Connection {
     const connection = this.server.connect(this.#port, stream);
     this.#connections.add(connection);
-    const refusal = this.#guard.enter(stream, () => this.server.mustAuthenticate(connection.state));
+    const refusal = this.#guard.enter(stream, () => this.server.access.isUnauthenticated(connection.state));
     if (refusal !== "") {
       connection.out.error(refusal);
-      connection.closeWhenSent();
+      connection.close("whenSent");
       // Flush to close immediately: many connections may arrive in one event loop iteration, and few file
       // descriptors are reserved for them.
       connection.flush();
@@ -150,7 +150,7 @@ export class SentinelServer implements SentinelHost {
     if (users === this.#enforcedUsers) return;
     this.#enforcedUsers = users;
     for (const connection of this.#connections)
-      if (!users.has(connection.state.user)) connection.closeWhenSent();
+      if (!users.has(connection.state.user)) connection.close("whenSent");
   }
 
   /** Samples the cluster and publishes what has changed. */
@@ -173,7 +173,7 @@ export class SentinelServer implements SentinelHost {
    */
   #disconnectClients(): void {
     for (const client of this.server.clients.values())
-      if (this.#clientHosts.has(hostOf(client.state.remoteAddress))) client.closeWhenAnswered();
+      if (this.#clientHosts.has(hostOf(client.state.remoteAddress))) client.close("whenAnswered");
   }
 }
 

@@ -46,6 +46,16 @@ import type { RdbExports, RdbSource } from "./transfer/rdb-exports.ts";
 import type { TargetPool } from "./transfer/target-pool.ts";
 
 /**
+ * How a connection is closed.
+ *
+ *   whenAnswered   answers the commands that were received, then closes
+ *   whenSent       executes no more commands, and closes once the pending replies are sent
+ *   timeout        like "whenSent", but destroys a connection that is already closing
+ *   now            discards the pending replies, and removes the client before the call returns (CLIENT KILL)
+ */
+export type CloseMode = "whenAnswered" | "whenSent" | "timeout" | "now";
+
+/**
  * A client as seen by the handlers of local commands (PING, HELLO, CLIENT, INFO …), which the server executes
  * without the replication layer. A handler writes its reply to `out`, or defers it through `late`. The
  * connection handles reading, reply order and backpressure.
@@ -65,20 +75,16 @@ export interface ClientContext {
   push(message: PushMessage): void;
   /** Sends part of a deferred reply. Resolves when it has been sent, or the connection has closed. */
   sendRaw(bytes: Buffer): Promise<void>;
-  /** Closes the connection immediately, and logs the reason. */
-  disconnect(reason: string): void;
   /** Sends a MONITOR line, ordered like a push message. */
   sendMonitorLine(line: string): void;
   /** Whether the running command is part of a transaction that may still be rolled back. */
   readonly mayBeUndone: boolean;
-  /** Calls `action` when the running transaction commits, and never if it is rolled back. */
-  whenCommitted(action: () => void): void;
-  /** Executes no more commands, and closes once the pending replies are sent. */
-  closeWhenSent(): void;
-  /** Answers the commands that were received, then closes. */
-  closeWhenAnswered(): void;
-  /** Closes immediately and discards pending replies. */
-  kill(): void;
+  close(mode: CloseMode): void;
+  /**
+   * Disconnects a faulty client: discards its pending replies and logs the reason. This is safe during any command,
+   * because its subscriptions and its blocked command are released only when the stream has closed.
+   */
+  destroy(reason: string): void;
 
   /** Whether the connection is closed. */
   readonly isGone: boolean;
@@ -152,10 +158,6 @@ export interface ServerContext {
 
   /** Returns the total memory use in bytes: process baseline, store and client buffers. */
   usedBytes(): number;
-  /** The number of key lookups by clients that found a key (hits) and that did not (misses). */
-  keyReads(): { readonly hits: number; readonly misses: number };
-  resetStats(): void;
-  mustAuthenticate(state: ClientState): boolean;
   /**
    * Accepts a client like the Redis port does. Other front ends use this to get the same permissions and
    * limits for their clients.

@@ -17,7 +17,7 @@ async function assertQuick<T>(work: () => T | Promise<T>): Promise<T> {
 }
 
 function subscriptionsAt({ server }: LiveServer): Subscriptions {
-  return new Subscriptions(server.messages, { push() {}, disconnect() {} });
+  return new Subscriptions(server.messages, { push() {}, destroy() {} });
 }
 
 /** Names of equal length that differ only at the end. */

@@ -73,7 +73,7 @@ test("what a client has published before it disconnected reaches the others", as
     const isTransaction = seed % 2 === 0;
     conversation.clock.nextTurn(() => {
       if (client!.isWaiting) waiting++;
-      client!.kill();
+      client!.close("now");
     });
     if (isTransaction) say(conversation, speaker, ["MULTI"], ["SET", "k", 1], publish, ["EXEC"]);
     else say(conversation, speaker, ["SET", "k", 1], publish);
@@ -145,7 +145,7 @@ test("a message over the limit, and more subscriptions than there may be, are re
     /^-TOO_LARGE an argument may have 67108864/,
   );
   for (let i = 0; i < limits.subscriptionsMax; i++)
-    node.server.messages.join("channel", "a", { push() {}, disconnect() {} });
+    node.server.messages.join("channel", "a", { push() {}, destroy() {} });
   assert.match(String(await client.call("subscribe", "b")), /^-TOO_LARGE .* 1000000 subscriptions/);
   assert.equal(await client.call("get", "x"), null);
 });

@@ -66,7 +66,7 @@ class Listener {
     this.member = member;
   }
 
-  disconnect(reason: string): void {
+  destroy(reason: string): void {
     assert.fail(reason);
   }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
+import { CommandObserver } from "../../src/protocol/command-observer.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
@@ -17,7 +18,8 @@ for (const place of ["a batch", "the read queue"])
     const node = cluster.nodes.get(await cluster.leader())!;
     await until(() => node.engine.version === engineVersionMax);
     const reader = node.client();
-    reader.out.continuesInSlices = (_command, _args, slice) => {
+    reader.out.observer = new CommandObserver();
+    reader.out.observer.wrapSlices = (_command, _args, slice) => {
       setImmediate(() => {
         node.durable.member.install();
         assert.equal(reader.isWaiting, false, "the read has ended before the data is replaced");

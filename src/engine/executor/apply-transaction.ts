@@ -20,17 +20,19 @@ export function applyTransaction(
 ): boolean {
   const { state } = executor;
   if (state.shard.isActive && executor.refusesSlots(execCommand, item, 0, out)) return true;
-  out.beginsTransaction();
+  const replyAt = out.length;
+  out.observer?.onTransactionStart();
   state.shard.usage.beginTransaction(item);
   let isDone = true;
   if (isUnchanged(state, item)) isDone = applyCommands(executor, item, out, perform);
   else out.nullArray();
   state.shard.usage.end();
   if (!isDone) {
-    out.undoesTransaction();
+    out.truncate(replyAt);
+    out.observer?.onRollback();
     out.error(discarded + state.budget.error);
   }
-  out.endsTransaction(item);
+  out.observer?.onTransactionEnd(item);
   return isDone;
 }
 

@@ -420,15 +420,15 @@ export class Executor implements NestedExecutor {
     assert(handler !== undefined, "only engine commands reach the executor");
     this.#prepare(command, args, db, out);
     this.state.shard.usage.observe(command, args, db);
-    out.begins(command, args);
+    out.observer?.onStart(command, args);
     handler(x);
     if (this.#context.metOverdue) {
       // The read found an expired key and will be retried (see `read`), so cancel the remaining slices.
       x.slice?.(true);
       x.slice = undefined;
-      out.cancels();
-    } else if (x.slice === undefined) out.ends(command, args);
-    else x.slice = out.continuesInSlices(command, args, x.slice);
+      out.observer?.onCancel();
+    } else if (x.slice === undefined) out.observer?.onEnd(command, args);
+    else x.slice = out.observer?.wrapSlices(command, args, x.slice) ?? x.slice;
   }
 
   #prepare(command: Command, args: Arguments, db: number, out: ReplyWriter): void {

@@ -108,7 +108,7 @@ export class ScriptClient {
     const command = this.#find();
     const error = this.#refusalOf(command);
     if (error !== "") {
-      this.callerOut.rejectedInScript(command, error);
+      this.callerOut.observer?.onScriptRejection(command, error);
       return this.#counted(this.#refuse(error, values));
     }
     const { errors } = out;
@@ -117,7 +117,7 @@ export class ScriptClient {
     if (out.overflowed)
       throw new OutOfMemory(`${Math.floor(out.limitBytes / 2 ** 20)} MiB of memory for one reply`);
     const failure = out.errors === errors ? undefined : out.buffer.toString("latin1", 1, out.length - 2);
-    this.callerOut.ranInScript(command!, this.args, this.db, failure);
+    this.callerOut.observer?.onScriptCommand(command!, this.args, this.db, failure);
     spendReduced(out.length >>> 2, out.length);
     // The encoded reply and its Lua value exist at the same time.
     allocateExternal(out.length);

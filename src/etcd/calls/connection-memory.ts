@@ -58,7 +58,7 @@ export class ConnectionMemory implements CountedClient {
     else clientMemory.readers.delete(this);
   }
 
-  cutOff(reason: string): void {
+  destroy(reason: string): void {
     this.close();
     this.#host.parts.logger.info(`etcd client ${this.#stream!.remoteAddress} is disconnected: ${reason}`);
     this.#stream!.destroy();

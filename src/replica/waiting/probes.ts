@@ -18,14 +18,14 @@ export class Probes {
 
   /** Calls `onConnected` when a client is known to be connected: immediately if it is connected to this member. */
   send(origin: Origin, onConnected: () => void): void {
-    if (origin.probe === undefined) {
+    if (origin.link?.probe === undefined) {
       onConnected();
       return;
     }
     const sentMs = this.#clock.monotonicMs();
     if (!this.#lateAtMs.has(origin))
       this.#lateAtMs.set(origin, sentMs + probeMsMax + 2 * (this.#lastMs.get(origin) ?? 0));
-    origin.probe(() => {
+    origin.link.probe(() => {
       this.#lateAtMs.delete(origin);
       this.#lastMs.set(origin, Math.min(this.#clock.monotonicMs() - sentMs, 4 * probeMsMax));
       onConnected();

@@ -115,9 +115,9 @@ export class WaitingClients implements Callers, WaitingCommands {
       this.#clients.set(id, { origin, batch });
       if (!origin.isGone && !this.#leaving.has(origin)) {
         this.#ids.set(origin, id);
-        const waiter = origin.blockedAfter && this.#parts.engine.waiters.find(id);
+        const waiter = origin.link && this.#parts.engine.waiters.find(id);
         if (waiter?.args.is(0, "xread"))
-          origin.blockedAfter!(waiter.args.copiesOf().slice(waiter.endKey).join(" "));
+          origin.link!.blockedAfter(waiter.args.copiesOf().slice(waiter.endKey).join(" "));
         return;
       }
     } else if (this.#parts.engine.waiters.find(id)?.member !== this.#parts.id) return;
@@ -331,7 +331,7 @@ export class WaitingClients implements Callers, WaitingCommands {
 
   /** The probe tells a forwarding member that the command was blocked and has not timed out, so it tries another member. */
   #interrupt(id: number, client: Client, error: string): void {
-    if (!client.origin.isGone) client.origin.probe?.(() => {});
+    if (!client.origin.isGone) client.origin.link?.probe?.(() => {});
     this.#fail(id, client, error);
   }
 
@@ -384,8 +384,8 @@ export class WaitingClients implements Callers, WaitingCommands {
 }
 
 /** Whether this member would have noticed by now if a client had disconnected. */
-export function isSeen({ probe, wasHeld }: Origin): boolean {
-  return probe === undefined && wasHeld !== true;
+export function isSeen({ link, wasHeld }: Origin): boolean {
+  return link?.probe === undefined && wasHeld !== true;
 }
 
 /** Encodes a command from the arguments `head`, followed by those of `rest`. */

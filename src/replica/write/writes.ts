@@ -105,7 +105,7 @@ export class Writes {
       return DONE;
     }
     const isBlocking = mayWait(command, args);
-    const { sessionPrefix } = origin;
+    const { sessionPrefix } = request;
     const whole = sessionPrefix === undefined ? args : this.#prefixer.join(sessionPrefix, args);
     const outer = sessionPrefix === undefined ? command : commandOf(whole);
     const logged = isBlocking ? this.#waiting.entryOf(whole, origin) : whole;
@@ -124,7 +124,7 @@ export class Writes {
     }
     if (split !== undefined)
       return this.#longWrites.submit(
-        { ...request, command: isBlocking ? command : outer, args: logged },
+        { ...request, command: isBlocking ? command : outer, args: logged, sessionPrefix: undefined },
         split,
         wanted,
       );

@@ -352,10 +352,10 @@ export class AccessControl {
     for (const client of this.#server.clients.values()) {
       const user = users.get(client.state.user);
       // A client that has deleted its own user still gets the reply to ACL DELUSER.
-      if (user === undefined && client.state.lastCommand === "acl|deluser") client.closeWhenSent();
-      else if (user === undefined || !mayKeepSubscriptions(user, client)) client.kill();
-      else if (this.#server.mustAuthenticate(client.state) && receivesPushes(client)) client.kill();
-      else if (this.#restricted.has(user.name) && watchesKeys(client)) client.kill();
+      if (user === undefined && client.state.lastCommand === "acl|deluser") client.close("whenSent");
+      else if (user === undefined || !mayKeepSubscriptions(user, client)) client.close("now");
+      else if (this.isUnauthenticated(client.state) && receivesPushes(client)) client.close("now");
+      else if (this.#restricted.has(user.name) && watchesKeys(client)) client.close("now");
       else if (this.#restricted.has(user.name)) this.#checkBlockedCommand(client);
     }
     this.#restricted.clear();

@@ -5,7 +5,7 @@ import { hostOf } from "./host.ts";
 
 export interface LimitedClient {
   readonly state: { readonly remoteAddress: string; readonly connectedMs: number };
-  timeOut(): void;
+  close(mode: "timeout"): void;
 }
 
 /** Enforces `clients-per-address` and `login-timeout` on one port. */
@@ -61,6 +61,6 @@ export class ConnectionLimits<Client extends LimitedClient> {
   #timeOut(connection: Client): void {
     if (!this.#timedOut.has(connection)) this.#stats.loginTimeouts++;
     this.#timedOut.add(connection);
-    connection.timeOut();
+    connection.close("timeout");
   }
 }

@@ -33,7 +33,7 @@ export class PortGuard {
       return `ERR max number of clients${isWithinLimit ? "" : " from your address"} reached`;
     }
     const state = { remoteAddress, connectedMs: clock.monotonicMs() };
-    const client = { state, isUnauthenticated, timeOut: () => stream.destroy() };
+    const client = { state, isUnauthenticated, close: () => stream.destroy() };
     this.#clients.set(stream, client);
     this.#limits.add(client);
     return "";

@@ -50,7 +50,7 @@ function shutdown(connection: ClientContext, args: Arguments): void {
   } else if (options.has("save") && !options.has("force") && server.replica.persistence === undefined) {
     out.error("ERR there is no disk to save to: SHUTDOWN NOSAVE stops without saving");
   } else {
-    connection.closeWhenSent();
+    connection.close("whenSent");
     server.parts.requestShutdown({ saves: !options.has("nosave") });
   }
 }

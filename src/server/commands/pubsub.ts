@@ -74,7 +74,7 @@ function subscribeElsewhere(client: ClientContext, args: Arguments): boolean {
     .filter((name) => shards.isElsewhere(name));
   if (channels.length === 0) return false;
   // A placeholder subscribes first, because the client must get no message before its confirmation.
-  const placeholder = new Subscriptions(messages, { push() {}, disconnect() {} });
+  const placeholder = new Subscriptions(messages, { push() {}, destroy() {} });
   for (const channel of channels) placeholder.add("shard", channel.toString("latin1"));
   const known = shards.whenSubscribed(channels);
   client.late.when(known, () => {
@@ -152,7 +152,7 @@ function publishing(kind: "channel" | "shard"): LocalHandler {
     if (client.mayBeUndone) {
       const { receivers, send } = server.messages.prepare(kind, channel, message);
       out.integer(receivers);
-      client.whenCommitted(send);
+      client.server.replica.store.events.messages.whenCommitted(send);
     } else out.integer(server.messages.publish(kind, channel, message));
   };
 }

@@ -121,14 +121,14 @@ async function sendFile(client: ClientContext, keys: RdbKeys): Promise<void> {
   const delimiter = randomBytes(20).toString("hex");
   const send = async (bytes: Buffer): Promise<void> => {
     const timer = client.server.clock.after(limits.backupIdleMsMax, () =>
-      client.disconnect("it has stopped reading the RDB file"),
+      client.destroy("it has stopped reading the RDB file"),
     );
     await client.sendRaw(bytes);
     timer.cancel();
   };
   // No push message may get into the file.
   client.state.endKeyWatches();
-  client.closeWhenSent();
+  client.close("whenSent");
   try {
     await send(Buffer.concat([Buffer.from(`$EOF:${delimiter}\r\n`), header!]));
     for await (const chunk of file) {
@@ -137,6 +137,6 @@ async function sendFile(client: ClientContext, keys: RdbKeys): Promise<void> {
     }
     await send(Buffer.from(delimiter));
   } catch (error) {
-    client.disconnect(`SYNC failed: ${(error as Error).message}`);
+    client.destroy(`SYNC failed: ${(error as Error).message}`);
   }
 }

@@ -26,10 +26,6 @@ export interface PortRules {
   readonly ignoresIdleTimeout?: boolean;
   /** Whether WATCH replies with the revisions of its keys, instead of storing them. */
   readonly returnsWatchedRevisions?: boolean;
-  /** Whether PUBLISH and SPUBLISH are skipped with an error, because the member that forwarded them executes them. */
-  readonly skipsMessages?: boolean;
-  /** Encodes the error of a command that was not executed. Returns undefined for an ordinary error reply. */
-  encodeRefusal?(error: string): Buffer | undefined;
 }
 
 /** The per-connection state (database, name, user, MULTI queue …), including what CLIENT LIST shows. */

@@ -11,7 +11,6 @@ interface Connection {
   readonly isGone: boolean;
   readonly isWaiting: boolean;
   readonly mayAnswerLater: boolean;
-  answersLater(): void;
   answered(): void;
 }
 
@@ -25,13 +24,16 @@ export class DeferredReply {
   execReply: IncompleteReply | undefined = undefined;
   readonly #connection: Connection;
   readonly #clock: Clock;
+  /** Makes subsequent commands wait until `answered` is called. */
+  readonly #onDefer: () => void;
   #timer: Timer | undefined;
   /** Writes the reply of the blocked command; undefined while none is blocked. */
   #onUnblock: (() => void) | undefined;
   /** Called when the command stops blocking: by its event, the timeout, CLIENT UNBLOCK or a disconnect. */
   #release: () => void = nothing;
 
-  constructor(connection: Connection, clock: Clock) {
+  constructor(connection: Connection, clock: Clock, onDefer: () => void) {
+    this.#onDefer = onDefer;
     this.#clock = clock;
     this.#connection = connection;
   }
@@ -115,7 +117,7 @@ export class DeferredReply {
 
   #begin(): void {
     assert(!this.isBlocked, "a blocked client executes no further command");
-    this.#connection.answersLater();
+    this.#onDefer();
   }
 
   #end(answer: () => void): void {

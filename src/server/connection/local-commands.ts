@@ -1,6 +1,9 @@
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { commands } from "../../protocol/commands/table.ts";
+import { localHandlers, promptHandlers } from "../commands/index.ts";
+import type { LocalHandler } from "../context.ts";
 import type { Connection } from "./connection.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 import type { WithheldArguments } from "./withheld-arguments.ts";
@@ -31,23 +34,23 @@ export class LocalCommands {
    */
   perform(command: Command, logged: Arguments): void {
     const args = this.withheld?.restore(command, logged) ?? logged;
-    const { out, server, state } = this.#connection;
-    if (state.port.skipsMessages && command.publishes !== undefined) {
+    const { out, link } = this.#connection;
+    if (link?.skipsMessages && command.publishes !== undefined) {
       out.raw(skippedMessage);
       return;
     }
     // Local replies within a transaction have a total size limit. Commands such as PING and SELECT are
     // exempt, since their replies are no longer than the request. INFO or COMMAND may return far more.
-    const isLong = command.route === "local" && !server.isPrompt(command);
+    const isLong = command.route === "local" && !this.isPrompt(command);
     if (isLong && out.ownReplyBytes > limits.transactionOwnReplyBytesMax) {
       out.error(repliesTooLarge);
       return;
     }
     const before = out.length;
     this.isWithinExec = true;
-    out.begins(command, args);
-    server.perform(this.#connection, command, args);
-    out.ends(command, args);
+    out.observer.onStart(command, args);
+    this.#execute(command, args);
+    out.observer.onEnd(command, args);
     this.isWithinExec = false;
     if (isLong) out.ownReplyBytes += out.length - before;
   }
@@ -58,15 +61,15 @@ export class LocalCommands {
    */
   performInOrder(command: Command, args: Arguments): boolean {
     const connection = this.#connection;
-    const { out, server } = connection;
+    const { out } = connection;
     const isEarly = connection.isWaiting;
-    if (isEarly && !(server.isPrompt(command) && this.mayReplyEarly)) return false;
+    if (isEarly && !(this.isPrompt(command) && this.mayReplyEarly)) return false;
     const before = out.length;
     connection.state.lastCommand = command.fullName;
-    out.begins(command, args);
-    server.perform(connection, command, args);
-    if (isEarly || !connection.isWaiting) out.ends(command, args);
-    else out.endsLater(command, args);
+    out.observer.onStart(command, args);
+    this.#execute(command, args);
+    if (isEarly || !connection.isWaiting) out.observer.onEnd(command, args);
+    else out.observer.onDefer(command, args);
     if (isEarly) this.#replies.hold(before);
     return true;
   }
@@ -87,7 +90,30 @@ export class LocalCommands {
   replied(before: number): void {
     if (this.#connection.isWaiting) this.#replies.hold(before);
   }
+
+  #execute(command: Command, args: Arguments): void {
+    const handler = handlersById[command.id];
+    if (handler === undefined) this.#connection.out.error(`ERR ${command.fullName} is not available here`);
+    else handler(this.#connection, args, command);
+  }
+
+  /**
+   * Whether a local command may run while replies to earlier commands are outstanding. False while MONITOR is
+   * active, since monitors must see commands in order, each with its database.
+   */
+  isPrompt({ fullName }: Command): boolean {
+    return promptHandlers[fullName] !== undefined && !this.#connection.server.monitors.isActive;
+  }
 }
 
+/**
+ * Whether a local command (PUBLISH, SPUBLISH) can be queued in the replication layer after the client's
+ * earlier writes. This preserves their order without stalling a pipeline that mixes the two.
+ */
+export function mayQueue({ publishes }: Command): boolean {
+  return publishes !== undefined;
+}
+
+const handlersById: readonly (LocalHandler | undefined)[] = commands.map((c) => localHandlers[c.fullName]);
 const skippedMessage: Buffer = Buffer.from("-ERR the sender of the transaction publishes this message\r\n");
 const repliesTooLarge: string = `TOO_LARGE INFO, COMMAND and their like may answer ${limits.transactionOwnReplyBytesMax} bytes in a transaction: ask outside of it`;

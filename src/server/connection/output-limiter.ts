@@ -25,7 +25,7 @@ export class OutputLimiter {
     const bytesMax = Math.min(hardBytes || limits.outputBytesMax, limits.outputBytesMax);
     if (waitingBytes <= bytesMax && softExcessMs <= softMs && !out.overflowed) return true;
     server.stats.overflowedClients++;
-    connection.cutOff("it reads its replies or messages too slowly: see client-output-buffer-limit");
+    connection.destroy("it reads its replies or messages too slowly: see client-output-buffer-limit");
     return false;
   }
 

@@ -1,5 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import type { OriginLink } from "../../replica/contract.ts";
 import type { HOLD } from "../../replica/hold.ts";
 
 /** The connection executes the command as it would without shards. */
@@ -46,4 +47,14 @@ export interface Forwarding {
   unblock(isError: boolean): Promise<boolean | string>;
   /** Cancels the blocked command, because the client has disconnected or is about to. */
   leave(): void;
+}
+
+/** The receiving end of a link, as its connection sees it. src/shards/routing implements this, and keeps all its state. */
+export interface LinkReceiver extends OriginLink {
+  /** Whether PUBLISH and SPUBLISH are skipped with an error, because the member that forwarded them executes them. */
+  readonly skipsMessages: boolean;
+  /** Encodes the error of a command that was not executed. Returns undefined for an ordinary error reply. */
+  encodeRefusal(error: string): Buffer | undefined;
+  /** Whether a SESSION ID command was added by the link, rather than sent by the client. */
+  isOwnPrefix(args: Arguments): boolean;
 }

@@ -107,7 +107,7 @@ export class TextProtocol {
     const { verb } = this.#decoder;
     if ((verb !== "SET" && verb !== "DELETE") || !forwardsWrites(server)) return false;
     // No leader has all keys of a sharded cluster, so the command is routed like that of a Redis client.
-    if (server.mustAuthenticate(state) || server.replica.store.shard.isSharded) return false;
+    if (server.access.isUnauthenticated(state) || server.replica.store.shard.isSharded) return false;
     const leader = leaderAddress(server);
     out.raw(textLine(leader === "" ? "ERROR no leader" : `NOT_LEADER leader=${leader}`));
     return true;
@@ -130,10 +130,10 @@ export class TextProtocol {
     const { out, server, state } = this.#connection;
     const { verb } = this.#decoder;
     if (verb === "QUIT") {
-      this.#connection.closeWhenSent();
+      this.#connection.close("whenSent");
     } else if (verb === "HELP") {
       out.raw(textLine(help));
-    } else if (server.mustAuthenticate(state)) {
+    } else if (server.access.isUnauthenticated(state)) {
       out.raw(textLine("ERROR NOAUTH Authentication required."));
     } else if (verb === "PING") {
       // Redis clients probe with an inline PING, and expect a RESP reply ending in CRLF.

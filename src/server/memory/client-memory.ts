@@ -10,7 +10,7 @@ export interface CountedClient {
   /** The state of a Redis client. */
   readonly state?: { readonly noEvict: boolean };
   /** Disconnects the client, and calls `ClientMemory.release`. */
-  cutOff(reason: string): void;
+  destroy(reason: string): void;
 }
 
 interface Server {
@@ -71,7 +71,7 @@ export class ClientMemory {
       totalBytes += bytes;
       if (totalBytes <= settings.clientBytesMax / 2) continue;
       stats.evictedClients++;
-      client.cutOff(
+      client.destroy(
         `the node is near its memory limit, and this client has ${bytes} bytes of unread responses`,
       );
     }
@@ -102,7 +102,7 @@ export class ClientMemory {
       if (victim === undefined) return;
       const held = victim.countedBytes;
       this.#server.stats.evictedClients++;
-      victim.cutOff(
+      victim.destroy(
         `all clients hold ${this.bytes} bytes, over maxmemory-clients (${clientBytesMax}), and this one the most: ${held}`,
       );
     }

@@ -9,6 +9,7 @@ import { ownerOf } from "../../protocol/shard-map.ts";
 import { HOLD, holdUntil } from "../../replica/hold.ts";
 import { ADMIT, type Decision } from "../../server/admission.ts";
 import type { Connection } from "../../server/connection/connection.ts";
+import { mayQueue } from "../../server/connection/local-commands.ts";
 import { EXECUTE, type Routing, type RoutingVerdict, TAKEN } from "../../server/connection/routing.ts";
 import { discardAsChanged } from "../../server/connection/transactions.ts";
 import type { ShardParts } from "../parts.ts";
@@ -100,7 +101,7 @@ export class ClientRouter implements Routing {
     this.#repliesOfOneShard--;
     // Part of the reply may have been sent, so an error cannot replace it.
     if (this.#parts.own.state.isSharded && !this.#connection.isGone)
-      this.#connection.cutOff(
+      this.#connection.destroy(
         "the cluster was split during its command on all keys, which covered only one shard",
       );
   }
@@ -144,7 +145,7 @@ export class ClientRouter implements Routing {
     const { own, server } = this.#parts;
     const { state } = this.#connection;
     // Admission control refuses the command, and must not reveal the layout first.
-    if (server.mustAuthenticate(state) || !server.replica.availability.hasData)
+    if (server.access.isUnauthenticated(state) || !server.replica.availability.hasData)
       return this.forwarding?.isBusy ? HOLD : EXECUTE;
     if (this.#isPlainAndForeign(command, place)) return this.#forward(command, args, place.span);
     const redirects = this.#redirects(place);
@@ -242,8 +243,8 @@ export class ClientRouter implements Routing {
 
   /** WAIT concerns the shards that the client has written to. All other commands without keys are executed here. */
   #routeKeyless(command: Command, args: Arguments): RoutingVerdict {
-    const { own, server } = this.#parts;
-    if (this.forwarding?.isBusy && server.mayQueue(command))
+    const { own } = this.#parts;
+    if (this.forwarding?.isBusy && mayQueue(command))
       return this.#submit(command, args, () => new PublishJob(this.#connection, command, args.copy()));
     const written = command.sharding.scope === "written" ? this.forwarding?.writtenShards : undefined;
     if (written === undefined || written.size === 0) return this.#direct(command, args);
@@ -258,7 +259,7 @@ export class ClientRouter implements Routing {
 
   #direct(command: Command, args: Arguments): RoutingVerdict {
     const { transaction } = this.#connection.state;
-    const isPrompt = transaction === undefined && this.#parts.server.isPrompt(command);
+    const isPrompt = transaction === undefined && this.#connection.local.isPrompt(command);
     if (this.forwarding?.isBusy && !isPrompt) return HOLD;
     return this.#parts.guests.admit(this.#connection, command, args);
   }
@@ -292,7 +293,7 @@ export class ClientRouter implements Routing {
   #admit(command: Command, args: Arguments): Decision {
     const { server } = this.#parts;
     const connection = this.#connection;
-    return server.mayQueue(command)
+    return mayQueue(command)
       ? server.admission.decide(connection, command, args, connection)
       : server.admission.decideForwarded(connection, command, args);
   }

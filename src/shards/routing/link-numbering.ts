@@ -14,13 +14,30 @@ import { memberUnfit } from "./link-protocol.ts";
 const prefixHead: Buffer = Buffer.from("*5\r\n$7\r\nSESSION\r\n$2\r\nID");
 const prefixBytesMax = 128;
 
+/** The `SESSION ID …` with which one link numbers its commands. */
+export class SessionPrefix {
+  /** The ID of the link's session; 0 before its first numbered command. */
+  session = 0;
+  /** The prefix of the next command or transaction, if that is numbered. */
+  pending: Arguments | undefined = undefined;
+  readonly #args = new Arguments();
+  readonly #bytes = Buffer.alloc(prefixBytesMax, prefixHead);
+
+  /** LINK NEXT and LINK READ */
+  set(next: Arguments): void {
+    copyBytes(next.bytes, next.end[1]!, next.to, this.#bytes, prefixHead.length);
+    readWholeCommand(this.#bytes, 0, this.#args);
+    this.pending = this.#args;
+    this.session = Number(next.integer(2));
+  }
+}
+
 /** The receiver's side of link sessions: executes their control commands, and keeps those in use from expiring. */
 export class LinkNumbering implements ShardTask {
   readonly canWait = true;
   readonly #parts: ShardParts;
   readonly #gate: Gate;
-  /** The reused `sessionPrefix` of each link. */
-  readonly #prefixes = new WeakMap<Connection, { readonly args: Arguments; readonly bytes: Buffer }>();
+  readonly #prefixes = new WeakMap<Connection, SessionPrefix>();
   /** The sessions that the next tick renews, with the lowest number whose reply each still needs. */
   readonly #renewals = new Map<number, number>();
   #renewedMs = 0;
@@ -30,22 +47,16 @@ export class LinkNumbering implements ShardTask {
     this.#gate = gate;
   }
 
-  /** LINK NEXT and LINK READ */
-  number(link: Connection, next: Arguments): void {
-    let prefix = this.#prefixes.get(link);
-    if (prefix === undefined) {
-      prefix = { args: new Arguments(), bytes: Buffer.alloc(prefixBytesMax, prefixHead) };
-      this.#prefixes.set(link, prefix);
-    }
-    copyBytes(next.bytes, next.end[1]!, next.to, prefix.bytes, prefixHead.length);
-    readWholeCommand(prefix.bytes, 0, prefix.args);
-    link.sessionPrefix = prefix.args;
-    link.out.linkSession = Number(next.integer(2));
+  /** Returns the prefix for a new link. Its session is renewed while the link has outstanding commands. */
+  register(link: Connection): SessionPrefix {
+    const prefix = new SessionPrefix();
+    this.#prefixes.set(link, prefix);
+    return prefix;
   }
 
   /** LINK FORGET */
-  forget(link: Connection, low: number): void {
-    this.#renewals.set(link.out.linkSession, low);
+  forget(session: number, low: number): void {
+    this.#renewals.set(session, low);
   }
 
   /** LINK SESSION. A shard without a log needs none, because its data ends with its process. */
@@ -66,8 +77,10 @@ export class LinkNumbering implements ShardTask {
     const { coarseMs, clients, replica } = this.#parts.server;
     if (coarseMs - this.#renewedMs >= limits.linkRenewalMs) {
       this.#renewedMs = coarseMs;
-      for (const { out, isWaiting } of clients.values())
-        if (out.linkSession > 0 && isWaiting) this.#renewals.set(out.linkSession, 1);
+      for (const client of clients.values()) {
+        const session = this.#prefixes.get(client)?.session ?? 0;
+        if (session > 0 && client.isWaiting) this.#renewals.set(session, 1);
+      }
     }
     if (this.#renewals.size === 0) return;
     void call(replica, ["KVORUM", "LINK", "RENEW", ...[...this.#renewals].flat()]);
@@ -85,6 +98,7 @@ export class LinkNumbering implements ShardTask {
     link.request.args = encodeCall(["KVORUM", "LINK", ...words]);
     link.request.command = commandOf(link.request.args);
     link.request.db = 0;
+    link.request.sessionPrefix = undefined;
     return link.submit();
   }
 }

@@ -9,11 +9,16 @@ import { unblockLocal, unblockWaiting } from "../../server/commands/client/clien
 import { Transaction } from "../../server/connection/client-state.ts";
 import type { Connection, Port } from "../../server/connection/connection.ts";
 import { dispatch, refreshFastPath } from "../../server/connection/dispatch.ts";
-import { EXECUTE, type Routing, type RoutingVerdict } from "../../server/connection/routing.ts";
+import {
+  EXECUTE,
+  type LinkReceiver,
+  type Routing,
+  type RoutingVerdict,
+} from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Gate } from "./gate.ts";
 import type { Guests } from "./guests.ts";
-import type { LinkNumbering } from "./link-numbering.ts";
+import type { LinkNumbering, SessionPrefix } from "./link-numbering.ts";
 import {
   isRetryable,
   linkCommand,
@@ -64,7 +69,8 @@ export function serveLinks(parts: ShardParts, shared: ReceiverParts): Acceptor {
  * - During a split, each moving slot has at most one outstanding command.
  * - After a freeze or a refusal, all commands are refused until the sender has seen that and sends LINK RESUME.
  */
-class LinkPort implements Port, Routing {
+class LinkPort implements Port, Routing, LinkReceiver {
+  readonly link: LinkReceiver = this;
   readonly inlineProtocol = "redis";
   readonly isPreauthenticated = true;
   readonly neverRedirects = true;
@@ -72,11 +78,13 @@ class LinkPort implements Port, Routing {
   readonly returnsWatchedRevisions = true;
   readonly isActive = true;
   skipsMessages = false;
+  probe: LinkReceiver["probe"] = undefined;
   readonly connection: Connection;
   readonly #parts: ShardParts;
   readonly #gate: Gate;
   readonly #guests: Guests;
   readonly #numbering: LinkNumbering;
+  readonly #prefix: SessionPrefix;
   /** The refusal with which a departure ends the blocked command. */
   #dismissal: string = memberUnfit;
   /** Whether the sender is another member, which can choose a different receiver. */
@@ -117,7 +125,7 @@ class LinkPort implements Port, Routing {
     this.#numbering = numbering;
     this.connection = parts.server.acceptLink(this, stream);
     this.connection.state.routing = this;
-    this.connection.blockedAfter = (ids) => this.#blockedAfter(ids);
+    this.#prefix = numbering.register(this.connection);
   }
 
   dispatch(connection: Connection, args: Arguments): boolean {
@@ -126,13 +134,12 @@ class LinkPort implements Port, Routing {
     connection.state.user = this.#user;
     connection.state.isAuthenticated = true;
     this.#dismissal = memberUnfit;
-    const { sessionPrefix } = connection;
+    const { pending } = this.#prefix;
     // Admission control then refuses all writes, and reads must not be logged either.
-    if (sessionPrefix && connection.state.transaction === undefined && this.#isReadOnly)
-      connection.sessionPrefix = undefined;
+    const skipsLog = pending !== undefined && connection.state.transaction === undefined && this.#isReadOnly;
+    connection.request.sessionPrefix = skipsLog ? undefined : pending;
     const isAccepted = dispatch(connection, args);
-    connection.sessionPrefix =
-      isAccepted && connection.state.transaction === undefined ? undefined : sessionPrefix;
+    if (isAccepted && connection.state.transaction === undefined) this.#prefix.pending = undefined;
     return isAccepted;
   }
 
@@ -145,10 +152,10 @@ class LinkPort implements Port, Routing {
     return this.#isRemote;
   }
 
-  #blockedAfter(ids: string): void {
+  blockedAfter(ids: string): void {
     const { connection } = this;
     this.#dismissal = streamsMoving + ids;
-    if (connection.probe === undefined) return;
+    if (this.probe === undefined) return;
     connection.out.raw(positionFrame(ids));
     connection.progressed();
   }
@@ -173,9 +180,14 @@ class LinkPort implements Port, Routing {
     connection.progressed();
   }
 
+  isOwnPrefix(args: Arguments): boolean {
+    const { session } = this.#prefix;
+    return session > 0 && args.integer(2) === session;
+  }
+
   encodeRefusal(error: string): Buffer | undefined {
-    const { linkSession } = this.connection.out;
-    const hasExpired = linkSession > 0 && error.startsWith(`NOSESSION session ${linkSession} `);
+    const { session } = this.#prefix;
+    const hasExpired = session > 0 && error.startsWith(`NOSESSION session ${session} `);
     return hasExpired || isRetryable(error) ? Buffer.from(`${refusalType}${error}\r\n`, "latin1") : undefined;
   }
 
@@ -203,11 +215,11 @@ class LinkPort implements Port, Routing {
 
   /** Keeps a numbered `no-writes` script out of the log. The sender must know, because it has to delay later writes. */
   #routeScript(command: Command, args: Arguments): RoutingVerdict {
-    const { connection } = this;
+    const { request } = this.connection;
     const { store } = this.#parts.server.replica;
-    if (connection.sessionPrefix === undefined || !store.isReadOnlyScript(command, args)) return EXECUTE;
+    if (request.sessionPrefix === undefined || !store.isReadOnlyScript(command, args)) return EXECUTE;
     if (command.script === "hash") return scriptIsReadOnly;
-    if (this.#expectsRead) connection.sessionPrefix = undefined;
+    if (this.#expectsRead) request.sessionPrefix = undefined;
     return EXECUTE;
   }
 
@@ -260,8 +272,8 @@ class LinkPort implements Port, Routing {
   #control(connection: Connection, args: Arguments): boolean {
     if (args.is(1, "next") || args.is(1, "read")) {
       this.#expectsRead = args.is(1, "read");
-      this.#numbering.number(connection, args);
-    } else if (args.is(1, "forget")) this.#numbering.forget(connection, Number(args.text(2)));
+      this.#prefix.set(args);
+    } else if (args.is(1, "forget")) this.#numbering.forget(this.#prefix.session, Number(args.text(2)));
     else if (args.is(1, "session")) return this.#numbering.open(connection, args);
     else if (args.is(1, "seal")) {
       // LINK SLOTS follows, and the sender limits its reply to the slots that the lost link covered.
@@ -273,7 +285,7 @@ class LinkPort implements Port, Routing {
 
   #configure(connection: Connection, args: Arguments): boolean {
     if (args.is(1, "open")) {
-      if (args.count > 3) connection.probe = (onConnected) => this.#probe(connection, [onConnected]);
+      if (args.count > 3) this.probe = (onConnected) => this.#probe(connection, [onConnected]);
       return this.#open(connection, Number(args.text(2)));
     }
     if (args.is(1, "as")) this.#actAs(connection, args);
@@ -289,7 +301,7 @@ class LinkPort implements Port, Routing {
     } else if (args.is(1, "watched")) {
       const [db, revision] = [Number(args.text(2)), Number(args.text(4))];
       connection.state.watched.restore({ db, key: args.copyOf(3), revision });
-    } else if (!args.is(1, "slots")) connection.disconnect(`LINK ${args.text(1)} is unknown`);
+    } else if (!args.is(1, "slots")) connection.destroy(`LINK ${args.text(1)} is unknown`);
     else if (connection.isWaiting) return false;
     else connection.out.integer(this.#coveredSlot());
     return true;
@@ -312,9 +324,9 @@ class LinkPort implements Port, Routing {
     if (isAboutToServe && this.#gate.hold(connection) === HOLD) return false;
     this.#freezes = this.#gate.freezes;
     this.#shard = shard;
-    const { out, state, probe } = connection;
+    const { out, state } = connection;
     if (!(isOwn && own.isCurrent)) out.error(`LOADING ${own.id} does not serve shard ${shard} at the moment`);
-    else if (probe === undefined) out.integer(state.id);
+    else if (this.probe === undefined) out.integer(state.id);
     else out.simple(`${state.id} ${this.#parts.server.parts.runId}`);
     return true;
   }

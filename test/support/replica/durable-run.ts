@@ -102,6 +102,7 @@ export class TestClient implements Origin {
   readMode: ReadMode = "linearizable";
   readLagMs = 0;
   writeQuorum = 0;
+  sessionPrefix: Request["sessionPrefix"];
   readonly #answering: Answering;
   readonly #unsubmitted: Request[] = [];
   /** The callbacks of all unanswered commands, in order. */
@@ -124,12 +125,12 @@ export class TestClient implements Origin {
   #send(words: readonly (string | Buffer)[]): Promise<string> {
     const args = encodeArguments(words.map((word) => Buffer.from(word as string)));
     const command = commandOf(args);
-    const { db, readMode, readLagMs, writeQuorum } = this;
+    const { db, readMode, readLagMs, writeQuorum, sessionPrefix } = this;
     this.#unsubmitted.push({
       command,
       args,
       origin: this,
-      ...{ db, readMode, readQuorum: 0, readLagMs, writeQuorum },
+      ...{ db, readMode, readQuorum: 0, readLagMs, writeQuorum, sessionPrefix },
     });
     return new Promise((resolve) => {
       this.#resolvers.push(resolve);

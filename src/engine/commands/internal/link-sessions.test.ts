@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
+import { CommandObserver } from "../../../protocol/command-observer.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
@@ -73,7 +74,8 @@ test("the member with the link stores the same reply, although its client has a 
   member.run("RPUSH", "list", ...Array.from({ length: 2 * limits.elementsAtOnce }, () => "x"));
   const backlog = new ReplyWriter();
   backlog.ok();
-  backlog.continuesInSlices =
+  backlog.observer = new CommandObserver();
+  backlog.observer.wrapSlices =
     ({ name }, _args, slice) =>
     () => {
       if (name === "lrange") backlog.setAside();

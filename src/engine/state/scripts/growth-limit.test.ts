@@ -9,6 +9,7 @@ import {
   type Word,
 } from "../../../../test/support/engine/harness.ts";
 import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
+import { CommandObserver } from "../../../protocol/command-observer.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Engine } from "../../engine.ts";
 
@@ -92,7 +93,8 @@ test("the total follows the real growth of all types", () => {
 test("a script that is aborted because the store is full does not count as too slow", (t) => {
   const { engine } = newestClient();
   const out = new ReplyWriter();
-  const throttled = t.mock.method(out, "exceededBudget");
+  out.observer = new CommandObserver();
+  const throttled = t.mock.method(out.observer, "onBudgetExceeded");
   const words = ["KVORUM", "EXHAUSTED", "default", "EVAL", `redis.call('DEL', 'a') ${fill("a")}`, 0];
   engine.executor.execute(commandOf(words), argumentsOf(words), 0, out);
   assert.match(show(decode(out)[0]!), /^-OOM /);

@@ -220,7 +220,7 @@ export class TransactionBudget {
       if (this.#aborted !== undefined) time.penalize(...this.#aborted, this.#now, this.#isRead);
     } else if (time.limitMs * stepsPerMs > limits.transactionWorkMin) {
       time.recordAbort(this.#now, this.#isRead);
-      out.exceededBudget();
+      out.observer?.onBudgetExceeded();
     }
     return this.#limitMs * stepsPerMs;
   }

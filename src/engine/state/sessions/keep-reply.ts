@@ -20,7 +20,7 @@ export function keepReply(
   sessions.keep(session, sequence, isKept ? buffer.toString("latin1", 0, length) : undefined);
   out.hits += hits;
   out.misses += misses;
-  if (from.hasExceededBudget) out.exceededBudget();
+  if (from.observer.hasExceededBudget) out.observer?.onBudgetExceeded();
   // The reply exceeded the output limit of every client, so flag `out` to have the connection closed.
   if (overflowed) out.overflowed = true;
   else write(out, buffer, length);

@@ -197,7 +197,7 @@ export class Waiters {
     // The waiter's ID is this command's revision, so the command must advance the revision.
     x.changed = true;
     this.begun = id;
-    x.out.blocks(isRecent && args === x.args ? waiter.args : undefined);
+    x.out.observer?.onBlock(isRecent && args === x.args ? waiter.args : undefined);
     this.flushIfShortOfPages();
     return true;
   }

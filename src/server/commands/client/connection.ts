@@ -37,7 +37,7 @@ function select({ out, state, server }: ClientContext, args: Arguments): void {
 
 function quit(connection: ClientContext): void {
   connection.out.ok();
-  connection.closeWhenSent();
+  connection.close("whenSent");
 }
 
 /** MONITOR: streams the commands that this node executes. */

@@ -115,7 +115,7 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
   }
   answer(client, applyOptions(client, args, dialect), (problem) => {
     if (problem !== "") out.error(problem);
-    else if (server.mustAuthenticate(state)) out.error(dialect.notAuthenticated);
+    else if (server.access.isUnauthenticated(state)) out.error(dialect.notAuthenticated);
     else {
       out.protocol = protocol;
       // RESP2 has no push messages.
@@ -151,7 +151,7 @@ function applyOptions(
   }
   const setName = (problem: string): string => {
     const { server, state } = client;
-    if (problem === "" && name !== undefined && !server.mustAuthenticate(state)) state.name = name;
+    if (problem === "" && name !== undefined && !server.access.isUnauthenticated(state)) state.name = name;
     return problem;
   };
   const result = userAt === 0 ? "" : logIn(client, args.text(userAt), args.copyOf(userAt + 1), dialect);

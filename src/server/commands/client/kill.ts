@@ -36,8 +36,8 @@ export function kill(me: ClientContext, args: Arguments): void {
 export function killClients(server: ServerContext, filter: ClientFilter, me?: ClientContext): number {
   const victims = new Set(findClients(server, filter));
   for (const victim of victims) {
-    if (victim === me) me.closeWhenSent();
-    else victim.kill();
+    if (victim === me) me.close("whenSent");
+    else victim.close("now");
   }
   return victims.size;
 }

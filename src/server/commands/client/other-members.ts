@@ -44,7 +44,7 @@ export function askOtherMembers<Result>(
   if (members.length > 0 && client.mayAnswerLater)
     client.late.when(askAll(), () => reply(results, failures.join(", ")));
   else {
-    if (members.length > 0) client.whenCommitted(() => void askAll());
+    if (members.length > 0) client.server.replica.store.events.messages.whenCommitted(() => void askAll());
     reply([], "");
   }
 }

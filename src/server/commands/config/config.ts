@@ -7,6 +7,7 @@ import { Invalid } from "../../../settings/definition.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { clusterSettings } from "../../settings/replicated-settings.ts";
+import { resetCounters } from "../../stats/totals.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
 import {
   bindRejectionOf,
@@ -179,7 +180,7 @@ function rewrite({ out, server }: ClientContext): void {
 }
 
 function resetStat({ out, server }: ClientContext): void {
-  server.resetStats();
+  resetCounters(server);
   server.loop.reset();
   out.ok();
 }

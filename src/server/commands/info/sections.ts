@@ -4,6 +4,7 @@ import { commands } from "../../../protocol/commands/table.ts";
 import { ownKeyspace } from "../../../replica/own-keys.ts";
 import { isLedBySelf, redisTopologyOf, replicationId, type Topology } from "../../cluster/topology.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
+import { keyReads } from "../../stats/totals.ts";
 import { followersOf } from "../cluster/replication.ts";
 import { lastSaveMs } from "../persistence.ts";
 import { modulesAt } from "./modules.ts";
@@ -203,7 +204,7 @@ function persistenceFields(server: ServerContext): Field[] {
 
 function statsFields(server: ServerContext): Field[] {
   const { stats, replica, loop, messages } = server;
-  const { hits, misses } = server.keyReads();
+  const { hits, misses } = keyReads(server);
   return [
     ["total_connections_received", stats.acceptedClients],
     ["total_commands_processed", stats.commandsProcessed],

@@ -151,7 +151,7 @@ export class TransactionJob extends SingleJob {
 const publishScript = ["EVAL", "return redis.call('PUBLISH', ARGV[1], ARGV[2])", "0"];
 
 /** Whether the client's permissions and the limits of scripts allow `publishScript` in place of each PUBLISH. */
-function canWrapPublish({ restrictedUser }: Connection, transaction: Transaction): boolean {
+function canWrapPublish({ fastPath: { restrictedUser } }: Connection, transaction: Transaction): boolean {
   if (transaction.bytes > limits.orderedTransactionBytesMax) return false;
   if (restrictedUser === undefined) return true;
   const args = encodeCall(publishScript);

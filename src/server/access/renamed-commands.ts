@@ -8,7 +8,7 @@ import {
   renamedBytesMax,
 } from "../../protocol/commands/renames.ts";
 import { commands, findCommand } from "../../protocol/commands/table.ts";
-import { subcommandOf } from "./request-errors.ts";
+import { subcommandOf } from "../connection/request-errors.ts";
 
 /** A request with the original command names. If `top` is undefined, `args` starts with the unknown name. */
 interface Resolved {

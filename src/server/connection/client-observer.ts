@@ -1,0 +1,354 @@
+import { limits } from "../../base/limits.ts";
+import { isQuick } from "../../engine/commands/index.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import { CommandObserver, type Slice } from "../../protocol/command-observer.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { execCommand } from "../../protocol/commands/table.ts";
+import type { Tracker } from "../../pubsub/tracker.ts";
+import type { Monitors } from "../monitors.ts";
+import type { Server } from "../server.ts";
+import { reachesThreshold } from "../stats/command-log.ts";
+import type { Stats } from "../stats/stats.ts";
+import type { ClientState } from "./client-state.ts";
+import type { Connection } from "./connection.ts";
+import type { ClientReplies } from "./replies.ts";
+
+/**
+ * Observes every command of a client, whether it runs immediately, later or in a transaction. It records statistics,
+ * feeds MONITOR and CLIENT TRACKING, and restores the connection's state after a rollback.
+ */
+export class ClientObserver extends CommandObserver {
+  readonly #out: ClientReplies;
+  readonly #server: Server;
+  readonly #stats: Stats;
+  readonly #monitors: Monitors;
+  readonly #connection: Connection;
+  /**
+   * Whether the engine has written the reply to a queued command, and the replica has neither reported it with
+   * `answered` nor taken it back. The engine must not begin another command of this client until then.
+   */
+  hasUnclaimedReply = false;
+  isInTransaction = false;
+  /** Whether the running command's key accesses are excluded from LRU/LFU tracking (CLIENT NO-TOUCH). */
+  #mutesAccesses = false;
+  /** The nesting depth of running commands, whose replies may be incomplete. */
+  #depth = 0;
+  /**
+   * Whether a long-running read is writing its reply in time slices. Short commands of the same client may
+   * run in between.
+   */
+  #isInSlices = false;
+  /**
+   * The sampling weight of the running command's duration (how many commands it represents); 0 if it is not
+   * timed.
+   */
+  #timing = 0;
+  #startMs = 0;
+  #errorsBefore = 0;
+  /** Whether the running command has blocked. */
+  #isBlocking = false;
+  /** The engine's copy of the blocked command's arguments, if it has made one. */
+  #blockedArgs: Arguments | undefined;
+  /** Completes the statistics of the command whose reply is outstanding. */
+  #onAnswered: (() => void) | undefined;
+  /** The running script of a client with CLIENT TRACKING. */
+  #script: Command | undefined;
+  /** The value of `#writtenBytes` when the running command began. */
+  #writtenBefore = 0;
+  #transactionStartMs = 0;
+  /** The offset in the reply buffer at which the reply to the running transaction starts. */
+  #transactionAt = 0;
+  /** The connection state before the transaction, for rolling back. */
+  #before: Pick<ClientState, "db" | "replyMode"> & { readonly protocol: number; readonly muted: boolean } = {
+    db: 0,
+    replyMode: "on",
+    protocol: 2,
+    muted: false,
+  };
+
+  constructor(connection: Connection, out: ClientReplies) {
+    super();
+    this.#out = out;
+    this.#server = connection.server;
+    this.#stats = connection.server.stats;
+    this.#monitors = connection.server.monitors;
+    this.#connection = connection;
+  }
+
+  /** Whether the running command is part of a script or transaction that may still be rolled back. */
+  get isWithinAnother(): boolean {
+    return this.isInTransaction || this.#depth > 1;
+  }
+
+  /** Whether a reply is being written, which no other output may interrupt. */
+  get isReplying(): boolean {
+    return this.#depth > 0 || this.isInTransaction || this.#isInSlices;
+  }
+
+  onError(text: string): void {
+    this.#stats.noteError(text);
+  }
+
+  /** Closes the connection after a reply that no command awaits, which the client would take for that of its next one. */
+  rejectSurplusReply(): void {
+    if (this.#connection.isGone) return;
+    const { remoteAddress, lastCommand } = this.#connection.state;
+    this.#server.logger.error(
+      `client ${remoteAddress} is disconnected because a command was answered twice (last command: ${lastCommand}): please report this bug`,
+    );
+    this.#connection.close("now");
+  }
+
+  /** Whether this is the SESSION ID that a link has added. The command within it is recorded by itself. */
+  #isLinkPrefix(command: Command, args: Arguments): boolean {
+    return command.prefix === "session" && this.#connection.link?.isOwnPrefix(args) === true;
+  }
+
+  override onStart(command: Command, args: Arguments): void {
+    if (this.hasUnclaimedReply) this.rejectSurplusReply();
+    if (this.#isLinkPrefix(command, args)) return;
+    this.#depth++;
+    const { tracker, noTouch } = this.#connection.state;
+    if (noTouch) this.#muteAccesses(true);
+    if (tracker?.isOn) this.#trackKeys(tracker, command, args);
+    // Monitors see a script before the commands that it runs.
+    if (this.#monitors.isActive && command.script !== undefined) this.#showScript(command, args);
+    this.#errorsBefore = this.#out.errors;
+    this.#writtenBefore = this.#writtenBytes();
+    this.#timing = this.#timingOf(command, args);
+    if (this.#timing > 0) this.#startMs = this.#server.clock.monotonicMs();
+  }
+
+  override onEnd(command: Command, args: Arguments): void {
+    if (this.#isLinkPrefix(command, args)) return;
+    this.#depth--;
+    if (this.#mutesAccesses) this.#muteAccesses(false);
+    if (this.#connection.isWaiting && command.route !== "local" && this.#writtenBytes() > this.#writtenBefore)
+      this.#completeReply();
+    // An internal command wraps the one that the client sent, which is recorded by itself.
+    if (command.isInternal === undefined) this.#record(command, args);
+    if (this.#out.hasHeld) this.#out.releaseHeld();
+  }
+
+  override onCancel(): void {
+    this.#depth--;
+    this.#script = undefined;
+    if (this.#mutesAccesses) this.#muteAccesses(false);
+  }
+
+  #completeReply(): void {
+    this.hasUnclaimedReply = this.#depth === 0 && !this.isInTransaction;
+  }
+
+  #record(command: Command, args: Arguments): void {
+    this.#count(command);
+    this.#logIfLarge(command, args, this.#writtenBytes() - this.#writtenBefore);
+    this.#script = undefined;
+    if (this.#monitors.isActive) this.#show(command, args);
+    if (this.#isBlocking) this.#recordWhenUnblocked(command, args);
+    else if (this.#timing > 0) {
+      const spentMs = this.#server.clock.monotonicMs() - this.#startMs;
+      this.#recordDuration(command, args, spentMs, this.#timing);
+    }
+  }
+
+  override onBlock(copy: Arguments | undefined): void {
+    this.#blockedArgs = copy;
+    this.#isBlocking = true;
+  }
+
+  /** Postpones the duration and outcome of a blocked command until it completes. The wait is not included. */
+  #recordWhenUnblocked(command: Command, args: Arguments): void {
+    this.#isBlocking = false;
+    const { errors } = this.#out;
+    const timing = this.#timing;
+    const savedArgs = timing > 0 ? (this.#blockedArgs ?? args.copy()) : undefined;
+    this.#blockedArgs = undefined;
+    const spentMs = timing > 0 ? this.#server.clock.monotonicMs() - this.#startMs : 0;
+    this.#onAnswered = () => {
+      if (this.#out.errors !== errors) this.#stats.failed[command.id]!++;
+      if (savedArgs !== undefined) this.#recordDuration(command, savedArgs, spentMs, timing);
+    };
+  }
+
+  /** Called when no replies are outstanding. Completes the statistics of a command that replied later. */
+  answered(): void {
+    const record = this.#onAnswered;
+    this.#onAnswered = undefined;
+    record?.();
+  }
+
+  /** Tracks the keys of a read-only command for CLIENT TRACKING, also if a script calls it. */
+  #trackKeys(tracker: Tracker, command: Command, args: Arguments): void {
+    if (!tracker.tracksReads) return;
+    if (command.script !== undefined) this.#script = command;
+    else if (command.flags.includes("readonly")) {
+      const isInWrite = this.isInTransaction || this.#script?.isLogged === true;
+      this.#server.tracking.reads(tracker, command, args, isInWrite);
+    }
+  }
+
+  override onScriptRejection(command: Command | undefined, error: string): void {
+    if (command !== undefined) this.#stats.rejected[command.id]!++;
+    this.#stats.noteError(error);
+  }
+
+  override onScriptCommand(command: Command, args: Arguments, db: number, error: string | undefined): void {
+    this.#stats.calls[command.id]!++;
+    if (error !== undefined) {
+      this.#stats.failed[command.id]!++;
+      this.#stats.noteError(error);
+    }
+    const { tracker } = this.#connection.state;
+    if (tracker?.isOn) this.#trackKeys(tracker, command, args);
+    if (this.#monitors.isActive)
+      this.#monitors.show(command, args, { db, remoteAddress: "lua" }, this.#server.clock.wallMs());
+  }
+
+  override wrapSlices(command: Command, args: Arguments, slice: Slice): Slice {
+    if (this.#isLinkPrefix(command, args)) return slice;
+    const { clock } = this.#server;
+    const savedArgs = args.copy();
+    this.#depth--;
+    if (this.#mutesAccesses) this.#muteAccesses(false);
+    this.#isInSlices = true;
+    let spentMs = clock.monotonicMs() - this.#startMs;
+    let replyBytes = this.#writtenBytes() - this.#writtenBefore;
+    return (isGone) => {
+      const writtenBefore = this.#writtenBytes();
+      const startMs = clock.monotonicMs();
+      this.#errorsBefore = this.#out.errors;
+      if (this.#out.length > limits.outputHighWaterBytes && this.#out.mayLend) this.#out.setAside();
+      const isDone = slice(isGone);
+      spentMs += clock.monotonicMs() - startMs;
+      replyBytes += this.#writtenBytes() - writtenBefore;
+      if (isDone) {
+        this.#count(command);
+        this.#logIfLarge(command, savedArgs, replyBytes);
+        this.#recordDuration(command, savedArgs, spentMs);
+        this.#show(command, savedArgs);
+        this.#isInSlices = false;
+        this.#completeReply();
+        if (this.#out.hasHeld) this.#out.releaseHeld();
+      }
+      return isDone;
+    };
+  }
+
+  /**
+   * Suspends the accounting of a local command until it has replied (see `answered`). Copies the arguments,
+   * since their buffer is reused.
+   */
+  onDefer(command: Command, args: Arguments): void {
+    const savedArgs = args.copy();
+    this.#depth--;
+    if (this.#mutesAccesses) this.#muteAccesses(false);
+    const { clock } = this.#server;
+    const spentMs = clock.monotonicMs() - this.#startMs;
+    this.#onAnswered = () => {
+      this.#depth++;
+      // Exclude the wait from the duration, because it blocks no other client. DEBUG SLEEP is the exception,
+      // since it simulates a slow command.
+      if (!command.fullName.startsWith("debug")) this.#startMs = clock.monotonicMs() - spentMs;
+      this.onEnd(command, savedArgs);
+    };
+  }
+
+  override onTransactionStart(): void {
+    this.#transactionAt = this.#out.length;
+    this.isInTransaction = true;
+    this.#out.ownReplyBytes = 0;
+    const { db, replyMode } = this.#connection.state;
+    this.#before = { db, replyMode, protocol: this.#out.protocol, muted: this.#out.muted };
+    this.#transactionStartMs = this.#server.clock.monotonicMs();
+  }
+
+  /**
+   * Restores the connection state from before the transaction, which SELECT, HELLO or CLIENT REPLY may have
+   * changed.
+   */
+  override onRollback(): void {
+    this.#connection.late.execReply = undefined;
+    const { db, replyMode, protocol, muted } = this.#before;
+    this.#connection.state.db = db;
+    this.#connection.state.replyMode = replyMode;
+    this.#out.protocol = protocol;
+    this.#out.muted = muted;
+    this.#out.discardHeldLines();
+  }
+
+  override onBudgetExceeded(): void {
+    this.#server.throttle.recordAbort(this.#connection);
+  }
+
+  override onTransactionEnd(item: Arguments): void {
+    this.isInTransaction = false;
+    this.#stats.calls[execCommand.id]!++;
+    this.#recordDuration(execCommand, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
+    this.#show(execCommand, execAlone);
+    if (this.#out.hasHeld) this.#out.releaseHeld();
+    this.#connection.late.execReply?.detach(this.#transactionAt);
+  }
+
+  #muteAccesses(isMuted: boolean): void {
+    // Keep access tracking off while an enclosing script is still running.
+    this.#mutesAccesses = isMuted || this.#depth > 0;
+    this.#server.replica.store.eviction.accesses.isMuted = this.#mutesAccesses;
+  }
+
+  #show(command: Command, args: Arguments): void {
+    if (this.#monitors.isActive && !command.flags.includes("skip_monitor"))
+      this.#monitors.show(command, args, this.#connection.state, this.#server.clock.wallMs());
+  }
+
+  #showScript(command: Command, args: Arguments): void {
+    this.#monitors.show(command, args, this.#connection.state, this.#server.clock.wallMs());
+  }
+
+  #count({ id }: Command): void {
+    this.#stats.calls[id]!++;
+    if (this.#out.errors !== this.#errorsBefore) this.#stats.failed[id]!++;
+  }
+
+  /** Total bytes of output, sent or pending. */
+  #writtenBytes(): number {
+    return this.#out.sentBytes + this.#out.length + this.#out.lentBytes;
+  }
+
+  #logIfLarge(command: Command, args: Arguments, replyBytes: number): void {
+    const { settings, commandLogs } = this.#server;
+    if (reachesThreshold(args.to - args.from, settings.largeRequestBytes))
+      commandLogs["large-request"].add(args.to - args.from, command, args, this.#connection.state);
+    if (reachesThreshold(replyBytes, settings.largeReplyBytes))
+      commandLogs["large-reply"].add(replyBytes, command, args, this.#connection.state);
+  }
+
+  /**
+   * Decides whether to time a command. Returns the sampling weight (how many commands the measurement
+   * represents), or 0 to skip timing. Reading the clock is a noticeable cost for small, fast commands, so
+   * these are sampled unless the slow log or LATENCY needs each of them.
+   */
+  #timingOf(command: Command, args: Arguments): number {
+    if (!isQuick(command) || this.#server.settings.timesFastCommands) return 1;
+    if (args.count > limits.quickArgumentsMax || args.to - args.from > limits.quickBytesMax) return 1;
+    return this.#stats.sampleWeight(command);
+  }
+
+  /**
+   * Records that a command took `spentMs`, for INFO, the slow log and LATENCY. The sample represents `times`
+   * commands.
+   */
+  #recordDuration(command: Command, args: Arguments, spentMs: number, times: number = 1): void {
+    const { settings, clock } = this.#server;
+    this.#connection.spent(spentMs);
+    const micros = Math.round(spentMs * 1000);
+    this.#stats.noteTime(command, spentMs, times, settings.tracksLatency);
+    if (reachesThreshold(micros, settings.slowlogMicros))
+      this.#server.commandLogs.slow.add(micros, command, args, this.#connection.state);
+    this.#server.latency.noteCommand(clock, micros, command, settings.latencyThresholdMs);
+  }
+}
+
+/** The plain EXEC that monitors see at the end of a transaction, instead of the encoded transaction. */
+const execAlone: Arguments = encodeArguments([Buffer.from("exec")]);
