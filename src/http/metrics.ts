@@ -228,7 +228,7 @@ function aboutCluster(text: MetricsText, server: ServerContext): void {
 
 function aboutShards(text: MetricsText, server: ServerContext): void {
   const { shard, first, last } = server.replica.store.shard.ownership;
-  const map = server.shards?.map ?? [];
+  const map = server.shards?.directory.map ?? [];
   text
     .gauge("kvorum_shard", "The number of this member's shard.", [shard])
     .gauge("kvorum_shard_first_slot", "The first hash slot of this member's shard.", [first])
@@ -238,7 +238,7 @@ function aboutShards(text: MetricsText, server: ServerContext): void {
     .gauge(
       "kvorum_shards_lacking_voters",
       "Shards with fewer voters than intended, at the leader of shard 0.",
-      [server.voterShortages().length],
+      [server.shards?.controller.voterShortages().length ?? 0],
     )
     .gauge("kvorum_shards_unreachable", "Shards of which no member answers this member.", [
       map.filter(({ isReachable }) => !isReachable).length,

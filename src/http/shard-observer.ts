@@ -37,7 +37,8 @@ export class ShardObserver {
    * background, so that an unreachable shard cannot delay the response.
    */
   current(): Sharding | undefined {
-    const { shards, replica, settings } = this.#server;
+    const { replica, settings } = this.#server;
+    const shards = this.#server.shards?.directory;
     const { isSharded, ownership } = replica.store.shard;
     const hasShards = isSharded || isSplitting(this.#server);
     // A single shard can be rebalanced too. The controller's record exists from the first operation on.
@@ -60,7 +61,8 @@ export class ShardObserver {
   }
 
   async #refresh(): Promise<void> {
-    const { shards, clock } = this.#server;
+    const { clock } = this.#server;
+    const shards = this.#server.shards?.directory;
     if (this.#isRefreshing || clock.monotonicMs() - this.#refreshedMs < refreshMs) return;
     this.#isRefreshing = true;
     this.#refreshedMs = clock.monotonicMs();

@@ -170,7 +170,7 @@ function lostEntriesAlarm({ replica }: ServerContext): Alarm | undefined {
 /** Only leaders report other shards, so that one failure is not listed once for every member of the cluster. */
 function shardAlarm({ replica, shards }: ServerContext): Alarm | undefined {
   if (!replica.store.shard.isSharded || !replica.leads) return undefined;
-  const lost = shards?.map.filter(({ isReachable }) => !isReachable) ?? [];
+  const lost = shards?.directory.map.filter(({ isReachable }) => !isReachable) ?? [];
   if (lost.length === 0) return undefined;
   const numbers = lost.map(({ shard }) => shard).join(", ");
   const slots = lost.map(({ first, last }) => `${first}-${last}`).join(", ");
@@ -182,7 +182,7 @@ function shardAlarm({ replica, shards }: ServerContext): Alarm | undefined {
 }
 
 function voterAlarm(server: ServerContext): Alarm | undefined {
-  const shortages = server.voterShortages();
+  const shortages = server.shards?.controller.voterShortages() ?? [];
   if (shortages.length === 0) return undefined;
   const { shard, voters, intended } = shortages[0]!;
   const summary =
@@ -270,8 +270,8 @@ function clientCertificateAlarm({ settings }: ServerContext): Alarm | undefined 
   return { severity: "warning", summary: "client certificates are required only until a restart", detail };
 }
 
-function differenceAlarms({ sharedState }: ServerContext): Alarm[] {
-  return (sharedState?.differences ?? []).map(({ kind, cause }) => ({
+function differenceAlarms({ shards }: ServerContext): Alarm[] {
+  return (shards?.sharedState.differences ?? []).map(({ kind, cause }) => ({
     severity: "warning",
     summary: `${kind} differ from those of shard 0`,
     detail: `The last attempt to make them equal has failed: ${cause}.`,

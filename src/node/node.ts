@@ -28,7 +28,7 @@ import { SentinelServer } from "../sentinel/server.ts";
 import { type RuntimeAccess, watchAccess } from "../server/access/port-access.ts";
 import { containerBytesOf, type MemoryShare } from "../server/memory/container.ts";
 import { Server } from "../server/server.ts";
-import type { Shards } from "../server/shards.ts";
+import type { ShardDirectory } from "../server/shards.ts";
 import { ShardService } from "../shards/service.ts";
 import { LogArchiver } from "./backups/log-archiver.ts";
 import { ScheduledBackups } from "./backups/scheduled-backups.ts";
@@ -69,7 +69,7 @@ export interface RunningNode extends Node {
   /** The ports that the node opened at startup. */
   readonly ports: Ports;
   /** The shards of the cluster; undefined for a node without a peer port. */
-  readonly shards: Shards | undefined;
+  readonly shards: ShardDirectory | undefined;
   /** Whether the cluster can raise its engine version, but this node has not applied that yet. */
   awaitsEngineVersion(): boolean;
   /** Changes the memory limit of a node that was started with one. */

@@ -14,6 +14,7 @@ import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { PubSubHub } from "../pubsub/hub.ts";
 import type { Tracking } from "../pubsub/tracking.ts";
 import type { Replica, Request } from "../replica/contract.ts";
+import type { HeldClient } from "../replica/hold.ts";
 import type { Settings } from "../settings/settings.ts";
 import type { SettingValues } from "../settings/table.ts";
 import type { Watches } from "../watches/contract.ts";
@@ -38,7 +39,7 @@ import type { EngineSettings } from "./settings/engine-settings.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
 import type { MemoryReport } from "./settings/memory-report.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
-import type { Shards, SharedState, VoterShortage } from "./shards.ts";
+import type { ShardDirectory, SharedState, VoterShortage } from "./shards.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
 import type { Stats } from "./stats/stats.ts";
@@ -123,8 +124,6 @@ export interface ServerContext {
   readonly loop: LoopWatch;
   readonly backups: Backups;
   readonly rdbExports: RdbExports;
-  /** Finds a source of RDB data for each shard, in slot order. Undefined for a node without a peer port. */
-  readonly probeShardExports: (() => Promise<readonly RdbSource[]>) | undefined;
   readonly migrationTargets: TargetPool;
   readonly watches: Watches;
   readonly watchMemory: WatchMemory;
@@ -138,11 +137,6 @@ export interface ServerContext {
   readonly clientMemory: ClientMemory;
   /** The shards of the cluster; undefined for a node without a peer port. */
   readonly shards: Shards | undefined;
-  readonly sharedState: SharedState | undefined;
-  /** Returns the shards that lack voters. Only the leader of shard 0 reports any. */
-  readonly voterShortages: () => readonly VoterShortage[];
-  /** Tells the controller that an operator removes a member. Resolves with whether a rebalance has removed it already. */
-  readonly releaseMachine: (machine: string) => Promise<boolean>;
   /** Connected clients by id, in the order in which they connected. */
   readonly clients: ReadonlyMap<number, ClientContext>;
   /** A cached monotonic time in ms, refreshed every 100 ms. */
@@ -163,6 +157,28 @@ export interface ServerContext {
    * limits for their clients.
    */
   accept(stream: Stream): StreamHandler;
+}
+
+/** What the server needs from src/shards, which passes it to `Server.attachShards`. */
+export interface Shards {
+  readonly directory: ShardDirectory;
+  readonly sharedState: SharedState;
+  readonly controller: {
+    /** Returns the shards that lack voters. Only the leader of shard 0 reports any. */
+    voterShortages(): readonly VoterShortage[];
+    /** Records that an operator removes a member. Resolves with whether a rebalance has removed it already. */
+    releaseMachine(machine: string): Promise<boolean>;
+  };
+  readonly rdbExports: {
+    /** Finds a source of RDB data for each shard, in slot order. */
+    probeAll(): Promise<readonly RdbSource[]>;
+  };
+  readonly idleTimes: {
+    /** Whether other members of this shard may have read a key. */
+    readonly hasPeers: boolean;
+    /** Holds a command that needs their read times, and returns whether it did. */
+    holds(client: HeldClient, state: ClientState, command: Command, args: Arguments): boolean;
+  };
 }
 
 export interface BackupState {

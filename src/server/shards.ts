@@ -1,6 +1,7 @@
 import type { ActionArguments, ActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
+import type { CallArgument } from "../replica/caller.ts";
 
 /** A shard that has fewer voters than intended. */
 export interface VoterShortage {
@@ -8,8 +9,6 @@ export interface VoterShortage {
   readonly voters: number;
   readonly intended: number;
 }
-
-import type { CallArgument } from "../replica/caller.ts";
 
 /** Keeps the users, settings and functions of all shards equal. src/shards/shared/state implements this. */
 export interface SharedState {
@@ -27,8 +26,8 @@ export interface SharedState {
   spreadScriptTime(ms: number): Promise<void>;
 }
 
-/** The shards of the cluster, as the server sees them. src/shards implements this. */
-export interface Shards {
+/** Locates the shards of the cluster, and sends requests to them. src/shards/directory.ts implements this. */
+export interface ShardDirectory {
   /**
    * All known shards, sorted by first slot. This member's shard is current, and the others are as last
    * reported. A cluster that was never split has one. A merged shard is left out, even at its own members.

@@ -10,7 +10,7 @@ import {
   type ShardLocation,
   successorOf,
 } from "../protocol/shard-map.ts";
-import type { Shards } from "../server/shards.ts";
+import type { ShardDirectory } from "../server/shards.ts";
 import type { OwnShard } from "./own-shard.ts";
 import type { ShardRequests } from "./requests.ts";
 
@@ -22,7 +22,7 @@ const pollMs = 1_000;
  * shard to all of their members. The leader stores their addresses in its log, for the next start.
  * Tombstones spread in the same way, so an outdated report cannot bring back a merged shard.
  */
-export class Directory implements Shards {
+export class Directory implements ShardDirectory {
   readonly canWait = true;
   readonly #own: OwnShard;
   readonly #requests: ShardRequests;

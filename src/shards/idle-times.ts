@@ -35,14 +35,18 @@ export class IdleTimes {
   readonly #overdue = new Set<string>();
 
   constructor(parts: ShardParts) {
-    const { server, requests } = parts;
+    const { requests } = parts;
     this.#parts = parts;
-    server.admission.awaitsIdleTime = (client, state, command, args) => {
-      const keys = this.#keysOf(state, command, args);
-      return keys !== undefined && this.#holds(client, keys);
-    };
-    server.replica.store.eviction.accesses.hasPeers = () => this.#otherMembers.length > 0;
     requests.onAction("last-read", ({ keys }) => this.#report(Array.isArray(keys) ? keys : []));
+  }
+
+  get hasPeers(): boolean {
+    return this.#otherMembers.length > 0;
+  }
+
+  holds(client: HeldClient, state: ClientState, command: Command, args: Arguments): boolean {
+    const keys = this.#keysOf(state, command, args);
+    return keys !== undefined && this.#awaitLookup(client, keys);
   }
 
   get #otherMembers(): string[] {
@@ -67,7 +71,7 @@ export class IdleTimes {
     return undefined;
   }
 
-  #holds(client: HeldClient, keys: readonly KeyId[]): boolean {
+  #awaitLookup(client: HeldClient, keys: readonly KeyId[]): boolean {
     const { clock } = this.#parts.server;
     const previous = this.#lookups.get(client);
     if (previous !== undefined && (previous.keys === keys || String(previous.keys) === String(keys))) {

@@ -20,7 +20,6 @@ export class ShardRdbExports implements ShardTask {
   constructor(parts: ShardParts) {
     const { server, requests, network, random } = parts;
     this.#parts = parts;
-    server.probeShardExports = () => this.#probeAll();
     // Several members may receive the probe. The other actions go to the one that answered first.
     requests.onAction("rdbProbe", async () => ({
       extent: (await server.rdbExports.probe()).extent,
@@ -58,7 +57,7 @@ export class ShardRdbExports implements ShardTask {
     this.#served.delete(id);
   }
 
-  async #probeAll(): Promise<RdbSource[]> {
+  async probeAll(): Promise<RdbSource[]> {
     const { directory, own, server } = this.#parts;
     await directory.refresh();
     return Promise.all(

@@ -1,7 +1,9 @@
 import type { Address } from "../base/address.ts";
 import type { Timer } from "../platform/clock.ts";
 import { IdleThrottle } from "../server/idle-throttle.ts";
-import { controlTasks } from "./control/tasks.ts";
+import { SplitProbe } from "./checks/probe.ts";
+import { Controller } from "./control/controller.ts";
+import { addMemberActions } from "./control/member-actions.ts";
 import { Directory } from "./directory.ts";
 import { IdleTimes } from "./idle-times.ts";
 import { MergeSource } from "./merge-source.ts";
@@ -10,7 +12,8 @@ import { OwnShard } from "./own-shard.ts";
 import type { ShardParts, ShardTask } from "./parts.ts";
 import { ShardRdbExports } from "./rdb-exports.ts";
 import { ShardRequests } from "./requests.ts";
-import { routingTasks } from "./routing/tasks.ts";
+import { startRouting } from "./routing/tasks.ts";
+import { Reconciler } from "./shared/state/reconciler.ts";
 import { sharedTasks } from "./shared/tasks.ts";
 import { SplitChild } from "./split-child.ts";
 import { SplitParent } from "./split-parent.ts";
@@ -47,9 +50,8 @@ export class ShardService {
     const parts = { server, network, random, own, requests, directory };
     this.requests = requests;
     this.directory = directory;
-    server.shards = directory;
-    new IdleTimes(parts);
-    this.#tasks = [
+    const idleTimes = new IdleTimes(parts);
+    const slotTasks = [
       own,
       new SplitChild(parts, onCanceled),
       new SplitParent(parts),
@@ -57,11 +59,22 @@ export class ShardService {
       new MergeTarget(parts),
       directory,
       new Sweeper(parts),
-      new ShardRdbExports(parts),
-      ...routingTasks(parts),
-      ...sharedTasks(parts),
-      ...controlTasks(parts),
     ];
+    const rdbExports = new ShardRdbExports(parts);
+    const { tasks: routingTasks, createRouting } = startRouting(parts);
+    const sharedState = new Reconciler(parts);
+    const controller = new Controller(parts);
+    addMemberActions(parts);
+    this.#tasks = [
+      ...slotTasks,
+      rdbExports,
+      ...routingTasks,
+      ...sharedTasks(parts),
+      sharedState,
+      new SplitProbe(parts),
+      controller,
+    ];
+    server.attachShards({ directory, sharedState, controller, rdbExports, idleTimes, createRouting });
     const mayBeActive = this.#tasks.filter((task) => "isActive" in task);
     const throttle = new IdleThrottle(1_000 / tickMs);
     this.#timer = clock.every(tickMs, () => {

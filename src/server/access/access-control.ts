@@ -61,7 +61,11 @@ export class AccessControl {
   constructor(server: ServerContext) {
     this.#server = server;
     this.logins = new Logins(server);
-    this.store = new UserStore(server.replica, () => this.enforce());
+    this.store = new UserStore(
+      server.replica,
+      () => server.shards?.sharedState,
+      () => this.enforce(),
+    );
     this.early = new EarlyClients(server);
     this.requirepass = new StoredPassword(server);
     this.configured = new ConfiguredUsers(server);

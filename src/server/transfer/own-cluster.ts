@@ -9,7 +9,7 @@ export function isOwnCluster(
   { addresses }: TargetConnection,
 ): boolean {
   const host = isWildcardHost(server.host) ? parseAddress(addresses.localAddress)?.host : undefined;
-  const members = server.shards?.map.flatMap((shard) => shard.members) ?? [];
+  const members = server.shards?.directory.map.flatMap((shard) => shard.members) ?? [];
   const known = [
     formatAddress({ host: host ?? server.host, port: server.port }),
     ...members.flatMap(({ client, clusterClient }) => [client, clusterClient]),

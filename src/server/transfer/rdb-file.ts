@@ -45,7 +45,7 @@ async function sourcesOf(server: ServerContext, keys: RdbKeys): Promise<readonly
   await confirmCurrent(server.replica);
   if (keys === "none") return [];
   if (keys === "own shard") return [await server.rdbExports.probe()];
-  const sources = (await server.probeShardExports?.()) ?? [await server.rdbExports.probe()];
+  const sources = (await server.shards?.rdbExports.probeAll()) ?? [await server.rdbExports.probe()];
   const ends = [0, ...sources.map(({ extent }) => extent.last + 1)];
   if (ends.at(-1) !== slotCount || sources.some(({ extent }, i) => extent.first !== ends[i]))
     throw slotsMoved();

@@ -65,10 +65,7 @@ export class Controller {
     this.#machines = new Machines(parts, this.#record);
     this.#runner = new OperationRunner(parts, this.#record, this.#machines);
     this.#leaders = new LeaderSpread(parts, this.#machines);
-    parts.server.voterShortages = () => this.#voterShortages();
-    const { requests, own } = parts;
-    parts.server.releaseMachine = async (id) =>
-      own.leads && own.isCurrent && own.number === homeShard && this.#machines.release(id);
+    const { requests } = parts;
     requests.onLeaderAction("report", ({ report, known }) => {
       this.#activate();
       return this.#machines.receive(report, known);
@@ -136,7 +133,7 @@ export class Controller {
     return activeMs >= (move || ending || !targets ? discoveryMs : 2 * limits.machineSilenceMsMax);
   }
 
-  #voterShortages(): VoterShortage[] {
+  voterShortages(): VoterShortage[] {
     const { own, directory } = this.#parts;
     if (!own.leads || !own.isCurrent || own.number !== homeShard) return [];
     // Without shards and supervisors, the operator manages the members directly.
@@ -145,6 +142,11 @@ export class Controller {
     return directory.map
       .map((info) => ({ shard: info.shard, voters: votersOf(info).length, intended }))
       .filter(({ voters }) => voters < intended);
+  }
+
+  async releaseMachine(id: string): Promise<boolean> {
+    const { own } = this.#parts;
+    return own.leads && own.isCurrent && own.number === homeShard && this.#machines.release(id);
   }
 
   /** The highest `shards` setting of the machines that are up. */

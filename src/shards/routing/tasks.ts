@@ -1,3 +1,4 @@
+import type { RoutedShards } from "../../server/server.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 import { ClientRouter } from "./client-router.ts";
 import { addDeparture } from "./departure.ts";
@@ -12,7 +13,9 @@ import { PublishingScripts } from "./publishing-scripts.ts";
 import { Sharing } from "./sharing.ts";
 
 /** Creates the components that route commands to shards. */
-export function routingTasks(parts: ShardParts): ShardTask[] {
+export function startRouting(
+  parts: ShardParts,
+): Pick<RoutedShards, "createRouting"> & { readonly tasks: ShardTask[] } {
   const gate = new Gate(parts);
   const guests = new Guests(parts);
   const numbering = new LinkNumbering(parts, gate);
@@ -26,8 +29,10 @@ export function routingTasks(parts: ShardParts): ShardTask[] {
     publishingScripts: new PublishingScripts(parts),
     sharing: new Sharing(parts, links),
   };
-  parts.server.createRouting = (connection) => new ClientRouter(shared, connection);
   addDeparture(parts, gate);
   serveMessageBarriers(parts);
-  return [gate, numbering, links];
+  return {
+    tasks: [gate, numbering, links],
+    createRouting: (connection) => new ClientRouter(shared, connection),
+  };
 }

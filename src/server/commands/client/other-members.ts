@@ -14,7 +14,7 @@ export type AskMember = <Name extends ClientActionName>(
 /** The other members, of all shards, whose clients a client's CLIENT commands cover. */
 function otherMembers({ server, state }: ClientContext): ShardMember[] {
   if (server.settings.redisMode !== "standalone" || state.addressesOneMember) return [];
-  const members = server.shards?.map.flatMap((shard) => shard.members) ?? [];
+  const members = server.shards?.directory.map.flatMap((shard) => shard.members) ?? [];
   return members.filter(({ id }) => id !== server.parts.nodeId);
 }
 
@@ -56,7 +56,11 @@ async function askInTime<Name extends ClientActionName>(
   fields: Omit<RequestOf<Name>, "member">,
 ): Promise<ReplyOf<Name>> {
   const request = { ...fields, member: id } as RequestOf<Name>;
-  const reply = await withTimeout(clock, limits.clientRequestMsMax, shards!.askMember(peer, action, request));
+  const reply = await withTimeout(
+    clock,
+    limits.clientRequestMsMax,
+    shards!.directory.askMember(peer, action, request),
+  );
   if (reply === undefined) throw new Error("no reply in time");
   return reply;
 }

@@ -64,7 +64,8 @@ export function requiringCluster(handler: ClusterHandler): LocalHandler {
 
 /** Returns the current slot map; undefined if this member cannot tell which slots its shard has. */
 function slotMapOf(server: ServerContext, topology: Topology): SlotMap | undefined {
-  const { shards, replica } = server;
+  const { replica } = server;
+  const shards = server.shards?.directory;
   if (shards === undefined) return unsplitSlotMap(topology);
   const { isCurrent } = shards;
   if (replica.store.shard.isSharded)

@@ -66,7 +66,7 @@ function remove(connection: ClientContext, args: Arguments): void {
   const { replica, parts } = connection.server;
   const isLeaderItself = id === parts.nodeId && replica.status?.role === "leader";
   administer(connection, async (admin) => {
-    if (await connection.server.releaseMachine(id)) return;
+    if (await connection.server.shards?.controller.releaseMachine(id)) return;
     if (isLeaderItself && votersIn(replica.status!) > 1) {
       await admin.transferLeadership();
       throw new KvorumError("NOT_LEADER", `leader=${replica.status?.leaderId ?? ""}`);
@@ -161,7 +161,7 @@ function status({ out, server, state: client }: ClientContext, args: Arguments):
       ["shard", ownership.shard],
       ["slots", `${ownership.first}-${ownership.last}`],
       // JSON, in the format of `ShardInfo`.
-      ["shards", JSON.stringify(server.shards?.map ?? [])],
+      ["shards", JSON.stringify(server.shards?.directory.map ?? [])],
     );
   if (ownership.merged !== undefined) fields.push(["merged", Object.keys(ownership.merged).join()]);
   if (server.settings.redirect === "moved") fields.push(["redirect", "moved"]);

@@ -8,7 +8,7 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { dataSizeOf, homeShard } from "../../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../../protocol/shard-operation.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import type { Shards } from "../../shards.ts";
+import type { ShardDirectory } from "../../shards.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
 
 /** SHARD: lists the shards, and controls splits, merges and rebalances. Any member passes them to the leader of shard 0. */
@@ -28,7 +28,7 @@ export const shardHandlers: Readonly<Record<string, LocalHandler>> = {
 
 type Value = string | number | undefined | readonly Value[] | { readonly [name: string]: Value };
 
-async function list(shards: Shards): Promise<Value> {
+async function list(shards: ShardDirectory): Promise<Value> {
   await shards.refresh();
   return shards.map.map((info) => ({
     shard: info.shard,
@@ -99,7 +99,7 @@ function rebalance(connection: ClientContext, args: Arguments): void {
   else reply(connection, (shards) => control(shards, action, fields));
 }
 
-async function cancel(shards: Shards): Promise<Value> {
+async function cancel(shards: ShardDirectory): Promise<Value> {
   const operation = await control(shards, "operation", {});
   if (operation?.state !== "running")
     throw new KvorumError("ERR", "no split, merge or rebalance is in progress");
@@ -107,7 +107,7 @@ async function cancel(shards: Shards): Promise<Value> {
 }
 
 async function control<Name extends OperationActionName>(
-  shards: Shards,
+  shards: ShardDirectory,
   action: Name,
   fields: RequestOf<Name>,
 ): Promise<ShardOperation | undefined> {
@@ -115,7 +115,7 @@ async function control<Name extends OperationActionName>(
 }
 
 function ask<Name extends ActionName>(
-  shards: Shards,
+  shards: ShardDirectory,
   action: Name,
   fields: RequestOf<Name>,
 ): Promise<ReplyOf<Name>> {
@@ -140,13 +140,13 @@ function tokenOf({ server }: ClientContext): string {
   return `${server.parts.runId}-${requests.get(server)}`;
 }
 
-function reply({ out, server, late }: ClientContext, work: (shards: Shards) => Promise<Value>): void {
+function reply({ out, server, late }: ClientContext, work: (shards: ShardDirectory) => Promise<Value>): void {
   if (server.shards === undefined) {
     out.error("ERR this node was started with --memory and without --shards");
     return;
   }
   let result: Value;
-  const done = work(server.shards).then((value) => {
+  const done = work(server.shards.directory).then((value) => {
     result = value;
   });
   late.when(done, (failure) => {

@@ -138,7 +138,7 @@ async function runStepsAndSet(client: ClientContext, changes: SettingChanges): P
   }
   // The values stay in effect here even if their commit fails, so the steps are not undone.
   await committed;
-  if (done.some(({ isReplicated }) => isReplicated)) await server.sharedState?.spreadSettings([]);
+  if (done.some(({ isReplicated }) => isReplicated)) await server.shards?.sharedState.spreadSettings([]);
 }
 
 /** Parses and validates the arguments of CONFIG SET. Returns the new values, or the error reply for the first invalid one. */

@@ -117,7 +117,7 @@ async function setFsync(server: ServerContext, fsync: Persistence["fsync"]): Pro
 async function setScriptTime(client: ClientContext, ms: number): Promise<void> {
   const reply = await client.server.admission.callerFor(client)(["kvorum", "scripttime", ms]);
   if (reply instanceof ReplyError) throw new Error(reply.message);
-  await client.server.sharedState?.spreadScriptTime(ms);
+  await client.server.shards?.sharedState.spreadScriptTime(ms);
 }
 
 async function setEncodingSize(client: ClientContext, name: string, size: number): Promise<void> {

@@ -45,7 +45,7 @@ function serverFields(server: ServerContext): Field[] {
     ["redis_version", redisVersionAt(server.replica.store.version)],
     ["kvorum_version", version],
     ...(server.replica.store.shard.isSharded
-      ? [["kvorum_shards", server.shards?.map.length ?? 1] as const]
+      ? [["kvorum_shards", server.shards?.directory.map.length ?? 1] as const]
       : []),
     ["redis_mode", redisTopologyOf(server)?.isCluster ? "cluster" : "standalone"],
     ["os", parts.process.system],

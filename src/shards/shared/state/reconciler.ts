@@ -56,7 +56,7 @@ export class Reconciler implements SharedState, ShardTask {
   #isClosed = false;
 
   constructor(parts: ShardParts) {
-    const { server, requests } = parts;
+    const { requests } = parts;
     this.#parts = parts;
     this.#kinds = {
       users: new UsersKind(parts),
@@ -65,7 +65,6 @@ export class Reconciler implements SharedState, ShardTask {
     };
     this.#home = new Home(parts, this.#kinds);
     this.#barrier = new MemberBarrier(parts);
-    server.sharedState = server.access.store.shared = this;
     for (const kind of ["users", "settings"] as const)
       requests.onLeaderAction(`copy-${kind}`, () => this.#answerCopy(kind));
     requests.onLeaderAction("compare-users", () => {
