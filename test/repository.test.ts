@@ -94,7 +94,7 @@ test("the README names the two commands", () => {
 });
 
 test("the lock file names no registry, so each user installs from their own", () => {
-  assert.doesNotMatch(read(join(root, "package-lock.json")), /"resolved":/);
+  assert.doesNotMatch(read(join(root, "package-lock.json")), /"resolved": "[^"]*:/);
 });
 
 test("programs that are started by name are executable", () => {

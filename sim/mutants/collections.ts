@@ -16,7 +16,7 @@ export const collections: readonly Mutant[] = [
     bug: "A node removes fields as soon as they have expired by its own clock.",
     rule: "Fields expire according to the timestamps of log entries (src/engine/README.md).",
     foundBy: ["simulator"],
-    file: "replica/pipeline.js",
+    file: "replica/request-path.js",
     right: "const isMaintaining = this.#engine.maintain();",
     wrong: `const isMaintaining = true;
         for (const keyspace of this.#engine.keyspaces) {

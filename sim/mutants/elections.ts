@@ -29,7 +29,7 @@ export const elections: readonly Mutant[] = [
     rule: "Term and vote survive a crash (paper fig. 2).",
     point: 6,
     foundBy: ["simulator"],
-    file: "replica/supervisor.js",
+    file: "replica/member-runner.js",
     right: 'vote: vote === "" ? undefined : vote }',
     wrong: "vote: undefined }",
   },

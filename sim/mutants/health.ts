@@ -87,7 +87,7 @@ export const health: readonly Mutant[] = [
     bug: "A member reports the timeouts of reads only after it has applied all committed entries.",
     rule: rules.timeout,
     ...underStalls,
-    file: "replica/pipeline.js",
+    file: "replica/request-path.js",
     right: "if (!queue.isIdle) {",
     wrong: "if (!queue.isIdle && !this.loop.isBehind) {",
   },

@@ -39,7 +39,7 @@ export const time: readonly Mutant[] = [
     point: 18,
     foundBy: ["simulator"],
     run: { faults: ["machine off", "transfer"] },
-    file: "replica/pipeline.js",
+    file: "replica/request-path.js",
     right: "time.adoptLeaderTime(this.#recoveredTimeMs)",
     wrong: "time.adoptLeaderTime(this.#engine.now)",
     also: {

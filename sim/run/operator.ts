@@ -126,8 +126,8 @@ export class ClusterOperator implements Operator {
       this.#repaired = node;
       this.#world.faults.count("state repair");
       this.#world.trace.note(`${node.id} takes its state for corrupt`);
-      nodeProcess.durable!.supervisor.guard.check.cancel();
-      nodeProcess.durable!.supervisor.guard.repair.begin(nodeProcess.member!.appliedIndex);
+      nodeProcess.durable!.runner.guard.check.cancel();
+      nodeProcess.durable!.runner.guard.repair.begin(nodeProcess.member!.appliedIndex);
     });
   }
 

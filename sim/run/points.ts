@@ -395,7 +395,7 @@ export const points = {
   "replica/state-check/repair.ts": {
     "state-repaired": { of: ["state repair"], is: "a snapshot of the leader has replaced its corrupt state" },
   },
-  "replica/supervisor.ts": {
+  "replica/member-runner.ts": {
     "saved-at-end": { of: ["clean restart"], is: "writes a snapshot at shutdown to speed up the next start" },
   },
   "replica/durable-member.ts": {

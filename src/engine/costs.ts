@@ -3,8 +3,8 @@
  * `npm run bench -- --only command-cost` compares the counts with real time. The Lua interpreter has its own costs.
  *
  * Step counts decide where a transaction or script is aborted, so they are part of the replicated behaviour:
- * they depend only on requests and values, never on a clock or a memory address, and changing one requires a
- * new engine version (the version of the rules for applying log entries, see version.ts).
+ * they depend only on requests and values, never on a clock or a memory address, and changing one requires a new
+ * engine version.
  */
 
 export const stepsPerMs = 1_000_000;

@@ -84,8 +84,8 @@ const budgetOnlyLimits = {
 type BudgetName = keyof typeof memoryDivisors | keyof typeof heapDivisors | "heldBytesMax";
 
 /**
- * The limits that depend on the engine version (the version of the rules for applying log entries), or on the
- * memory of the smallest member. `limits` documents each one and has its highest value.
+ * The limits that depend on the engine version, or on the memory of the smallest member. `limits` documents each
+ * one and has its highest value.
  */
 export type ReplicatedLimits = Readonly<
   typeof originalLimits & typeof removedLimits & Record<BudgetName, number>

@@ -20,7 +20,7 @@ const replayRules = {
   boundedTransactions: 3,
   /** Hashes, lists, sets and sorted sets, with their commands. */
   collections: 4,
-  /** Key history (earlier revisions) and the features that depend on it. Snapshot format 5. */
+  /** Key history and the features that depend on it. Snapshot format 5. */
   history: 5,
   /** Values of up to limits.valueBytesMax, replicated in several parts. Snapshot format 6. */
   longArguments: 6,

@@ -1,6 +1,6 @@
 import { type Address, isWildcardHost, type ListenAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
-import { type Clock, pause, type Timer } from "../platform/clock.ts";
+import { type Clock, sleep, type Timer } from "../platform/clock.ts";
 import { listenOnAll } from "../platform/net/listener-set.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
@@ -57,9 +57,8 @@ const pollIntervalMs = 100;
 const failoverGraceMs = 1_000;
 
 /**
- * Matches the methods that change keys. They need the key history (past revisions of keys, recorded only on
- * demand), because clients read and watch from the revisions in their responses. Ranges and watches start the
- * history themselves, and no other method needs it.
+ * Matches the methods that change keys. They need the key history, because clients read and watch from the
+ * revisions in their responses. Ranges and watches start the history themselves, and no other method needs it.
  */
 const writesKeys = /^\/(etcdserverpb\.KV\/(?!Range$)|v3lockpb\.|v3electionpb\.)/;
 
@@ -173,7 +172,7 @@ export class EtcdServer implements CallHost {
     for (const connection of this.#grpc) connection.closeWhenAnswered();
     for (const endMs = clock.monotonicMs() + limits.shutdownMsMax; this.#open.size > 0; ) {
       if (clock.monotonicMs() > endMs) for (const stream of this.#open.keys()) stream.destroy();
-      await pause(clock, 1);
+      await sleep(clock, 1);
     }
     this.#pollTimer.cancel();
     this.deadlines.close();

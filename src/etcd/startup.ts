@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import { pause } from "../platform/clock.ts";
+import { sleep } from "../platform/clock.ts";
 import { catchUp } from "../replica/caller.ts";
 import { notStarted } from "../replica/errors.ts";
 import { type HeldClient, type HOLD, WaitList } from "../replica/hold.ts";
@@ -84,7 +84,7 @@ export class StartupGate {
       // A member with a failed or full disk may never catch up, and operators need its status.
       if (!isLoading && (growthError !== undefined || leaderlessMs >= limits.etcdLeaderWaitMs)) break;
       if (receivesChanges && (await catchUp(replica)) === "") break;
-      await pause(clock, pollIntervalMs);
+      await sleep(clock, pollIntervalMs);
     }
     this.#hasStarted = true;
     this.#onOpen();

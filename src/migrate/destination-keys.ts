@@ -1,6 +1,6 @@
 import { formatAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
-import { pause, systemClock } from "../platform/clock.ts";
+import { sleep, systemClock } from "../platform/clock.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import type { RdbVersion } from "../rdb/version.ts";
@@ -36,7 +36,7 @@ export class DestinationKeys extends ClusterKeys {
 
   /** Connects to the current `primaries` of Redis. Waits for all pending writes, which could overwrite later ones. */
   async reconnect(primaries: readonly string[]): Promise<void> {
-    while (this.#pendingCalls > 0) await pause(systemClock, pollMs);
+    while (this.#pendingCalls > 0) await sleep(systemClock, pollMs);
     if (this.#redis === undefined) return;
     this.#redis.nodes.close("reconnecting");
     const seeds = this.#redis.isCluster ? this.seeds : [];

@@ -111,8 +111,8 @@ export class MembershipManager {
   }
 
   /**
-   * Rejects a node whose release does not support the cluster's engine version (the version of the log's
-   * command semantics). It would stop at the first log entry that it cannot apply.
+   * Rejects a node whose release does not support the cluster's engine version. It would stop at the first log
+   * entry that it cannot apply.
    */
   #rejectOlderRelease(from: Hello): void {
     const { engineVersion } = this.#parts.member;

@@ -16,10 +16,7 @@ export interface Peers {
    * entries in a machine crash, so it must not be one of several voters.
    */
   syncsLate?(id: NodeId): boolean;
-  /**
-   * The highest engine version (of the rules for applying log entries) that the member supports; undefined if
-   * it has not reported one yet.
-   */
+  /** The highest engine version that the member supports; undefined if it has not reported one yet. */
   engineVersionOf?(id: NodeId): number | undefined;
   /**
    * Called at each Raft tick and on each change of role. If the calls stop because a command blocks this

@@ -58,10 +58,7 @@ export interface Hello {
   readonly http?: string;
   /** Set if the node runs with `fsync: interval`. */
   readonly syncsLate?: true;
-  /**
-   * The highest engine version (of the rules for applying log entries) that the node supports. Omitted by
-   * releases that only support version 1.
-   */
+  /** The highest engine version that the node supports. Omitted by releases that only support version 1. */
   readonly engineVersion?: number;
   /** The newest frame format that the node supports. Omitted by releases that only support format 1. */
   readonly frameFormat?: number;

@@ -29,10 +29,7 @@ interface Envelope {
 export interface Consensus extends Envelope {
   readonly type: "consensus";
   readonly message: Message;
-  /**
-   * The sender's estimate of cluster time (the clock that all members share), in ms since 1970. Members
-   * synchronize to the leader's value.
-   */
+  /** The sender's estimate of cluster time, in ms since 1970. Members synchronize to the leader's value. */
   readonly timeMs: number;
   /** The sender's wall-clock time, reported to the leader in heartbeat replies; 0 if not reported. */
   readonly wallMs: number;

@@ -63,6 +63,6 @@ export function yieldToEventLoop(clock: Clock): Promise<void> {
 }
 
 /** Resolves after `ms` milliseconds. */
-export function pause(clock: Clock, ms: number): Promise<void> {
+export function sleep(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.after(ms, resolve));
 }

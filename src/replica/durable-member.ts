@@ -26,28 +26,28 @@ import {
 } from "./errors.ts";
 import { Loader } from "./loader.ts";
 import type { Member } from "./member.ts";
+import { MemberRunner, type MemberRunnerParts } from "./member-runner.ts";
 import { electSoon, type Fork } from "./members/fork.ts";
 import type { LogHistory } from "./snapshots/log-history.ts";
 import { noChecks } from "./state-check/guard.ts";
 import { EngineStore } from "./store.ts";
-import { Supervisor, type SupervisorParts } from "./supervisor.ts";
 
 /**
  * Manages the life cycle of a node with a data directory. It recovers the state, builds the running `Member`,
  * reports persistence status, and decides what the node still serves after a failure. Its phases are:
  *
- *     constructor ─► start: Loader.recover ─► Supervisor builds the Member ─► serving ─► close
+ *     constructor ─► start: Loader.recover ─► MemberRunner builds the Member ─► serving ─► close
  *     └──────── `replica` replies LOADING ────────┘
  */
 export class DurableMember implements Persistence, FailureHandler {
   /** The interface through which the server submits commands. It is available before recovery finishes. */
   readonly replica: DurableReplica;
   fsync: "always" | "interval";
-  readonly #parts: SupervisorParts;
+  readonly #parts: MemberRunnerParts;
   readonly #condition: Condition;
   readonly #loader: Loader;
   /** Runs the member and its background tasks. Undefined during recovery. */
-  #supervisor: Supervisor | undefined;
+  #runner: MemberRunner | undefined;
   #isShortOfSpace = false;
   #started: Promise<void> = Promise.resolve();
   /** Resolves when the move to a new shard, if one has begun, is complete. */
@@ -87,19 +87,19 @@ export class DurableMember implements Persistence, FailureHandler {
   }
 
   /** The running member and its background tasks. Only to be used after recovery. */
-  get supervisor(): Supervisor {
-    assert(this.#supervisor !== undefined, "recovery has finished");
-    return this.#supervisor;
+  get runner(): MemberRunner {
+    assert(this.#runner !== undefined, "recovery has finished");
+    return this.#runner;
   }
 
   /** The running member. Only to be used after recovery. */
   get member(): Member {
-    return this.supervisor.member;
+    return this.runner.member;
   }
 
   /** The applied part of the log; undefined during recovery. A split replaces the object. */
   get history(): LogHistory | undefined {
-    return this.#supervisor?.history;
+    return this.#runner?.history;
   }
 
   /** Recovers, then serves clients. Rejects with KvorumError if the directory is damaged or belongs to another node. */
@@ -116,37 +116,37 @@ export class DurableMember implements Persistence, FailureHandler {
       onFailed: ({ code, message }) => this.#diskFailed(code, message),
       onSpace: (isEnough) => this.#spaceChanged(isEnough),
     });
-    const supervisor = new Supervisor(this.#parts, recovered);
-    this.#supervisor = supervisor;
-    this.replica.attach(supervisor.member);
-    if (this.#isShortOfSpace) supervisor.maintenance.beginShort();
+    const runner = new MemberRunner(this.#parts, recovered);
+    this.#runner = runner;
+    this.replica.attach(runner.member);
+    if (this.#isShortOfSpace) runner.maintenance.beginShort();
     const aborted = new Promise<void>((resolve) => {
       this.#abortStart = resolve;
     });
     if (this.#loader.isAborted) this.#abortStart();
-    await Promise.race([supervisor.start(), aborted]);
-    if (this.#isShortOfSpace) supervisor.tick();
+    await Promise.race([runner.start(), aborted]);
+    if (this.#isShortOfSpace) runner.tick();
     const seconds = ((clock.monotonicMs() - startMs) / 1000).toFixed(1);
     logger.info(
-      `recovered up to entry ${supervisor.member.appliedIndex} (snapshot ${recovered.snapshotIndex}) in ${seconds} s`,
+      `recovered up to entry ${runner.member.appliedIndex} (snapshot ${recovered.snapshotIndex}) in ${seconds} s`,
     );
   }
 
   /** Replaces the member, which has left its shard, with one of the new shard. The engine and the log are kept. */
   async #fork(fork: Fork, state: AppliedState): Promise<void> {
     const { clock, options } = this.#parts;
-    const { member, snapshotter } = this.supervisor;
+    const { member, snapshotter } = this.runner;
     this.#condition.reloads();
     this.replica.detach();
     await Promise.all([member.consensus.settled, snapshotter.abort(snapshotter.refusal!)]);
     const recovered = await this.#loader.fork(fork, state);
-    const supervisor = new Supervisor(this.#parts, { ...recovered, isForked: true });
-    this.#supervisor = supervisor;
-    this.replica.attach(supervisor.member);
-    if (this.#isShortOfSpace) supervisor.maintenance.beginShort();
-    else supervisor.postponeSnapshots();
-    void supervisor.start();
-    electSoon(supervisor.member.consensus, fork, clock);
+    const runner = new MemberRunner(this.#parts, { ...recovered, isForked: true });
+    this.#runner = runner;
+    this.replica.attach(runner.member);
+    if (this.#isShortOfSpace) runner.maintenance.beginShort();
+    else runner.postponeSnapshots();
+    void runner.start();
+    electSoon(runner.member.consensus, fork, clock);
     options.cluster?.memberReplaced?.();
   }
 
@@ -161,8 +161,8 @@ export class DurableMember implements Persistence, FailureHandler {
     directory.beginShutdown();
     await this.#started.catch(() => {});
     // The member may leave for a new shard while it closes. Its successor is then closed too.
-    for (let closed: Supervisor | undefined; closed !== this.#supervisor; await this.#forked) {
-      closed = this.#supervisor;
+    for (let closed: MemberRunner | undefined; closed !== this.#runner; await this.#forked) {
+      closed = this.#runner;
       await closed?.close(takesSnapshot);
     }
     await this.#loader.log?.close();
@@ -181,32 +181,32 @@ export class DurableMember implements Persistence, FailureHandler {
   }
 
   get stateCheck(): StateCheckView {
-    return this.#supervisor?.guard.view ?? noChecks;
+    return this.#runner?.guard.view ?? noChecks;
   }
 
   get lastSaveMs(): number {
-    return this.#supervisor?.snapshotter.lastSaveMs ?? 0;
+    return this.#runner?.snapshotter.lastSaveMs ?? 0;
   }
 
   get lastSaveOk(): boolean {
-    return this.#supervisor?.snapshotter.lastSaveOk ?? true;
+    return this.#runner?.snapshotter.lastSaveOk ?? true;
   }
 
   get saves(): Persistence["saves"] {
-    return this.#supervisor?.snapshotter.saves;
+    return this.#runner?.snapshotter.saves;
   }
 
   async abortSave(reason: string): Promise<void> {
-    await this.#supervisor?.snapshotter.abort(reason);
+    await this.#runner?.snapshotter.abort(reason);
   }
 
   get isSaving(): boolean {
-    return this.#supervisor?.snapshotter.isSaving ?? false;
+    return this.#runner?.snapshotter.isSaving ?? false;
   }
 
   get entriesSinceSave(): number {
-    if (this.#supervisor === undefined) return 0;
-    return this.#supervisor.member.appliedIndex - (this.#parts.directory.snapshots.newest()?.index ?? 0);
+    if (this.#runner === undefined) return 0;
+    return this.#runner.member.appliedIndex - (this.#parts.directory.snapshots.newest()?.index ?? 0);
   }
 
   get logBytes(): number {
@@ -230,7 +230,7 @@ export class DurableMember implements Persistence, FailureHandler {
   }
 
   save(isUnthrottled: boolean): Promise<void> {
-    return this.#supervisor?.snapshotter.save(isUnthrottled) ?? rejectWhileLoading();
+    return this.#runner?.snapshotter.save(isUnthrottled) ?? rejectWhileLoading();
   }
 
   sync(): Promise<void> {
@@ -250,7 +250,7 @@ export class DurableMember implements Persistence, FailureHandler {
   }
 
   takeBackup(): Promise<HeldSnapshot> {
-    return this.#supervisor?.snapshotter.saveAndHold() ?? rejectWhileLoading();
+    return this.#runner?.snapshotter.saveAndHold() ?? rejectWhileLoading();
   }
 
   /**
@@ -265,7 +265,7 @@ export class DurableMember implements Persistence, FailureHandler {
     this.#parts.directory.retention.isLowOnSpace = !isEnough;
     if (isEnough) logger.info("the disk has free space again: writes are accepted");
     else logger.error("the disk is almost full: writes that add data are rejected until space is freed");
-    this.#supervisor?.maintenance.spaceChanged(isEnough);
+    this.#runner?.maintenance.spaceChanged(isEnough);
   }
 
   // Implementation of FailureHandler
@@ -298,7 +298,7 @@ export class DurableMember implements Persistence, FailureHandler {
   applyFailed(error: KvorumError): void {
     const exit = this.#parts.options.cluster?.exit;
     if (exit === undefined) throw error.cause;
-    this.supervisor.snapshotter.refusal = "an entry could not be applied";
+    this.runner.snapshotter.refusal = "an entry could not be applied";
     this.member.fail(applyFailed, unknownSinceApplyFailed);
     exit(error.message);
   }
@@ -314,7 +314,7 @@ export class DurableMember implements Persistence, FailureHandler {
     reached("disk-failed");
     this.#condition.diskFailure = code;
     this.#parts.logger.error(`${message}: nothing is written any more; fix the disk and restart the node`);
-    if (this.#supervisor === undefined) this.#condition.fails(diskFailed(code));
+    if (this.#runner === undefined) this.#condition.fails(diskFailed(code));
     else this.member.fail(diskFailed(code), unknownOutcome(code));
   }
 }

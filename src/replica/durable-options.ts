@@ -4,7 +4,7 @@ import type { Peers } from "../peers/contract.ts";
 import type { Config } from "../raft/config.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { WriteTracer } from "./contract.ts";
-import type { MemberSettings } from "./pipeline.ts";
+import type { MemberSettings } from "./request-path.ts";
 import { nodeSessionMs } from "./write/numbering.ts";
 
 export interface DurableOptions {

@@ -48,10 +48,7 @@ export const applyFailed: Unavailability = {
 export const unknownSinceApplyFailed =
   "UNKNOWN_OUTCOME this member failed to apply a log entry and is exiting: the write may or may not be applied";
 
-/**
- * Rejects writes after the cluster has raised its engine version (the version of the rules for applying log
- * entries) to one that this release does not support.
- */
+/** Rejects writes after the cluster has raised its engine version to one that this release does not support. */
 export function releaseOutdated(reason: string): Unavailability {
   const everyWrite = `MISCONF ${reason}; this node takes no more writes, and its data is stale`;
   return { everything: undefined, everyWrite, growth: undefined };

@@ -200,9 +200,8 @@ export class MemoryReplica implements Replica {
   }
 
   /**
-   * Returns the cluster time (the time base of TTLs), after extending the leases that could not be renewed
-   * during a pause. A write that spans several event loop iterations counts as a pause, because this method
-   * is not called while it runs.
+   * Returns the cluster time, after extending the leases that could not be renewed during a pause. A write that
+   * spans several event loop iterations counts as a pause, because this method is not called while it runs.
    */
   #timeAfterPauses(): number {
     const engine = this.#engine;

@@ -10,10 +10,7 @@ export const sleepMsMax = 100;
 /** Consecutive idle ticks before the first sleep. The engine checks one database for work in each tick. */
 const idleTicksMin = 20;
 
-/**
- * Whether anything expires, or a blocked command times out, by `timeMs` in cluster time (the clock that
- * timestamps log entries).
- */
+/** Whether anything expires, or a blocked command times out, by `timeMs` in cluster time. */
 export function hasDeadline(engine: Engine, timeMs: number): boolean {
   return engine.isDue(timeMs) || engine.waiters.earliest <= timeMs;
 }

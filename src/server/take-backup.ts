@@ -30,8 +30,8 @@ export function isNotCurrent(error: unknown): boolean {
 }
 
 /**
- * Throws CLUSTERDOWN if the state check (the periodic comparison of the members' data) has raised an alarm.
- * If `failedChecks`, an earlier count of failed checks, is given, also throws if one has failed since.
+ * Throws CLUSTERDOWN if the state check has raised an alarm. If `failedChecks`, an earlier count of failed
+ * checks, is given, also throws if one has failed since.
  */
 export function refuseDivergent({ persistence }: Replica, failedChecks?: number): void {
   const { alarm, failed } = persistence!.stateCheck;

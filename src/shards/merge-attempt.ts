@@ -3,7 +3,7 @@ import { limits } from "../base/limits.ts";
 import type { ShardExport } from "../engine/snapshot/merge/export.ts";
 import type { ImportPart, ImportPosition, MergePlan } from "../peers/actions/operations.ts";
 import type { ActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
-import { pause } from "../platform/clock.ts";
+import { sleep } from "../platform/clock.ts";
 import type { ShardParts } from "./parts.ts";
 import { untilReady } from "./split-parent.ts";
 
@@ -72,7 +72,7 @@ export class MergeAttempt {
     const { countedBytes, programBytes } = server.budget;
     const bytes = countedBytes - programBytes - server.replica.store.eviction.looseBytes;
     const fields = { ticket: this.plan.ticket, shard, first, last, bytes, sequence: ++this.#sequence };
-    for (; ; await pause(server.clock, 2 * retryMs)) {
+    for (; ; await sleep(server.clock, 2 * retryMs)) {
       const { isOpen, isSwept } = await this.#ask("begin-import", fields);
       if (!isOpen) throw new KvorumError("BUSY", `shard ${this.plan.into} has begun a later split or merge`);
       if (isSwept) return;
@@ -126,7 +126,7 @@ export class MergeAttempt {
       this.percent = Math.max(this.percent, Math.floor(99 * data.progress));
       if (part) window.push({ part, reply: this.#send(part) });
       const restMs = data.progress < 1 ? restFactor * (clock.monotonicMs() - startMs) : 0;
-      if (!done) await pause(clock, Math.ceil(restMs));
+      if (!done) await sleep(clock, Math.ceil(restMs));
     }
   }
 
@@ -168,7 +168,7 @@ export class MergeAttempt {
   async #ask<Name extends ActionName>(action: Name, fields: RequestOf<Name>): Promise<ReplyOf<Name>> {
     const { directory, server } = this.#parts;
     const endMs = server.clock.monotonicMs() + limits.mergeStalledMsMax;
-    for (; ; await pause(server.clock, retryMs)) {
+    for (; ; await sleep(server.clock, retryMs)) {
       this.#check();
       try {
         return await directory.ask(this.plan.into, action, fields);

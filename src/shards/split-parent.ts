@@ -5,7 +5,7 @@ import { rulesAt } from "../engine/version.ts";
 import { encodeAbout } from "../peers/about.ts";
 import type { ClientVerification } from "../peers/actions/members.ts";
 import type { SplitPlan, SplitProgress } from "../peers/actions/operations.ts";
-import { pause } from "../platform/clock.ts";
+import { sleep } from "../platform/clock.ts";
 import { withTimeout } from "../platform/retry.ts";
 import { catchUp } from "../replica/caller.ts";
 import { clientVerificationOf, lostVerification } from "../server/access/port-access.ts";
@@ -136,7 +136,7 @@ export class SplitParent {
       if (!isForced || !isForcible(this.#parts, error.message)) throw error;
     });
     await untilReady(this.#parts, [...own.info.members, ...learners]);
-    await pause(server.clock, linkingMs);
+    await sleep(server.clock, linkingMs);
     if (!(await this.#areCaughtUp(ticket, learners))) return;
     const { info } = own;
     const members = learners.map(({ id, client, peer, http, clusterClient }) => ({
@@ -232,7 +232,7 @@ export async function untilReady(
   nodes: readonly { readonly peer: string }[],
 ): Promise<void> {
   const replies = nodes.map(async ({ peer }, at) => {
-    await pause(server.clock, at * staggerMs);
+    await sleep(server.clock, at * staggerMs);
     const ask = (): Promise<unknown> => requests.ask([peer], undefined, "get-ready", {});
     // The first attempt may have used a connection from before the node's restart.
     await ask().catch(ask);

@@ -1,4 +1,4 @@
-import { pause } from "../platform/clock.ts";
+import { sleep } from "../platform/clock.ts";
 import type { ShardParts } from "./parts.ts";
 
 /**
@@ -36,7 +36,7 @@ export class Sweeper {
 
   async #sweep(): Promise<void> {
     const { own, server } = this.#parts;
-    await pause(server.clock, delayMs);
+    await sleep(server.clock, delayMs);
     for (let commands = 1, fastestMs = Number.POSITIVE_INFINITY; own.leads; ) {
       const startMs = server.clock.monotonicMs();
       const hasMore = await Promise.all(Array.from({ length: commands }, () => own.change("SWEEP")));
@@ -44,7 +44,7 @@ export class Sweeper {
       const elapsedMs = server.clock.monotonicMs() - startMs;
       fastestMs = Math.min(fastestMs, elapsedMs);
       commands = elapsedMs < 2 * fastestMs ? Math.min(commands + 1, commandsMax) : Math.max(commands - 1, 1);
-      await pause(server.clock, Math.ceil(restFactor * elapsedMs));
+      await sleep(server.clock, Math.ceil(restFactor * elapsedMs));
     }
   }
 }

@@ -380,7 +380,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "Keys that expire during `CLIENT PAUSE`",
-    file: "src/server/pause.test.ts",
+    file: "src/server/client-pause.test.ts",
     test: "keys are removed at their deadline during a pause",
   },
   {

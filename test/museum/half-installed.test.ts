@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { diskFailed, unknownOutcome } from "../../src/replica/errors.ts";
-import { Supervisor } from "../../src/replica/supervisor.ts";
+import { MemberRunner } from "../../src/replica/member-runner.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
@@ -20,12 +20,12 @@ test("a member whose disk fails while loading the leader's snapshot reports that
   const back = await cluster.startNode(late);
   const { durable } = back;
   const { member } = durable;
-  const [{ install }, installed] = [Supervisor.prototype, member.installed.bind(member)];
+  const [{ install }, installed] = [MemberRunner.prototype, member.installed.bind(member)];
   let [meanwhile, isLoaded]: [string | undefined, boolean] = [undefined, false];
   context.mock.method(
-    Supervisor.prototype,
+    MemberRunner.prototype,
     "install",
-    function (this: Supervisor, ...args: Parameters<typeof install>) {
+    function (this: MemberRunner, ...args: Parameters<typeof install>) {
       const loaded = install.apply(this, args);
       member.fail(diskFailed("EIO"), unknownOutcome("EIO"));
       meanwhile = member.unavailability?.everything;

@@ -48,9 +48,9 @@ test("a corrupt member refuses clients, also after a restart, and still counts t
   let bad = cluster.nodes.get(id)!;
   flipBit(bad);
   await bad.durable.save(true);
-  await until(() => bad.durable.supervisor.isCorrupt);
+  await until(() => bad.durable.runner.isCorrupt);
   await assert.rejects(bad.durable.takeBackup(), /differs from the majority/);
-  await bad.durable.supervisor.guard.repair.settled();
+  await bad.durable.runner.guard.repair.settled();
   cluster.kill(id);
   bad = await cluster.startNode(id);
   assert.match(bad.durable.member.unavailability?.everything ?? "", /^LOADING .* differs from the majority/);

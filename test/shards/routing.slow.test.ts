@@ -8,7 +8,7 @@ import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { call } from "../../src/replica/caller.ts";
 import { noLeader } from "../../src/replica/errors.ts";
-import { Lane } from "../../src/shards/routing/lane.ts";
+import { ShardLane } from "../../src/shards/routing/lane.ts";
 import { errorReply } from "../../src/shards/routing/reply-frames.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -98,15 +98,19 @@ test("a forwarded script with no-writes is not logged", async () => {
 const peek = "#!lua flags=no-writes\nreturn redis.call('GET', KEYS[1])";
 
 /** Calls `fault` in place of the first delivery of this reply to a lane. */
-function replaceReply(t: TestContext, expected: string, fault: (lane: Lane) => void): void {
-  const { reply } = Lane.prototype;
-  const { mock } = t.mock.method(Lane.prototype, "reply", function (this: Lane, bytes: Buffer): void {
-    if (String(bytes) !== expected) reply.call(this, bytes);
-    else {
-      mock.restore();
-      fault(this);
-    }
-  });
+function replaceReply(t: TestContext, expected: string, fault: (lane: ShardLane) => void): void {
+  const { reply } = ShardLane.prototype;
+  const { mock } = t.mock.method(
+    ShardLane.prototype,
+    "reply",
+    function (this: ShardLane, bytes: Buffer): void {
+      if (String(bytes) !== expected) reply.call(this, bytes);
+      else {
+        mock.restore();
+        fault(this);
+      }
+    },
+  );
   t.after(() => assert.ok(mock.calls.some((one) => String(one.arguments[0]) === expected)));
 }
 

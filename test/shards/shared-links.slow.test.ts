@@ -3,7 +3,7 @@ import { after, before, type TestContext, test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { call } from "../../src/replica/caller.ts";
-import { Lane } from "../../src/shards/routing/lane.ts";
+import { ShardLane } from "../../src/shards/routing/lane.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
@@ -50,7 +50,7 @@ function run(client: RawClient, ...lines: readonly string[]): Promise<Reply[]> {
 
 /** Returns a function that counts the lanes that have been used since. */
 function countLanes(t: TestContext): () => number {
-  const { mock } = t.mock.method(Lane.prototype, "send");
+  const { mock } = t.mock.method(ShardLane.prototype, "send");
   return () => new Set(mock.calls.map((one) => one.this)).size;
 }
 
@@ -135,9 +135,9 @@ test("a client that does not read its large replies neither delays the others no
 
 test("the writes of a lost shared link are executed once, although one of its clients has left", async (t) => {
   const [leaving, ...others] = await connect(t);
-  const { reply } = Lane.prototype;
+  const { reply } = ShardLane.prototype;
   let lost = 0;
-  t.mock.method(Lane.prototype, "reply", function (this: Lane, bytes: Buffer): void {
+  t.mock.method(ShardLane.prototype, "reply", function (this: ShardLane, bytes: Buffer): void {
     if (String(bytes) !== ":-1\r\n" || lost > 0) reply.call(this, bytes);
     else {
       lost = this.size;

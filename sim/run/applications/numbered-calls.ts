@@ -1,6 +1,6 @@
 import type { ClientCore } from "../../../src/client/api/core.ts";
 import { KvClientError } from "../../../src/client/errors.ts";
-import { pause } from "../../../src/platform/clock.ts";
+import { sleep } from "../../../src/platform/clock.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import type { RequestArgument } from "../../../src/protocol/request-encoder.ts";
 import type { SimClock } from "../../machine/clock.ts";
@@ -58,7 +58,7 @@ export class NumberedCalls {
           this.#sequence = 0;
           throw error;
         }
-        await pause(this.#parts.clock, retryMs);
+        await sleep(this.#parts.clock, retryMs);
       }
     }
   }

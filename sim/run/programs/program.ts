@@ -1,7 +1,7 @@
 import { ClientCore } from "../../../src/client/api/core.ts";
 import { KvClientError } from "../../../src/client/errors.ts";
 import { settingsOf } from "../../../src/client/options/options.ts";
-import { pause } from "../../../src/platform/clock.ts";
+import { sleep } from "../../../src/platform/clock.ts";
 import { SimClock } from "../../machine/clock.ts";
 import { epochMs } from "../../machine/machine.ts";
 import { MachineTime } from "../../machine/machine-time.ts";
@@ -95,7 +95,7 @@ export abstract class Program {
   }
 
   protected pause(ms: number): Promise<void> {
-    return pause(this.clock, ms);
+    return sleep(this.clock, ms);
   }
 
   /** Whether the program's process is not paused. */

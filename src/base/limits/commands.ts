@@ -63,8 +63,8 @@ export const commandLimits = {
   longWritesMax: 2,
   /**
    * Maximum memory on each member for partially received split writes. It is enough for one of the largest
-   * transactions from each of three nodes. This and `longArgumentMsMax` are enforced while applying log
-   * entries, so a change needs a new engine version (the version of the rules for applying log entries).
+   * transactions from each of three nodes. This and `longArgumentMsMax` are enforced while applying log entries,
+   * so a change needs a new engine version.
    */
   longArgumentsBytesMax: 4_294_967_296, // 4 GiB
   /**

@@ -132,10 +132,9 @@ export const dataLimits = {
    */
   smallCollectionBytesMax: 4_096,
   /**
-   * Minimum number of elements that one command must add to a set, hash or sorted set, or remove from a
-   * sorted set, before it may rebuild the tree instead of changing it in place. For fewer, a search per
-   * element is as fast. It affects the deterministic estimate of CPU cost, so a change needs a new engine
-   * version (the version of the rules for applying log entries).
+   * Minimum number of elements that one command must add to a set, hash or sorted set, or remove from a sorted
+   * set, before it may rebuild the tree instead of changing it in place. For fewer, a search per element is as
+   * fast. It affects the deterministic estimate of CPU cost, so a change needs a new engine version.
    */
   rebuildChangesMin: 1_000,
   /**

@@ -2,8 +2,8 @@
 export const lockLimits = {
   /**
    * Maximum number of keys in one lock's queue: one leased key for the holder and one per waiter. Every LOCK
-   * subcommand scans all of them, which takes about 20 ms at this limit. Enforced while applying log entries,
-   * so a change needs a new engine version (the version of the rules by which all members apply entries).
+   * subcommand scans all of them, which takes about 20 ms at this limit. Enforced while applying log entries, so
+   * a change needs a new engine version.
    */
   lockQueueLengthMax: 10_000,
   /**

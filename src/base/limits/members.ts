@@ -22,8 +22,8 @@ export const memberLimits = {
   snapshotSilenceMsMax: 10_000,
 
   /**
-   * Minimum ratio of the interval between state checks (comparisons of the members' data hashes) to the CPU
-   * time of one check. This limits the checks to about 0.5% of a core.
+   * Minimum ratio of the interval between state checks to the CPU time of one check. This limits the checks to
+   * about 0.5% of a core.
    */
   stateCheckIntervalPerCost: 200,
   /**

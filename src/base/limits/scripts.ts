@@ -1,6 +1,6 @@
 /**
- * Time, memory and stack limits of scripts and transactions. They are enforced while applying log entries, so
- * a change needs a new engine version (the version of the rules for applying log entries).
+ * Time, memory and stack limits of scripts and transactions. They are enforced while applying log entries, so a
+ * change needs a new engine version.
  */
 export const scriptLimits = {
   /**

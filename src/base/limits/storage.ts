@@ -13,8 +13,7 @@ export const storageLimits = {
 
   /**
    * Maximum element count and uncompressed size of a value in one DUMP or RESTORE. Such a value takes a few
-   * seconds. All `dump…` limits are enforced while applying log entries, so a change needs a new engine
-   * version (the version of the rules for applying log entries).
+   * seconds. All `dump…` limits are enforced while applying log entries, so a change needs a new engine version.
    */
   dumpElementsMax: 20_000_000,
   dumpBytesMax: 268_435_456, // 256 MiB

@@ -2,8 +2,8 @@
 export const writeLimits = {
   /**
    * Maximum number of open sessions, which deduplicate retried writes. It allows a few per client connection.
-   * All session limits are enforced while applying log entries, so a change needs a new engine version (the
-   * version of the rules by which all members apply entries). They date from version 1.
+   * All session limits are enforced while applying log entries, so a change needs a new engine version. They
+   * date from version 1.
    */
   sessionsMax: 32_768,
   /**

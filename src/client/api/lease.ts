@@ -1,4 +1,4 @@
-import { type Clock, pause } from "../../platform/clock.ts";
+import { type Clock, sleep } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { ClientNode } from "../cluster/node.ts";
@@ -102,7 +102,7 @@ export class Lease {
       if (!(await route?.isSplitRefusal(words, error, node)) || !mayRetry) throw error;
       // The refusal has aborted a transaction, which only a move begins again.
       if (error.code === "TRYAGAIN" && route.isInMulti) throw error;
-      if (error.code === "TRYAGAIN") await pause(clock, splitRetryMs);
+      if (error.code === "TRYAGAIN") await sleep(clock, splitRetryMs);
       // A retry must not follow a command that the caller has sent after this one.
       if (pending !== this.#lastReply || this.#moving !== undefined) throw error;
       route.refused();

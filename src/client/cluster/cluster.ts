@@ -1,5 +1,5 @@
 import { type Address, formatAddress, parseAddress, parseAddressOrPath } from "../../base/address.ts";
-import { pause, type Timer } from "../../platform/clock.ts";
+import { sleep, type Timer } from "../../platform/clock.ts";
 import { withTimeout } from "../../platform/retry.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
@@ -337,7 +337,7 @@ export class ClientCluster {
     const { clock } = this.#environment;
     const gapMs = this.#refreshGapMs * (0.5 + this.#random());
     const waitMs = this.#refreshedMs + gapMs - clock.monotonicMs();
-    if (waitMs > 0) await pause(clock, waitMs);
+    if (waitMs > 0) await sleep(clock, waitMs);
     if (this.#isClosed) return;
     this.#refreshedMs = clock.monotonicMs();
     this.#scheduleRefresh();

@@ -10,7 +10,7 @@ import { BROKEN, type BulkForm, PARTIAL, PUSH, ReplyDecoder } from "../../protoc
 import { type RequestArgument, RequestWriter } from "../../protocol/request-encoder.ts";
 import { ConnectionError, socketFailure, withApplied } from "../errors.ts";
 import { Deadlines } from "../operations/deadlines.ts";
-import { Call, heartbeat, type Waiter } from "../operations/waiter.ts";
+import { Call, heartbeat, type PendingRequest } from "../operations/pending-request.ts";
 import { type Credentials, handshake } from "./handshake.ts";
 
 export interface ConnectionOptions extends Credentials {
@@ -103,7 +103,7 @@ export type { Connection };
 
 /**
  * A connection to one server. Commands are pipelined: those issued in the same tick go out in one write, and
- * replies arrive in command order. Each `Waiter` (the sender of one or more commands) receives either all its
+ * replies arrive in command order. Each `PendingRequest` (the sender of one or more commands) receives either all its
  * replies, including error replies, or one `ConnectionError` that says whether its commands may have been
  * executed.
  *
@@ -140,7 +140,7 @@ class Connection {
   /** Why the connection was closed. */
   #reason: ConnectionError | undefined;
   /** One entry per pending reply, in command order: the waiter that will receive it. */
-  readonly #waiting = new Fifo<Waiter>();
+  readonly #waiting = new Fifo<PendingRequest>();
   readonly #output = new RequestWriter(outputBytes);
   /** Number of entries at the end of #waiting whose commands are still in #output. */
   #unsent = 0;
@@ -206,7 +206,7 @@ class Connection {
    * Sends the commands that the waiter encodes. If they are not accepted, returns an error without notifying
    * the waiter. Propagates errors thrown by `encode`.
    */
-  send(waiter: Waiter): ConnectionError | undefined {
+  send(waiter: PendingRequest): ConnectionError | undefined {
     if (this.#state === "closing" || this.#state === "closed") {
       return new ConnectionError("CLOSED", `the connection to ${this.address} is closed`);
     }
@@ -395,7 +395,7 @@ class Connection {
     const ofSent = withApplied(error, error.code === "UNREACHABLE" ? "no" : "maybe");
     const ofUnsent = withApplied(error, "no");
     const { size } = this.#waiting;
-    let last: Waiter | undefined;
+    let last: PendingRequest | undefined;
     for (let i = 0; i < size; i++) {
       const waiter = this.#waiting.shift()!;
       // A waiter's queue entries are adjacent. Notify it only once.

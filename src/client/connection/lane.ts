@@ -1,5 +1,5 @@
 import { ConnectionError } from "../errors.ts";
-import type { Waiter } from "../operations/waiter.ts";
+import type { PendingRequest } from "../operations/pending-request.ts";
 import type { Connection } from "./connection.ts";
 
 /** Opens a connection. Rejects with ConnectionError. */
@@ -13,7 +13,7 @@ export class Lane {
   readonly #open: Open;
   #connection: Connection | undefined;
   #opening: Promise<ConnectionError | undefined> | undefined;
-  #waiting: Waiter[] = [];
+  #waiting: PendingRequest[] = [];
   #isClosed = false;
   /** Whether the connection was used since the last call of `isIdle`. */
   #wasUsed = false;
@@ -29,7 +29,7 @@ export class Lane {
   /**
    * Sends the waiter's commands, connecting first if necessary. The waiter receives the replies or an error.
    */
-  send(waiter: Waiter): void {
+  send(waiter: PendingRequest): void {
     this.#wasUsed = true;
     const connection = this.#connection;
     if (connection?.isOpen) {

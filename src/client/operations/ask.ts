@@ -1,7 +1,7 @@
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Lane } from "../connection/lane.ts";
-import { Call } from "./waiter.ts";
+import { Call } from "./pending-request.ts";
 
 /**
  * Sends an internal command, such as a status query, over a shared connection. Rejects with `ConnectionError`

@@ -8,8 +8,8 @@ import { slotOfCommand } from "../cluster/slots.ts";
 import { type ConnectionError, KvClientError } from "../errors.ts";
 import type { Consistency } from "../options/consistency.ts";
 import { Expirable } from "./deadlines.ts";
+import type { PendingRequest } from "./pending-request.ts";
 import type { NumberedWrite, WriteNumber } from "./session.ts";
-import type { Waiter } from "./waiter.ts";
 
 /**
  * Determines where an operation is sent and whether it can be retried:
@@ -33,7 +33,7 @@ export interface Owner {
  * time (the queue for a sequence number, a connection, or the retry queue) and finishes exactly once, in
  * `#end`.
  */
-export class Operation extends Expirable implements Waiter, NumberedWrite {
+export class Operation extends Expirable implements PendingRequest, NumberedWrite {
   readonly consistency: Consistency;
   isOver = false;
   number: WriteNumber | undefined;

@@ -4,8 +4,8 @@ import { forEachWithin } from "../executor/within.ts";
 import { commandsById } from "./index.ts";
 
 /**
- * Returns the highest engine version (the cluster-wide feature level, see ../version.ts) that `command` or a
- * command nested in it needs, such as those of a transaction. `what` names that command for an error.
+ * Returns the highest engine version that `command` or a command nested in it needs, such as those of a
+ * transaction. `what` names that command for an error.
  */
 export function newestWithin(command: Command, args: Arguments): { since: number; what: string } {
   let newest = { since: sinceOf(command), what: command.fullName };

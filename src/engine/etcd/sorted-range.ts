@@ -26,8 +26,8 @@ export function* writeSorted(
   const { budget, spend } = reader;
   // Without a sort order, etcd sorts only the first limit + 1 keys, unless it filters by revision.
   const sortedMax = limit > 0 && sortOrder === 0 && !isFiltered(request) ? limit : Number.POSITIVE_INFINITY;
-  // Engine versions (rules for applying log entries) before 8 counted all values toward the size limit. Their
-  // log entries must fail at the same size when replayed.
+  // Engine versions before 8 counted all values toward the size limit. Their log entries must fail at the same
+  // size when replayed.
   const countsValues = sortTarget === targets.value || !state.rules.largeEtcdRequests;
   const found = new SortKeys(sortTarget, reader);
   let bytes = 0;

@@ -72,9 +72,8 @@ export class EtcdWrites {
   }
 
   /**
-   * Engine versions (rules for applying log entries) before 8 apply each write immediately, and roll back if
-   * the request fails. Under those versions a write can compact the history, which makes a later range of the
-   * same request fail.
+   * Engine versions before 8 apply each write immediately, and roll back if the request fails. Under those
+   * versions a write can compact the history, which makes a later range of the same request fail.
    */
   get #appliesImmediately(): boolean {
     return !this.#state.rules.largeEtcdRequests;

@@ -69,8 +69,5 @@ function applyCommands(
 
 const discarded = "EXECABORT Transaction discarded because of: ";
 
-/**
- * The reply to a transaction that exceeds the work limit of engine versions (rules for applying log entries)
- * before 8.
- */
+/** The reply to a transaction that exceeds the work limit of engine versions before 8. */
 export const tooMuchWork: string = discarded + legacyTransactionError;

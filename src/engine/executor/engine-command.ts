@@ -15,9 +15,9 @@ export type EngineCommand = Registration & (Blocking | { readonly [Field in keyo
 interface Registration {
   readonly run: Handler;
   /**
-   * The engine version (version.ts) that all members must support before the command may enter the log,
-   * because a member halts on an unknown command. Reads need one too, since transactions contain them. Use
-   * the unreleased version for a new command.
+   * The engine version that all members must support before the command may enter the log, because a member
+   * halts on an unknown command. Reads need one too, since transactions contain them. Use the unreleased version
+   * for a new command.
    */
   readonly since: 1 | (typeof introducedIn)[keyof typeof introducedIn];
   /**

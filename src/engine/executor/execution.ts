@@ -49,9 +49,8 @@ export interface Execution {
    */
   work: number;
   /**
-   * Additional steps of CPU cost, which engine versions (rules for applying log entries) before 8 ignore.
-   * They count towards the time limit of a transaction or script when the command ends, but not towards the
-   * memory that it holds (`heldWork`).
+   * Additional steps of CPU cost, which engine versions before 8 ignore. They count towards the time limit of a
+   * transaction or script when the command ends, but not towards the memory that it holds (`heldWork`).
    */
   extraWork: number;
   /**

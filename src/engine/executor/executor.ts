@@ -85,11 +85,10 @@ export class Executor implements NestedExecutor {
   }
 
   /**
-   * Executes a read at `estimate`, the estimated current cluster time (the clock of log entry timestamps),
-   * which may be ahead of the last log entry. Returns false if it found a key that has expired according to
-   * the estimate but not the log. It then leaves no reply and no statistics, and the caller retries after an entry
-   * with that time is applied. A long read returns a slice function, as in `execute`; its slices see the time of the
-   * last entry.
+   * Executes a read at `estimate`, the estimated current cluster time, which may be ahead of the last log entry.
+   * Returns false if it found a key that has expired according to the estimate but not the log. It then leaves
+   * no reply and no statistics, and the caller retries after an entry with that time is applied. A long read
+   * returns a slice function, as in `execute`; its slices see the time of the last entry.
    */
   read(command: Command, args: Arguments, db: number, out: ReplyWriter, estimate: number): boolean | Slice {
     const x = this.#execution;
@@ -313,9 +312,9 @@ export class Executor implements NestedExecutor {
   }
 
   /**
-   * Whether a write stays within the work limit and may be proposed. Engine versions (rules for applying log
-   * entries) before `boundedTransactions` execute a transaction however long it takes. Under those, the
-   * member that received the transaction checks it with a dry run.
+   * Whether a write stays within the work limit and may be proposed. Engine versions before
+   * `boundedTransactions` execute a transaction however long it takes. Under those, the member that received the
+   * transaction checks it with a dry run.
    */
   staysInBounds(command: Command, args: Arguments): boolean {
     if (this.state.rules.boundedTransactions) return true;

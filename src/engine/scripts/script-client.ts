@@ -158,9 +158,9 @@ export class ScriptClient {
   }
 
   /**
-   * The command or subcommand in `args`. A command that needs a later engine version (version.ts) is treated
-   * as unknown. Members on earlier releases do not know it, and all must return the same error, because a
-   * script can store it.
+   * The command or subcommand in `args`. A command that needs a later engine version is treated as unknown.
+   * Members on earlier releases do not know it, and all must return the same error, because a script can store
+   * it.
    */
   #find(): Command | undefined {
     const top = findCommand(this.args);

@@ -4,10 +4,7 @@ import { type ChangeNames, type Changes, defaultRemovalEvent, expiry } from "./c
 import type { Leases } from "./leases.ts";
 import type { ShardState } from "./shard/shard-state.ts";
 
-/**
- * Removes the keys, hash fields and leases that have expired by cluster time (the timestamp of log entries),
- * earliest first.
- */
+/** Removes the keys, hash fields and leases that have expired by cluster time, earliest first. */
 export class Expiry {
   /** Number of expired keys removed since startup. */
   keys = 0;

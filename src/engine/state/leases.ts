@@ -19,7 +19,7 @@ interface LeasedKey {
 export interface LeaseTimes {
   /** The granted TTL in ms, which each renewal restores. */
   ttlMs: number;
-  /** The cluster time (the timestamp of log entries) at which the lease expires. */
+  /** The cluster time at which the lease expires. */
   deadline: number;
 }
 

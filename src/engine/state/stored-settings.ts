@@ -120,10 +120,7 @@ export class StoredSettings {
     this.#rows = new Rows(engineTables);
   }
 
-  /**
-   * Whether the cluster's engine version (the version of the rules for applying log entries) supports stored
-   * settings.
-   */
+  /** Whether the cluster's engine version supports stored settings. */
   get isSupported(): boolean {
     return this.#state.rules.storedSettings;
   }

@@ -29,7 +29,7 @@ export interface SnapshotMeta {
   readonly term: number;
   /** Revision of the last write that changed data. */
   readonly revision: number;
-  /** Cluster time (the clock that members replicate through the log) at the snapshot, in Unix ms. */
+  /** Cluster time at the snapshot, in Unix ms. */
   readonly timeMs: number;
   /** Wall-clock time minus cluster time, in ms. Absent before format 3, which means 0. */
   readonly wallAheadMs?: number;
@@ -43,9 +43,7 @@ export interface SnapshotMeta {
   readonly sessions: number;
   /** The slots of the shard and the addresses of the others. Absent before a cluster's first split begins. */
   readonly sharding?: ShardRows;
-  /**
-   * The engine version (the cluster-wide version of the command semantics) for applying subsequent entries.
-   */
+  /** The engine version for applying subsequent entries. */
   readonly engineVersion: number;
   /** Creation time by the local wall clock, in ms since the Unix epoch. */
   readonly createdWallMs: number;

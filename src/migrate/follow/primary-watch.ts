@@ -1,4 +1,4 @@
-import { pause, systemClock, type Timer } from "../../platform/clock.ts";
+import { sleep, systemClock, type Timer } from "../../platform/clock.ts";
 import { visible } from "../../remote/escape.ts";
 import type { Login } from "../redis/redis-nodes.ts";
 import { ReplicationGroup } from "./replication-group.ts";
@@ -82,7 +82,7 @@ export class PrimaryWatch {
       await this.refresh();
       const problem = problemNow();
       if (problem === "" || givesUp()) return problem;
-      await pause(systemClock, confirmMs);
+      await sleep(systemClock, confirmMs);
     }
   }
 

@@ -56,8 +56,8 @@ export class ScheduledBackups implements BackupState {
   /** The backup just written, while older ones still have to be pruned; otherwise undefined. */
   #unpruned: { readonly name: string; readonly isEarly: boolean } | undefined;
   /**
-   * The number of failed state checks (comparisons of the members' data) when the newest backup began. If it
-   * increases, that backup may contain corrupt data.
+   * The number of failed state checks when the newest backup began. If it increases, that backup may contain
+   * corrupt data.
    */
   #failedChecks = 0;
   /** When a failure was last logged, in monotonic ms. */

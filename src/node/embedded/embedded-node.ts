@@ -1,4 +1,4 @@
-import { pause } from "../../platform/clock.ts";
+import { sleep } from "../../platform/clock.ts";
 import { ConfigError } from "../../settings/config-error.ts";
 import type { Ending, Node } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
@@ -63,7 +63,7 @@ export class EmbeddedNode extends Endpoints implements Node, AsyncDisposable {
 
 async function untilCurrent(run: NodeRun): Promise<boolean> {
   const poll = async (): Promise<boolean> => {
-    while (run.isRunning && !(await run.isCurrent())) await pause(run.resources.platform.clock, pollMs);
+    while (run.isRunning && !(await run.isCurrent())) await sleep(run.resources.platform.clock, pollMs);
     return run.isRunning;
   };
   await run.loaded();

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../awake.ts";
-import { pause, systemClock } from "../clock.ts";
+import { sleep, systemClock } from "../clock.ts";
 import { systemRandom } from "../random.ts";
 import type { KernelLock } from "./lock-flock.ts";
 
@@ -81,7 +81,7 @@ async function isAlone(socketDirectory: string, name: string, isReadOnly: boolea
       const others = await liveSockets(socketDirectory, name, isReadOnly);
       if (others.length === 0) return true;
       if (others.some((other) => other < name) || systemClock.monotonicMs() > untilMs) return false;
-      await pause(systemClock, limits.lockSocketMsMax / 100);
+      await sleep(systemClock, limits.lockSocketMsMax / 100);
     }
   } finally {
     awake.cancel();

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
-import { type Clock, pause } from "../clock.ts";
+import { type Clock, sleep } from "../clock.ts";
 import type { Logger } from "../logger.ts";
 import {
   type Disk,
@@ -214,7 +214,7 @@ class RetryPolicy {
    */
   async wait(waitedMs: number): Promise<number> {
     const ms = Math.min(pauseMsMax, Math.max(pauseMsMin, waitedMs));
-    await pause(this.#clock, ms);
+    await sleep(this.#clock, ms);
     return waitedMs + ms;
   }
 }

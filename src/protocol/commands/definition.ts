@@ -184,9 +184,8 @@ export interface CommandDefinition {
    */
   readonly waitsWith?: "block";
   /**
-   * Minimum engine version (the cluster-wide version of the command semantics) for MULTI to queue the
-   * command; see `introducedIn` in engine/version.ts. Set only for new commands that the connection executes.
-   * Engine commands declare their version with their handler.
+   * Minimum engine version for MULTI to queue the command; see `introducedIn` in engine/version.ts. Set only for
+   * new commands that the connection executes. Engine commands declare their version with their handler.
    */
   readonly queuedSince?: number;
   /** Set if the arguments may contain a password, which must not be logged or shown. */

@@ -3,8 +3,8 @@ import type { KeyUse } from "./definition.ts";
 
 /**
  * Determines from a command's options how it uses its key, by the same rules as Redis. `from` is the index of
- * the command name in `args`. ACL checks in scripts use these functions when a log entry is applied, so
- * changing one requires a new engine version (the cluster-wide version of the command semantics).
+ * the command name in `args`. ACL checks in scripts use these functions when a log entry is applied, so changing
+ * one requires a new engine version.
  */
 export type KeyUseByOptions = (args: Arguments, from: number) => KeyUse;
 

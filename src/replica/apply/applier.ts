@@ -108,9 +108,8 @@ export class Applier {
   }
 
   /**
-   * Applies a whole entry and discards its replies. Throws KvorumError and changes nothing if the entry
-   * raises the engine version (the version of the rules for applying entries) to one that this release does
-   * not support.
+   * Applies a whole entry and discards its replies. Throws KvorumError and changes nothing if the entry raises
+   * the engine version to one that this release does not support.
    */
   applyEntry(entry: Entry): void {
     const { kind, payload } = entry;
@@ -250,9 +249,8 @@ export class Applier {
   }
 
   /**
-   * Applies an entry that changes the offset between the wall clock and cluster time (the timestamps in the
-   * log). The engine ignores a change that would revive expired keys, and the leader retries after they are
-   * removed.
+   * Applies an entry that changes the offset between the wall clock and cluster time. The engine ignores a
+   * change that would revive expired keys, and the leader retries after they are removed.
    */
   #correctWallTime({ payload, term }: Entry): void {
     this.#begin(payload, term, true);

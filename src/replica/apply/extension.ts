@@ -13,7 +13,7 @@ export function commandMsMaxOf({ scriptTime }: Engine): number {
 
 /**
  * Whether a lease, a session or a partly logged large argument expires too soon after `timeMs` to be renewed.
- * `timeMs` is in cluster time (the clock that timestamps log entries).
+ * `timeMs` is in cluster time.
  */
 export function needsExtension({ leases, sessions, longArguments }: Engine, timeMs: number): boolean {
   const earliest = Math.min(leases.earliest, sessions.earliestDeadline, longArguments.earliestDeadline);

@@ -22,7 +22,7 @@ export interface OutagesParts {
 /**
  * Keeps leases from expiring because of an outage, a period without a leader. Every member tracks when the
  * cluster last had one. A new leader logs a lease extension for the time since then, before any entry of its
- * term advances cluster time (the clock that timestamps log entries):
+ * term advances cluster time:
  *
  *     last contact ──── outage ──── elected, no-op applied ─► KVORUM EXTEND ─► wall time ─► clients' entries
  *

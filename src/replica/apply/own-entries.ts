@@ -107,8 +107,8 @@ export class OwnEntries {
   }
 
   /**
-   * Proposes KVORUM EXTEND if a long pause may have kept leases or sessions from being renewed. `timeMs` is
-   * the current cluster time (the clock that timestamps log entries).
+   * Proposes KVORUM EXTEND if a long pause may have kept leases or sessions from being renewed. `timeMs` is the
+   * current cluster time.
    */
   #extendLeases(timeMs: number): void {
     const { engine, consensus, progress } = this.#parts;

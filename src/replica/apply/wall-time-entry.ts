@@ -1,8 +1,8 @@
 import { batchHeaderBytes } from "../../engine/executor/batch.ts";
 
 /**
- * Encodes the payload of an entry that sets the offset between cluster time (the timestamps in the log) and
- * wall time, which absolute expiry times (EXPIREAT) follow. Layout, by byte offset:
+ * Encodes the payload of an entry that sets the offset between cluster time and wall time, which absolute expiry
+ * times (EXPIREAT) follow. Layout, by byte offset:
  *
  *     0   f64   cluster time of the entry, at the same offset as in a batch of commands
  *     8   f64   wall time minus cluster time from this entry on, in whole ms

@@ -8,10 +8,7 @@ import type { NodeId } from "../../raft/types.ts";
 import { isAloneIn, isVoterIn } from "../members/members.ts";
 import { tickMs } from "../tick.ts";
 
-/**
- * Tracks the other members: reachability, fsync mode and supported engine version (the version of the rules
- * for applying log entries).
- */
+/** Tracks the other members: reachability, fsync mode and supported engine version. */
 export class Roster {
   /** The clock of the Raft core (`Pauses.awakeMs`), which advances in whole ticks. */
   nowMs: number;

@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Wal } from "../../log/wal/wal.ts";
-import { type Clock, pause } from "../../platform/clock.ts";
+import { type Clock, sleep } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { ReplayCost } from "../apply/replay-cost.ts";
 import { diskAlmostFull, diskFull } from "../errors.ts";
@@ -98,7 +98,7 @@ export class DiskMaintenance {
         `cannot replace damaged files: ${(error as Error).message}; trying again in ${limits.snapshotRetryMs / 1000} s`,
       );
       this.#transferLeadership();
-      await pause(clock, limits.snapshotRetryMs);
+      await sleep(clock, limits.snapshotRetryMs);
     }
     this.#isRepairing = false;
   }

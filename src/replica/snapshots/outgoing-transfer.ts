@@ -4,7 +4,7 @@ import { reached } from "../../base/reached.ts";
 import type { HeldSnapshot } from "../../log/snapshots/held-snapshot.ts";
 import type { Peers } from "../../peers/contract.ts";
 import type { SnapshotProgress } from "../../peers/message.ts";
-import { type Clock, pause, type Timer } from "../../platform/clock.ts";
+import { type Clock, sleep, type Timer } from "../../platform/clock.ts";
 import type { InstallSnapshot } from "../../raft/message.ts";
 import { SendWindow } from "./send-window.ts";
 
@@ -151,7 +151,7 @@ export class OutgoingTransfer {
     const { install, number, pieceBytes, clock, peers } = this.#parts;
     const snapshot = this.#snapshot!;
     const waitMs = this.#parts.reserve(pieceBytes);
-    if (waitMs >= 1) await pause(clock, waitMs);
+    if (waitMs >= 1) await sleep(clock, waitMs);
     if (!this.#isWindowOpen) return;
     const offset = this.#next;
     const buffer = this.#freeBuffers.pop() ?? Buffer.allocUnsafeSlow(pieceBytes);

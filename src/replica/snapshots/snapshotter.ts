@@ -32,8 +32,8 @@ export interface SnapshotterParts {
   /** The bytes of buffered records above which writes are delayed and the file is written without throttling. */
   readonly pendingBytesMax: number;
   /**
-   * Resolves when the state check (background hashing of the data) has closed its point-in-time view of the
-   * engine (`SnapshotImage`), of which only one can exist. Returns undefined if it has none open.
+   * Resolves when the state check has closed its point-in-time view of the engine (`SnapshotImage`), of which
+   * only one can exist. Returns undefined if it has none open.
    */
   readonly awaitImage: () => Promise<unknown> | undefined;
 }

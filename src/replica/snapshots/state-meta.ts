@@ -9,9 +9,9 @@ type StateMeta = Pick<
 >;
 
 /**
- * Returns the snapshot header fields that describe the engine's state. The file format depends on the
- * cluster's engine version (the version of the rules for applying log entries), which rises only when all
- * members support it, so older releases can read the snapshot during an upgrade.
+ * Returns the snapshot header fields that describe the engine's state. The file format depends on the cluster's
+ * engine version, which rises only when all members support it, so older releases can read the snapshot during
+ * an upgrade.
  */
 export function stateMetaOf(engine: Engine): StateMeta {
   return {

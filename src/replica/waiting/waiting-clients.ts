@@ -307,9 +307,9 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   /**
-   * Fails the clients whose commands should have timed out `graceMs` before `timeMs`, in cluster time (the clock
-   * of the log). If any are still blocked, this node is partitioned from the others and does not know their
-   * outcome. The grace period restarts when cluster time jumps forward.
+   * Fails the clients whose commands should have timed out `graceMs` before `timeMs`, in cluster time. If any
+   * are still blocked, this node is partitioned from the others and does not know their outcome. The grace
+   * period restarts when cluster time jumps forward.
    */
   expire(timeMs: number, graceMs: number): void {
     const { waiters } = this.#parts.engine;

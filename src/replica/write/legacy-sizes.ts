@@ -8,9 +8,8 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { execCommand } from "../../protocol/commands/table.ts";
 
 /**
- * Returns the lowest engine version (version of the rules for applying log entries) whose members can
- * replicate, execute and snapshot a write of this size. The thresholds are the limits that earlier releases
- * enforced on their own clients.
+ * Returns the lowest engine version whose members can replicate, execute and snapshot a write of this size. The
+ * thresholds are the limits that earlier releases enforced on their own clients.
  */
 export function versionForSize(command: Command, args: Arguments): number {
   const bytes = args.to - args.from;

@@ -44,7 +44,7 @@ export class LongWrites {
     this.#parts = parts;
   }
 
-  /** Whether a split write of this origin (client connection) is unfinished. */
+  /** Whether a split write of this origin is unfinished. */
   has(origin: Origin): boolean {
     return this.#writes.size > 0 && this.#writes.has(origin);
   }
@@ -214,8 +214,8 @@ class LongWrite implements Origin {
   }
 
   /**
-   * Tells the members to release the stored parts. While the cluster's engine version (version of the rules
-   * for applying entries) is too old for KVORUM ABORT, the parts expire instead.
+   * Tells the members to release the stored parts. While the cluster's engine version is too old for KVORUM
+   * ABORT, the parts expire instead.
    */
   #offerAbort(): void {
     const { engine, condition } = this.#parts;

@@ -17,8 +17,8 @@ export interface Split {
 }
 
 /**
- * Decides how a write is split across log entries. Returns undefined if it goes into one. `args` is the write
- * as it is logged, and `version` is the cluster's engine version (version of the rules for applying entries).
+ * Decides how a write is split across log entries. Returns undefined if it goes into one. `args` is the write as
+ * it is logged, and `version` is the cluster's engine version.
  *
  * If one argument accounts for the size, only that is split, so that SET can store the assembled buffer
  * without a copy. Any other large write, such as a transaction, is split as a whole.

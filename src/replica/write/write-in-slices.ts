@@ -42,10 +42,7 @@ export class WriteInSlices {
     this.#continueSoon(slice);
   }
 
-  /**
-   * Whether the running write belongs to this origin (client connection), whose next command then has to
-   * wait.
-   */
+  /** Whether the running write belongs to this origin, whose next command then has to wait. */
   isOf(origin: Origin): boolean {
     return origin === this.#origin;
   }

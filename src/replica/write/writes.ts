@@ -63,8 +63,8 @@ export class Writes {
   }
 
   /**
-   * Whether a large command of this origin (client connection) is being split across log entries, so that its
-   * next command has to wait.
+   * Whether a large command of this origin is being split across log entries, so that its next command has to
+   * wait.
    */
   isSplitting(origin: Origin): boolean {
     return this.#longWrites.has(origin);
@@ -84,8 +84,7 @@ export class Writes {
       origin.out.error(outOfMemory);
       return DONE;
     }
-    // The engine version (the version of the rules for applying entries) is not the newest, so some members
-    // may run an older release.
+    // The engine version is not the newest, so some members may run an older release.
     if (this.#engine.version < engineVersionMax) {
       const refusal = this.#refusalWhileUpgrading(command, args);
       if (refusal !== "") {

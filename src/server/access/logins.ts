@@ -1,7 +1,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import { limits } from "../../base/limits.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
-import { pause } from "../../platform/clock.ts";
+import { sleep } from "../../platform/clock.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { ServerContext } from "../context.ts";
 import { FailedLogins } from "./failed-logins.ts";
@@ -31,7 +31,7 @@ export class Logins {
   check(caller: Caller, name: string, password: Buffer): boolean | Promise<boolean> {
     const delayMs = this.#delayMs(caller, name);
     if (delayMs === 0) return this.#checkNow(caller, name, password);
-    return pause(this.#server.clock, delayMs).then(() => this.#checkNow(caller, name, password));
+    return sleep(this.#server.clock, delayMs).then(() => this.#checkNow(caller, name, password));
   }
 
   #delayMs({ remoteAddress }: Caller, name: string): number {

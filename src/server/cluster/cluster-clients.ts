@@ -1,7 +1,7 @@
 import { type Address, isWildcardHost } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
-import { pause } from "../../platform/clock.ts";
+import { sleep } from "../../platform/clock.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import type { ClientPort } from "../client-port.ts";
 import type { ServerContext } from "../context.ts";
@@ -121,7 +121,7 @@ export class ClusterClients {
       );
     const { isSharded, phase } = replica.store.shard;
     if ((!isSharded && this.address === undefined) || (replica.leads && phase !== "merged")) return;
-    while (clock.monotonicMs() < endMs && isInUse()) await pause(clock, pollMs);
+    while (clock.monotonicMs() < endMs && isInUse()) await sleep(clock, pollMs);
   }
 
   /** Undoes `leave`. */

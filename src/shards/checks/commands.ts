@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { Conflict } from "../../engine/state/shard/usage.ts";
 import type { ConflictQuery, ConflictReply } from "../../peers/actions/operations.ts";
-import { pause } from "../../platform/clock.ts";
+import { sleep } from "../../platform/clock.ts";
 import { withTimeout } from "../../platform/retry.ts";
 import type { SplitReport } from "../../protocol/split-report.ts";
 import type { ShardParts } from "../parts.ts";
@@ -46,7 +46,7 @@ export async function checkCommands(
   const conflicts = replies.flatMap((reply) => reply?.conflicts ?? []).sort((a, b) => a.ageMs - b.ageMs);
   const observedMs = Math.max(...replies.map((reply) => reply?.observedMs ?? 0));
   if (conflicts.length === 0 && observedMs < observedMsMin) {
-    await pause(server.clock, Math.ceil(observedMsMin - observedMs));
+    await sleep(server.clock, Math.ceil(observedMsMin - observedMs));
     return checkCommands(parts, query, 0);
   }
   const problems = Object.entries(problemOf).flatMap(([kind, describe]) => {

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { pause } from "../../platform/clock.ts";
+import { sleep } from "../../platform/clock.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Gate } from "./gate.ts";
 
@@ -18,7 +18,7 @@ export function addDeparture({ server, requests }: ShardParts, gate: Gate): void
     while (gate.departsUntilMs > startMs && clock.monotonicMs() - startMs < drainMsMax) {
       const leaving = [...clients.values()].filter(({ state }) => state.routing?.depart?.());
       // The pause also lets a busy sender see a refusal before its link closes.
-      if (leaving.length > 0) await pause(clock, pollMs);
+      if (leaving.length > 0) await sleep(clock, pollMs);
       if (leaving.every(({ isWaiting, isGone }) => isGone || !isWaiting)) return true;
     }
     return false;

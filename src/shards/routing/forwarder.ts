@@ -10,7 +10,7 @@ import type { ShardParts } from "../parts.ts";
 import { BlockingJob } from "./jobs/blocking.ts";
 import type { Job, Part } from "./jobs/job.ts";
 import { SingleJob } from "./jobs/single.ts";
-import { Lane, type LaneOwner } from "./lane.ts";
+import { type LaneOwner, ShardLane } from "./lane.ts";
 import type { Links } from "./links.ts";
 import { movedForCluster } from "./redirection.ts";
 import { errorOf, isError } from "./reply-frames.ts";
@@ -47,7 +47,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
   readonly #sharing: Sharing;
   readonly #connection: Connection;
   readonly #jobs = new Fifo<Job>();
-  readonly #lanes = new Map<number, Lane>();
+  readonly #lanes = new Map<number, ShardLane>();
   /** A shard has a lane or a share, never both. */
   readonly #shares = new Map<number, Share>();
   /** Until when the client shares no link, in monotonic ms. */
@@ -162,7 +162,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
     return this.#map;
   }
 
-  emptied({ shard }: Lane): void {
+  emptied({ shard }: ShardLane): void {
     this.#lanes.delete(shard);
   }
 
@@ -170,10 +170,10 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
     this.#shares.delete(first.shard);
   }
 
-  laneTo(shard: number): Lane {
+  laneTo(shard: number): ShardLane {
     let lane = this.#lanes.get(shard);
     if (lane === undefined) {
-      lane = new Lane(shard, this, this.#links, this.#parts);
+      lane = new ShardLane(shard, this, this.#links, this.#parts);
       this.#lanes.set(shard, lane);
     }
     return lane;
@@ -193,7 +193,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
   }
 
   /** Replies are not read faster than the client reads them, except those that all others wait for. */
-  wantsMore(lane: Lane): boolean {
+  wantsMore(lane: ShardLane): boolean {
     const connection = this.#connection;
     if (connection.isGone) return true;
     if (connection.memory.waitingBytes > limits.outputHighWaterBytes) return false;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ShardParts } from "../parts.ts";
 import { SingleJob } from "./jobs/single.ts";
-import { Lane, type LaneOwner } from "./lane.ts";
+import { type LaneOwner, ShardLane } from "./lane.ts";
 import type { ShardLink } from "./link.ts";
 import { LinkSession } from "./link-session.ts";
 import type { Links } from "./links.ts";
@@ -21,7 +21,7 @@ test("a write waits for the replies of the read-only functions before it, which 
     watchIfDelayed: ignore,
   };
   const owner = { finished: ignore } as unknown as LaneOwner;
-  const lane = new Lane(1, owner, links as Links, { server: { coarseMs: 5 } } as ShardParts);
+  const lane = new ShardLane(1, owner, links as Links, { server: { coarseMs: 5 } } as ShardParts);
   for (const name of ["FCALL", "FCALL", "SET"]) {
     const job = new SingleJob({ min: 0, max: 0 }, Buffer.from(name));
     job.isWrite = job.canBeNumbered = true;

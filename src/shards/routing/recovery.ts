@@ -1,4 +1,4 @@
-import { pause } from "../../platform/clock.ts";
+import { sleep } from "../../platform/clock.ts";
 import { ownerOf, type ShardInfo } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Job, Part } from "./jobs/job.ts";
@@ -50,7 +50,7 @@ export class Recovery {
     const startMs = job.mayBlock ? clock.monotonicMs() : job.startMs;
     const deadlineMs = this.#links.deadlineOf(startMs);
     const request = encodeAll([linkCommand, "seal", id, ...this.#numbered.map(({ sequence }) => sequence)]);
-    for (; clock.monotonicMs() < deadlineMs; await pause(clock, retryMs)) {
+    for (; clock.monotonicMs() < deadlineMs; await sleep(clock, retryMs)) {
       // A merge moves a shard's sessions together with its slots.
       const { shard } = ownerOf(directory.map, this.#shard.first)!;
       const [reply, slots] = await new Promise<Buffer[]>((resolve) =>

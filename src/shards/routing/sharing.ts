@@ -3,7 +3,7 @@ import type { ShardInfo } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
 import type { Job } from "./jobs/job.ts";
 import type { SingleJob } from "./jobs/single.ts";
-import { Lane, type LaneOwner } from "./lane.ts";
+import { type LaneOwner, ShardLane } from "./lane.ts";
 import type { Links } from "./links.ts";
 
 /** The forwarder of a client whose commands may use a shared link. */
@@ -11,7 +11,7 @@ export interface ShareOwner extends Pick<LaneOwner, "map" | "finished"> {
   /** Called when a share has no more commands, before `finished` for its last one. */
   shareEnded(share: Share): void;
   /** Returns the client's own lane to a shard. */
-  laneTo(shard: number): Lane;
+  laneTo(shard: number): ShardLane;
 }
 
 /** The outstanding commands of one client at one shard, while they may use a shared link. */
@@ -21,7 +21,7 @@ export class Share {
   readonly first: SingleJob;
   /** The commands that wait for the end of the event loop iteration. */
   unsent: SingleJob[];
-  #lane: Lane | undefined;
+  #lane: ShardLane | undefined;
   #outstanding = 1;
 
   constructor(owner: ShareOwner, first: SingleJob) {
@@ -41,14 +41,14 @@ export class Share {
     return true;
   }
 
-  join(lane: Lane): void {
+  join(lane: ShardLane): void {
     this.#lane = lane;
     for (const job of this.unsent) this.#send(lane, job);
     this.unsent = [];
   }
 
   /** Moves the commands to the client's own lane, and returns it. Returns undefined if they have been sent. */
-  withdraw(): Lane | undefined {
+  withdraw(): ShardLane | undefined {
     if (this.#lane !== undefined) return undefined;
     this.owner.shareEnded(this);
     const lane = this.owner.laneTo(this.first.shard);
@@ -63,7 +63,7 @@ export class Share {
     this.owner.finished(job, shard, isRefused);
   }
 
-  #send(lane: Lane, job: SingleJob): void {
+  #send(lane: ShardLane, job: SingleJob): void {
     job.share = this;
     lane.send(job, job);
   }
@@ -105,7 +105,7 @@ class ShareGroup implements LaneOwner {
    * A shared link is never paused. It is closed if large replies delay the others. Only reads have such replies,
    * and each client then repeats them on its own link.
    */
-  wantsMore({ link }: Lane): boolean {
+  wantsMore({ link }: ShardLane): boolean {
     if (this.#largeReplyBytes + link!.partialBytes > limits.outputHighWaterBytes) link!.destroy();
     return true;
   }
@@ -141,10 +141,10 @@ export class Sharing {
       for (const group of groups.reverse()) this.#laneOf(group).link?.flush();
   }
 
-  #laneOf(group: ShareGroup): Lane {
+  #laneOf(group: ShareGroup): ShardLane {
     const shares = group.shares.splice(0);
     if (shares.length === 1) return shares[0]!.withdraw()!;
-    const lane = new Lane(shares[0]!.first.shard, group, this.#links, this.#parts);
+    const lane = new ShardLane(shares[0]!.first.shard, group, this.#links, this.#parts);
     for (const share of shares) share.join(lane);
     return lane;
   }

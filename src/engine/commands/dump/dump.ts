@@ -61,11 +61,10 @@ export const dumpCommands: EngineCommands = {
 };
 
 /**
- * The RDB version that DUMP writes by default. Redis rejects payloads of a later version than its own:
- * version 9 suits Redis 5 and later, but hash field TTLs need version 12. The reply to a transaction may be
- * stored in a client session, which is replicated state. So a change to these versions, or to the encodings
- * that the `rdb` module chooses, must be gated on a new engine version (the version of the rules for applying
- * log entries, see ../../version.ts).
+ * The RDB version that DUMP writes by default. Redis rejects payloads of a later version than its own: version 9
+ * suits Redis 5 and later, but hash field TTLs need version 12. The reply to a transaction may be stored in a
+ * client session, which is replicated state. So a change to these versions, or to the encodings that the `rdb`
+ * module chooses, must be gated on a new engine version.
  */
 const defaultRdbVersion = 9;
 const versionWithDeadlines = 12;

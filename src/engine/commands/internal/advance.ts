@@ -7,8 +7,8 @@ import { readCount } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 
 /**
- * `KVORUM ADVANCE ms` moves cluster time (the clock that timestamps log entries) and wall time forward. Sessions
- * and partly replicated arguments keep their remaining time, because their owners follow the real clock.
+ * `KVORUM ADVANCE ms` moves cluster time and wall time forward. Sessions and partly replicated arguments keep
+ * their remaining time, because their owners follow the real clock.
  *
  * Later entries remove what has expired. The reply is 1 while they have something to remove, and otherwise 0.
  */

@@ -41,9 +41,9 @@ export function shouldRebuild(x: Execution, { isTree, count, bytes }: Elements, 
 }
 
 /**
- * A rebuild copies the stored elements. It pays off up to this many stored elements and bytes per change.
- * Both values affect a command's estimated CPU cost, which must be equal on all cluster members, so changing
- * them requires a new engine version (version.ts).
+ * A rebuild copies the stored elements. It pays off up to this many stored elements and bytes per change. Both
+ * values affect a command's estimated CPU cost, which must be equal on all cluster members, so changing them
+ * requires a new engine version.
  */
 const copiedElementsPerChange = 3;
 const copiedBytesPerChange = 256;

@@ -41,7 +41,7 @@ const idKey = new IdKey();
 interface Claim {
   /** Minimum idle time in ms for an entry to be claimed. */
   minIdle: number;
-  /** The delivery time to record, in cluster time (the clock of log entry timestamps). */
+  /** The delivery time to record, in cluster time. */
   deliveredAt: number;
   /** The new delivery count, or -1 to increment it. */
   deliveries: Int64;

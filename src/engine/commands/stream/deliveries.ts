@@ -199,10 +199,7 @@ function countDeliverable(x: Execution, key: number, options: Readonly<ReadOptio
   return count;
 }
 
-/**
- * Returns the earliest cluster time (log entry timestamp) at which the CLAIM option can claim an entry of the
- * open group, or Infinity.
- */
+/** Returns the earliest cluster time at which the CLAIM option can claim an entry of the open group, or Infinity. */
 function nextClaim(x: Execution, { minIdle }: Readonly<ReadOptions>): number {
   return minIdle < 0 ? Number.POSITIVE_INFINITY : claimableAt(x, stream, group.number, minIdle);
 }

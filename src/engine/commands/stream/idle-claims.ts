@@ -19,11 +19,10 @@ const walk = new EntryWalk();
 const id = new StreamId();
 
 /**
- * Returns the earliest cluster time (log entry timestamp) at which XREADGROUP CLAIM finds an entry that has
- * been idle for `minIdle` ms; Infinity if the group has no pending entry. As in Redis, deleted entries stay
- * pending and are ignored. While the group's delivery order (its index of pending entries by delivery time)
- * is incomplete, the result is at most the next millisecond, so that a blocked command is retried and
- * continues to build it.
+ * Returns the earliest cluster time at which XREADGROUP CLAIM finds an entry that has been idle for `minIdle`
+ * ms; Infinity if the group has no pending entry. As in Redis, deleted entries stay pending and are ignored.
+ * While the group's delivery order (its index of pending entries by delivery time) is incomplete, the result is
+ * at most the next millisecond, so that a blocked command is retried and continues to build it.
  */
 export function claimableAt(x: Execution, stream: Stream, group: number, minIdle: number): number {
   const retryAt = completeOrder(x, stream, group) ? Number.POSITIVE_INFINITY : x.now + 1;

@@ -32,10 +32,7 @@ interface BaseJob<Opened> {
   readonly elements: number;
   /** Total bytes of the visited elements. Not needed with `collection`, which the runner measures. */
   readonly bytes?: number;
-  /**
-   * Number of member lookups that the job performs. Only engine versions (rules for applying log entries)
-   * before 8 limit them.
-   */
+  /** Number of member lookups that the job performs. Only engine versions before 8 limit them. */
   readonly lookups?: number;
   /** Estimated steps of the job. The runner rejects it without starting if they exceed the work limit. */
   readonly work?: number;

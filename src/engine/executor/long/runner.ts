@@ -43,7 +43,7 @@ export function elementsBeforeSlices(x: Execution): number {
   return canSlice(x) ? limits.elementsAtOnce : Number.POSITIVE_INFINITY;
 }
 
-/** Caps the COUNT of BLMPOP and BZMPOP under engine versions (rules for applying log entries) before 8. */
+/** Caps the COUNT of BLMPOP and BZMPOP under engine versions before 8. */
 export function cappedPopCount({ command, state }: Execution, wanted: number): number {
   const { waitingPopMax } = state.limits;
   return wanted > waitingPopMax && command.flags.includes("blocking") ? waitingPopMax : wanted;

@@ -74,18 +74,14 @@ export class ChangeReader {
     return this.#state.history.bytesOf(db);
   }
 
-  /**
-   * The revision that was the latest `ageMs` ago in cluster time (log entry timestamps); 0 if it is not
-   * known.
-   */
+  /** The revision that was the latest `ageMs` ago in cluster time; 0 if it is not known. */
   revisionBefore(ageMs: number): number {
     return this.#state.writeTimes.revisionAt(this.#state.now - ageMs);
   }
 
   /**
-   * The revision up to which large values must be compacted to free `bytes`. Returns 0 unless such values
-   * make up most of the database's history, and the cluster's engine version (version.ts) supports compacting
-   * them separately.
+   * The revision up to which large values must be compacted to free `bytes`. Returns 0 unless such values make
+   * up most of the database's history, and the cluster's engine version supports compacting them separately.
    */
   revisionOfLargeValues(db: number, bytes: number): number {
     const { history, version: engineVersion } = this.#state;

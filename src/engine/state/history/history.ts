@@ -221,9 +221,9 @@ export class History {
   }
 
   /**
-   * Appends the version in a record to the journal. A value over `limits.historyValueBytesMax` is usually omitted.
-   * Engine versions (rules for applying log entries) before 8 cannot mark it as omitted, and compact the
-   * history before this revision instead.
+   * Appends the version in a record to the journal. A value over `limits.historyValueBytesMax` is usually
+   * omitted. Engine versions before 8 cannot mark it as omitted, and compact the history before this revision
+   * instead.
    */
   #save(keyspace: Keyspace, handle: number, isRemoval: boolean): void {
     const { arena, db } = keyspace;
@@ -349,8 +349,8 @@ export class History {
 }
 
 /**
- * Returns the total bytes of a database's keys and of the values that its history saves. Under engine versions (rules for applying
- * log entries) before 8, returns their memory usage instead, which can differ between members.
+ * Returns the total bytes of a database's keys and of the values that its history saves. Under engine versions
+ * before 8, returns their memory usage instead, which can differ between members.
  */
 function clearedBytes(keyspace: Keyspace, rules: EngineRules): number {
   const { arena } = keyspace;

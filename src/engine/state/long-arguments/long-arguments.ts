@@ -19,10 +19,7 @@ export class LongArgument {
   readonly from: number;
   /** The number of bytes received so far. Bytes that were received are never modified. */
   length = 0;
-  /**
-   * The cluster time (the timestamp of log entries) at which the incomplete argument is discarded, unless
-   * another part arrives first.
-   */
+  /** The cluster time at which the incomplete argument is discarded, unless another part arrives first. */
   deadline = 0;
   /** The size of the other arguments at the start of `bytes`, once the last entry has arrived. */
   wordBytes = 0;

@@ -12,10 +12,7 @@ import {
   penaltyLimitMs,
 } from "./legacy-script-time.ts";
 
-/**
- * Consecutive aborts: how many there were, and the cluster time (the timestamp of log entries) until which
- * they reduce the time limit.
- */
+/** Consecutive aborts: how many there were, and the cluster time until which they reduce the time limit. */
 interface Burst {
   readonly aborts: number;
   readonly until: number;

@@ -20,10 +20,7 @@ export class Session {
    */
   readonly id: number;
   readonly ttlMs: number;
-  /**
-   * The cluster time (the timestamp of log entries) at which the session expires. Each use resets it to the
-   * current time plus `ttlMs`.
-   */
+  /** The cluster time at which the session expires. Each use resets it to the current time plus `ttlMs`. */
   deadline: number;
   /** The lowest sequence number that may still be applied or retried. Only `Sessions.interrupt` lowers it. */
   low = 1;
@@ -80,8 +77,8 @@ const carryoverPrefix = "*01\r\n+";
  * All open sessions. Expired ones are removed in deadline order (ties by ID), a limited number at a time, so
  * those that await removal are still replicated state and part of snapshots.
  *
- * Every member checks the session limits while applying a write, so the limits can change only with a new
- * engine version (the cluster-wide version of the rules for applying entries). They date from version 1.
+ * Every member checks the session limits while applying a write, so the limits can change only with a new engine
+ * version. They date from version 1.
  */
 export class Sessions {
   /** Set while a snapshot in progress still needs sessions. */

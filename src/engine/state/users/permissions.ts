@@ -34,9 +34,8 @@ interface Pattern {
 }
 
 /**
- * The rules of one ACL selector, compiled for fast checks. Every member checks the commands that a script
- * calls and must get the same result, so the meaning of a rule can change only with a new engine version (the
- * cluster-wide version of the rules for applying log entries).
+ * The rules of one ACL selector, compiled for fast checks. Every member checks the commands that a script calls
+ * and must get the same result, so the meaning of a rule can change only with a new engine version.
  */
 export class Permissions {
   /** Whether everything is allowed. */

@@ -41,7 +41,7 @@ export interface Waiter {
    * `groupReaders` or `groupClaimers` for XREADGROUP.
    */
   readonly kind: number;
-  /** The cluster time (the timestamp of log entries) at which the command times out; 0 for never. */
+  /** The cluster time at which the command times out; 0 for never. */
   readonly deadline: number;
   /** The member to which the client is connected. */
   readonly member: string;

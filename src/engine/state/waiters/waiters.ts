@@ -40,9 +40,7 @@ interface BlockingCommand {
 export interface Caller {
   /** The member to which the client is connected. */
   readonly member: string;
-  /**
-   * The cluster time (the timestamp of log entries) at which the command times out; 0 to use its own timeout.
-   */
+  /** The cluster time at which the command times out; 0 to use its own timeout. */
   readonly deadline: number;
   /** The session and sequence number of the command. Session 0 means that it has none. */
   readonly session: number;

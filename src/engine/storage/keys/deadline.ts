@@ -1,9 +1,8 @@
 import { rulesAt } from "../../version.ts";
 
 /**
- * A deadline is an expiry time in ms, whose sign selects the clock: cluster time (the timestamp of log
- * entries) or wall time. Commands that keep or copy a deadline (KEEPTTL, APPEND, RENAME, COPY …) preserve the
- * sign:
+ * A deadline is an expiry time in ms, whose sign selects the clock: cluster time or wall time. Commands that
+ * keep or copy a deadline (KEEPTTL, APPEND, RENAME, COPY …) preserve the sign:
  *
  *     positive   relative, in cluster time: the key was given a TTL (EX, PX, EXPIRE …)
  *     negative   absolute, in negated wall time: it was given a timestamp (EXAT, PXAT, EXPIREAT …)

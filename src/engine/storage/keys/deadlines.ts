@@ -38,7 +38,7 @@ export class Deadlines {
     return this.#relative.residentBytes + this.#absolute.residentBytes;
   }
 
-  /** The earliest deadline, in cluster time (the timestamp of log entries); Infinity if there is none. */
+  /** The earliest deadline, in cluster time; Infinity if there is none. */
   get earliest(): number {
     return Math.min(this.#relative.earliest, this.earliestAbsolute);
   }

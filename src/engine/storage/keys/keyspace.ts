@@ -103,10 +103,7 @@ export class Keyspace {
     return this.#index.size;
   }
 
-  /**
-   * The earliest deadline of a key or field, in cluster time (the timestamp of log entries); Infinity if
-   * there is none.
-   */
+  /** The earliest deadline of a key or field, in cluster time; Infinity if there is none. */
   get earliestDeadline(): number {
     // Fast path: this is called for every database with each batch of commands, and most databases are empty.
     if (this.#index.size === 0) return Number.POSITIVE_INFINITY;

@@ -2,8 +2,8 @@ import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
 /**
- * Minimum engine version (the cluster-wide version of the command semantics) for MULTI to queue Pub/Sub
- * commands. It equals `introducedIn.applications` in engine/version.ts.
+ * Minimum engine version for MULTI to queue Pub/Sub commands. It equals `introducedIn.applications` in
+ * engine/version.ts.
  */
 const queuedSince = 7;
 

@@ -2,8 +2,8 @@ import type { CommandDefinition, KeyUse } from "../definition.ts";
 import { container, family, help, type ReadFlag } from "../family.ts";
 
 /**
- * Minimum engine version (the cluster-wide version of the command semantics) for MULTI to queue the scripting
- * commands that the connection executes itself, such as SCRIPT KILL.
+ * Minimum engine version for MULTI to queue the scripting commands that the connection executes itself, such as
+ * SCRIPT KILL.
  */
 const queuedSince = 7;
 const flags: readonly ReadFlag[] = ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "movablekeys"];

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../../base/errors.ts";
 import type { Library } from "../../../engine/state/scripts/functions.ts";
 import { rulesAt } from "../../../engine/version.ts";
-import { pause } from "../../../platform/clock.ts";
+import { sleep } from "../../../platform/clock.ts";
 import type { ShardParts } from "../../parts.ts";
 import { type Comparison, compare, hashOf, type Item, type SharedKind, type Side } from "./kind.ts";
 
@@ -42,7 +42,7 @@ export class FunctionsKind implements SharedKind {
       (await compare("functions", here, home)).filter(({ newer, older }) => newer.value !== older.value);
     const idOf = ({ name, newer, older }: Comparison): string => `${name} ${newer.atMs} ${older.atMs}`;
     const earlier = new Set((await differences()).map(idOf));
-    await pause(this.#parts.server.clock, settleMs);
+    await sleep(this.#parts.server.clock, settleMs);
     const lasting = (await differences()).filter((one) => earlier.has(idOf(one)));
     let failure: KvorumError | undefined;
     // An earlier change may have freed the name of a function for a later one.

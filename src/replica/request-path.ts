@@ -42,16 +42,13 @@ import { Writes } from "./write/writes.ts";
 export interface MemberSettings extends TimeoutSettings {
   /** Number of voters that must store a write before it is acknowledged; 0 means a majority. */
   readonly writeQuorum: number;
-  /**
-   * Idle timeout of the session that deduplicates this node's write batches, measured in cluster time (the
-   * clock that timestamps log entries).
-   */
+  /** Idle timeout of the session that deduplicates this node's write batches, measured in cluster time. */
   readonly nodeSessionMs: number;
   /** Maximum total size of the commands that were accepted but not yet applied. */
   readonly queueBytesMax: number;
 }
 
-export interface PipelineParts {
+export interface RequestPathParts {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly settings: MemberSettings;
@@ -78,7 +75,7 @@ export interface PipelineParts {
  *     reads ──► read queue ──► quorums ──► read index ─────────────────────────────► applied ──► replies
  *       └─ or answered immediately, if their mode allows it
  */
-export class Pipeline implements ConsensusHost, ProposerHost, ReadQueueHost, ApplyListener {
+export class RequestPath implements ConsensusHost, ProposerHost, ReadQueueHost, ApplyListener {
   readonly time: ClusterTime;
   readonly progress: ApplyProgress;
   readonly consensus: Consensus;
@@ -126,7 +123,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ReadQueueHost, App
   #onServing: (() => void) | undefined;
 
   /** `wake` is called when regular ticks are needed again. */
-  constructor(parts: PipelineParts, wake: () => void) {
+  constructor(parts: RequestPathParts, wake: () => void) {
     const { engine, clock, settings, condition } = parts;
     const { writeQuorum, writeTimeoutMs, nodeSessionMs } = settings;
     const { directory, log, failures } = parts.consensus;
@@ -610,8 +607,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ReadQueueHost, App
     if (consensus.isWholeCluster) this.#log.evict(applied.index);
     reads.isAtOnce =
       consensus.isAlone && consensus.leads && applied.term === consensus.term && !this.#mayTrail;
-    // Before it serves its first client, a sole voter raises the engine version (the version of the rules for
-    // applying entries) if it can.
+    // Before it serves its first client, a sole voter raises the engine version if it can.
     if (this.#condition.isStarting && reads.isAtOnce && !this.ownEntries.raisesVersion()) {
       this.#condition.serves();
       this.#onServing?.();

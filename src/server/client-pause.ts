@@ -9,7 +9,7 @@ import { longTimer } from "./long-timer.ts";
 type PauseKind = "all" | "write";
 
 /** CLIENT PAUSE: holds the commands of this node's clients for a while, for example before a planned failover. */
-export class Pause {
+export class ClientPause {
   readonly #clock: Clock;
   readonly #held: WaitList;
   #kind: PauseKind | undefined;

@@ -6,7 +6,7 @@ import { aborts } from "./aborts.ts";
 import { type Deadlines, Expirable } from "./deadlines.ts";
 
 /** A request that sends commands over a connection and waits for their replies. */
-export interface Waiter {
+export interface PendingRequest {
   /** Whether bulk strings in the replies are decoded as strings or as Buffers. */
   readonly bulkForm: BulkForm;
   /** Whether the caller has stopped waiting, in which case the replies are discarded. */
@@ -25,7 +25,7 @@ export interface Waiter {
  * A single command whose reply settles a promise. After a timeout it stays in the connection's queue, since
  * the reply may still arrive.
  */
-export class Call extends Expirable implements Waiter {
+export class Call extends Expirable implements PendingRequest {
   readonly bulkForm: BulkForm;
   isOver = false;
   readonly #args: readonly RequestArgument[];
@@ -97,7 +97,7 @@ export class Call extends Expirable implements Waiter {
 }
 
 /** A heartbeat PING. Any reply shows that the server is alive. */
-export const heartbeat: Waiter = {
+export const heartbeat: PendingRequest = {
   bulkForm: "text",
   isOver: true,
   encode(writer) {

@@ -25,7 +25,7 @@ import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
 import type { EngineStore } from "./store.ts";
 
-export interface SupervisorParts {
+export interface MemberRunnerParts {
   readonly engine: Engine;
   readonly store: EngineStore;
   readonly directory: DataDirectory;
@@ -40,7 +40,7 @@ export interface SupervisorParts {
   readonly onFork: (fork: Fork, state: AppliedState) => void;
 }
 
-/** Interval at which disk maintenance and the state check (comparison of members' data) are polled. */
+/** Interval at which disk maintenance and the state check are polled. */
 const maintenanceMs = 200;
 const postponedMs = 1_000;
 
@@ -48,26 +48,23 @@ const postponedMs = 1_000;
 const noPeers: Peers = { send() {}, listen() {}, setMembers() {} };
 
 /** Builds the member from its recovered state and runs its background tasks: snapshots, disk maintenance and the state check. */
-export class Supervisor implements SnapshotInstaller {
+export class MemberRunner implements SnapshotInstaller {
   readonly member: Member;
   readonly snapshotter: Snapshotter;
   readonly history: LogHistory;
   readonly guard: StateGuard;
   readonly maintenance: DiskMaintenance;
-  readonly #parts: SupervisorParts;
+  readonly #parts: MemberRunnerParts;
   readonly #timer: Timer;
   readonly #catchUp: CatchUp;
   #postponedUntilMs = Number.NEGATIVE_INFINITY;
-  /**
-   * The engine version (the version of the rules for applying entries) that was last logged, or with which
-   * the node started.
-   */
+  /** The engine version that was last logged, or with which the node started. */
   #loggedVersion: number;
   /** Whether the node started with a new data directory, whose log has at most the initial membership. */
   readonly #isNew: boolean;
   #repairing: Promise<void> | undefined;
 
-  constructor(parts: SupervisorParts, recovered: Recovered) {
+  constructor(parts: MemberRunnerParts, recovered: Recovered) {
     const { engine, store, directory, clock, logger, options, condition, persistence } = parts;
     const { log, state } = recovered;
     const { clusterId, hashKey } = directory.identity;
@@ -80,7 +77,7 @@ export class Supervisor implements SnapshotInstaller {
       store,
       persistence,
       writeTracer: options.writeTracer,
-      pipeline: {
+      path: {
         engine,
         clock,
         condition,
