@@ -25,10 +25,9 @@ const titles = [
   "CPU per GET",
   "CPU to restart",
 ];
-const isQuick = process.argv.includes("--quick");
-const { size, passes, requests } = isQuick
-  ? { size: 1, passes: 1, requests: 40_000 }
-  : { size: 3, passes: 3, requests: 200_000 };
+const size = 3;
+const passes = 3;
+const requests = 200_000;
 const diskSampleMs = 200;
 
 /** The retained log depends on the write rate and the free disk space, not on the dataset. */
@@ -79,11 +78,16 @@ async function commandCost(cluster: Cluster, command: "set" | "get", keys: numbe
   return (await redisBenchmark(target, load)).cpuMicrosPerOp;
 }
 
-function allocatedBytes(folder: string): number {
-  return readdirSync(folder, { recursive: true, encoding: "utf8" }).reduce(
-    (sum, name) => sum + 512 * (statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0),
-    0,
-  );
+function allocatedBytes(path: string): number {
+  try {
+    const stats = statSync(path);
+    if (!stats.isDirectory()) return 512 * stats.blocks;
+    return readdirSync(path).reduce((sum, name) => sum + allocatedBytes(join(path, name)), 0);
+  } catch (error) {
+    // The member deletes files and directories concurrently.
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return 0;
+    throw error;
+  }
 }
 
 function mebibytes(bytes: number): string {
@@ -94,7 +98,7 @@ function printRow(cells: readonly string[]): void {
   console.log(`| ${cells.join(" | ")} |`);
 }
 
-const given = process.argv.slice(2).filter((arg) => arg !== "--quick");
+const given = process.argv.slice(2);
 const sizes = given.length > 0 ? given.map(Number) : defaultSizes;
 const problem = sizes.every((keys) => Number.isSafeInteger(keys) && keys > 0)
   ? whyImpossible()

@@ -125,7 +125,7 @@ function availabilityProblems(
     problems.push({
       severity: "warning",
       headline: `${listOf(down)} ${down.length === 1 ? "does" : "do"} not answer`,
-      detail: `${alive === voters ? "All voters are available" : `${available}; ${margin}`}. ${restart}`,
+      detail: `${alive === voters ? "All voters are available" : `${available}; ${margin}`}. ${restart} Replace a member that is permanently lost, and remove it with kvorum member remove.`,
     });
   }
   if (unknown.length > 0)

@@ -11,14 +11,14 @@ export async function readTime(option: string, text: string): Promise<number> {
   const ms = parseTime(option, text, systemClock.wallMs());
   await printNotes([
     ...durationWarnings(`warning: ${option}`, ageOf(text) ?? ""),
-    `${option} is ${new Date(ms).toISOString()}`,
+    `${option} is ${new Date(ms).toISOString()}${ms > systemClock.wallMs() ? ", which is in the future" : ""}`,
   ]);
   return ms;
 }
 
 /** Returns a time in Unix milliseconds. A date needs a time zone, because the operator's and the machine's often differ. */
 export function parseTime(option: string, written: string, nowMs: number): number {
-  const text = written.trim();
+  const text = fromDateCommand(written.trim());
   const ms = parseDate(text) ?? parseUnixTime(text) ?? parseRelativeTime(text, nowMs);
   if (ms !== undefined) return ms;
   const got = JSON.stringify(written);
@@ -27,6 +27,15 @@ export function parseTime(option: string, written: string, nowMs: number): numbe
       ? `${option}: expected a time such as ${timeFormats}, got ${got}`
       : `${option}: ${got} has no time zone; add UTC, or an offset such as +01:00`,
   );
+}
+
+const months = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
+
+/** Converts the output of `date`, such as "Wed Jan  2 03:04:05 UTC 2030", to numeric form. Other text is unchanged. */
+function fromDateCommand(text: string): string {
+  const [, name = "", day = "", time, year] = /^\w{3} (\w{3}) +(\d\d?) (\S+ \S+) (\d{4})$/.exec(text) ?? [];
+  const month = months.indexOf(name) + 1;
+  return month === 0 ? text : `${year}-${String(month).padStart(2, "0")}-${day.padStart(2, "0")} ${time}`;
 }
 
 const datePattern =

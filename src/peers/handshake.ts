@@ -56,7 +56,11 @@ export class Handshake {
     else if (word === "KVORUM" && this.theirs === undefined) this.#hello(line, rest);
     else if (word === "PROOF" && this.theirs !== undefined && !isProven) await this.#proof(rest);
     else if (word === "WELCOME" && this.#isDialer && isProven) this.isDone = true;
-    else this.#refuse("it does not speak the protocol of members", undefined);
+    else
+      this.#refuse(
+        "it does not speak the protocol of members; check the port, and that tls-cluster is the same on both nodes",
+        undefined,
+      );
   }
 
   #hello(line: string, json: string): void {

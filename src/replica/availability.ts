@@ -78,7 +78,7 @@ export class Availability {
     return this.#caughtUpAtLoad === this.#store.settings.snapshotLoads;
   }
 
-  /** Registers a listener for the first consistent read after each load. It runs before that read's caller continues. */
+  /** Registers a listener for a consistent read that succeeds while `isCaughtUp` is false. It runs before the read's caller. */
   onCaughtUp(listener: () => void): void {
     this.#listeners.push(listener);
   }

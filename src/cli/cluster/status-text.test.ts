@@ -74,7 +74,9 @@ const up = { report };
 const down = { heardMs: 5_000 };
 
 test("the status says how many members may fail", () => {
-  const failing = { report, alarms: [{ severity: "critical", summary: "disk failed", detail: "" }] } as const;
+  const failing = { report: { ...report, state: "MISCONF the disk failed" } };
+  const stalled = { report: { ...report, disk: "stalled" } };
+  const full = { report, alarms: [{ severity: "critical", summary: "memory is full", detail: "" }] } as const;
   for (const [cluster, start] of [
     [clusterOf(1, up), "No member may fail: 1 of 1 voter is healthy, and a write needs 1."],
     [clusterOf(2, up, up, up), "1 member may fail: 3 of 3 voters are healthy, and a write needs 2."],
@@ -83,6 +85,8 @@ test("the status says how many members may fail", () => {
     [clusterOf(3, up, up, up, up, down), "1 more member may fail: 4 of 5"],
     [clusterOf(2, up, up, down), "No more members may fail: 2 of 3"],
     [clusterOf(2, up, up, failing), "No more members may fail: 2 of 3"],
+    [clusterOf(2, up, stalled, failing), "Too few members are available: 1 of 3"],
+    [clusterOf(2, full, full, full), "1 member may fail: 3 of 3"],
     [clusterOf(2, up, up, {}), "No more members may fail: 2 of 3 voters are known to be healthy"],
     [clusterOf(2, up, down, down), "Too few members are available: 1 of 3"],
     [clusterOf(2, up, up, up, { ...down, kind: "learner" }), "1 voter may fail: 3 of 3"],

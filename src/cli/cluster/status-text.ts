@@ -176,13 +176,11 @@ function sentences(cluster: ClusterStatus): string[] {
 
 /** Says how many members may fail before writes stop. It relies only on voters that are known to be healthy. */
 export function toleranceLine(cluster: ClusterStatus): string {
-  const all = memberHealthOf(cluster);
-  const members = all.map((member) => {
-    const { report } = cluster.members.find(({ id }) => id === member.id)!;
-    const isImpaired =
-      (report?.state ?? "ok") !== "ok" || member.alarms.some(({ severity }) => severity === "critical");
-    return { ...member, isUp: member.isUp === true && !isImpaired };
-  });
+  const all = memberHealthOf(cluster).map((member) => ({
+    ...member,
+    isUp: member.isUp && storesWrites(cluster.members.find(({ id }) => id === member.id)!),
+  }));
+  const members = all.map((member) => ({ ...member, isUp: member.isUp === true }));
   const { voters, writes, alive, spare } = countVoters(members, cluster.writeQuorum);
   // Learners may always fail.
   const noun = members.length > voters ? "voter" : "member";
@@ -192,6 +190,12 @@ export function toleranceLine(cluster: ClusterStatus): string {
   const verdict =
     countVoters(all, cluster.writeQuorum).spare < 0 ? "Too few members are available" : `${count} may fail`;
   return `${verdict}: ${healthy} ${isUncertain ? "known to be " : ""}healthy, and a write needs ${writes}.`;
+}
+
+/** Whether a running member counts toward a quorum; undefined if unknown. Alarms such as full memory do not prevent that. */
+function storesWrites({ report, alarms }: MemberStatus): boolean | undefined {
+  if (report !== undefined) return report.state === "ok" && report.disk !== "stalled";
+  return alarms.some(({ severity }) => severity === "critical") ? undefined : true;
 }
 
 /** Describes how durable acknowledged writes are in a cluster with a single voter. */

@@ -133,6 +133,7 @@ function explanation(directory: string): string {
 
 Start each node with
   --tls-cert-file ${at("node.crt")} --tls-key-file ${at("node.key")} --tls-ca-cert-file ${at("ca.crt")}
+  (add --tls-cluster yes for TLS between members)
 and connect with
   redis-cli --tls --cacert ${at("ca.crt")}
 `;

@@ -48,7 +48,7 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
     .description("Run one node, or with --shards this machine's member of each shard")
     .addHelpText(
       "after",
-      "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000\n  kvorum start --shards 4\n\nFor complete configurations, see docs/operations/production.md.",
+      "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000\n  kvorum start --shards 4\n\nDurations also accept a unit, as in 1m. For complete configurations, see docs/operations/production.md.",
     )
     .action((_options: unknown, command: Command) => start(command).catch(exitSoon));
 }

@@ -32,11 +32,11 @@ export class EngineSettings {
 
   constructor(parts: Parts, { databases, etcdDatabase, renamedCommands, writeTimeoutMs }: Settings) {
     this.#parts = parts;
-    this.#held = new WaitList(parts.clock, "engineSettings", (sinceMs) =>
-      parts.clock.monotonicMs() - sinceMs < writeTimeoutMs
-        ? undefined
-        : notStored + (this.#reconciler.error && `: ${this.#reconciler.error}`),
-    );
+    this.#held = new WaitList(parts.clock, "engineSettings", (sinceMs) => {
+      if (parts.clock.monotonicMs() - sinceMs < writeTimeoutMs) return undefined;
+      const error = this.#reconciler.errors.get(parts.nodeId);
+      return error === undefined ? notStored : `${notStored}: ${error}`;
+    });
     this.#configuredDatabases = Math.max(databases, etcdDatabase + 1);
     this.#renames = renamedCommands;
     this.#reconciler = new SettingReconciler(parts.replica, {

@@ -13,8 +13,8 @@ export interface WantedSetting<Key> {
 
 /** Writes a value to the log until it is stored. The writes bypass admission control. */
 export class SettingReconciler<Key = void> {
-  /** The error of the last write; "" if there was none. */
-  error = "";
+  /** The error of each key whose last write has failed. */
+  readonly errors: Map<Key, string> = new Map();
   readonly #replica: Replica;
   readonly #wanted: WantedSetting<Key>;
   readonly #inFlight = new Set<Key>();
@@ -37,8 +37,10 @@ export class SettingReconciler<Key = void> {
     this.#inFlight.add(key);
     new Call(this.#replica, encodeCall(command), {}, (reply) => {
       this.#inFlight.delete(key);
-      this.error = reply instanceof ReplyError ? reply.message : "";
-      if (needsNewerRelease(this.error)) this.#rejectingVersion = this.#replica.store.version;
+      if (reply instanceof ReplyError) {
+        this.errors.set(key, reply.message);
+        if (needsNewerRelease(reply.message)) this.#rejectingVersion = this.#replica.store.version;
+      } else this.errors.delete(key);
       this.#wanted.onReply?.(reply, key);
     }).submit();
   }
