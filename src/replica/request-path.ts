@@ -575,6 +575,7 @@ export class RequestPath implements ConsensusHost, ProposerHost, ReadQueueHost, 
   // Implementation of ApplyListener
 
   configurationApplied(entry: EntryId): void {
+    this.ownEntries.membersChanged();
     this.changes.placed(entry);
   }
 

@@ -32,7 +32,7 @@ export interface OwnEntriesParts {
  * Proposes the entries that a leader writes without a client command, so that all members make these changes
  * at the same log index:
  *
- * - Raise the engine version (the version of the rules for applying entries), if all members support a newer one.
+ * - Raise the engine version, if all members support a newer one.
  * - Record the time: cluster time while the cluster is idle, and its offset to wall time when most voters'
  *   clocks disagree with the stored one.
  * - Remove the blocked clients of a member that seems to be down.
@@ -104,6 +104,16 @@ export class OwnEntries {
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
     if (!engine.rules.applications || !mayWait || this.#logPresent(timeMs)) this.#loggedTerm = consensus.term;
     return undefined;
+  }
+
+  /**
+   * Called when a configuration has been applied. If a removed member has blocked clients, their removal precedes
+   * the next client entry, which then finds the elements that were held for them.
+   */
+  membersChanged(): void {
+    const { engine, consensus } = this.#parts;
+    if (!consensus.leads || engine.waiters.count === 0) return;
+    if (engine.waiters.all().some(({ member }) => consensus.roster.isAbsent(member))) this.#loggedTerm = 0;
   }
 
   /**
