@@ -130,11 +130,6 @@ export function olderMember(command: string, member: string): string {
   return `ERR '${command}' needs a newer release than ${member} runs: upgrade ${member} first`;
 }
 
-/** Whether an error reply says that a member's release is too old for the command. */
-export function needsNewerRelease(error: string): boolean {
-  return error.includes("needs a newer release");
-}
-
 /**
  * The error for a command that `member` may not support. Its release is unknown because it has not connected
  * since this node started.

@@ -72,3 +72,8 @@ export class VersionGate {
     return mayWait;
   }
 }
+
+/** Whether an error reply says that a member's release is too old for the command. */
+export function needsNewerRelease(error: string): boolean {
+  return error.includes("needs a newer release");
+}

@@ -1,7 +1,7 @@
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { Call, type CallArgument, encodeCall } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
-import { needsNewerRelease } from "../../replica/errors.ts";
+import { needsNewerRelease } from "../../replica/write/version-gate.ts";
 
 /** A value that this member wants in the replicated state. `Key` distinguishes several of one kind. */
 export interface WantedSetting<Key> {
