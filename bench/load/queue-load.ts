@@ -20,13 +20,12 @@ export function elementsOf(kind: "list" | "stream", workers: number, batches: nu
   };
 }
 
-/**
- * A load of BullMQ jobs, for a cluster that shares its cores with the generator: see programs/job-load.ts.
- */
-export function jobsOf(jobs: number, workerPort?: number): QueueLoad {
+/** A load of jobs, for a cluster that shares its cores with the generator: see programs/job-load.ts. */
+export function jobsOf(library: "bullmq" | "consume", jobs: number, workerPort?: number): QueueLoad {
+  const options = { "--library": library, "--jobs": jobs };
   return {
     command: (port) =>
-      programOf("job-load", { "--port": port, "--worker-port": workerPort ?? port, "--jobs": jobs }),
+      programOf("job-load", { ...options, "--port": port, "--worker-port": workerPort ?? port }),
     elements: jobs,
     cores: sharedCores,
   };

@@ -1,4 +1,4 @@
-import { jobsOf, queueLoad } from "../load/queue-load.ts";
+import { jobsOf, type QueueLoad, queueLoad } from "../load/queue-load.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { durableRedis } from "../peers/redis-replicas.ts";
 import { pinned, shown } from "../programs.ts";
@@ -11,10 +11,10 @@ import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 const jobCount = 5_000;
 const quickDivisor = 10;
 
-/** BullMQ on a durable cluster. */
+/** BullMQ on a durable cluster, and the same jobs through `KvClient.consume`. */
 export const jobs: Row = {
   name: "jobs",
-  work: "BullMQ jobs that 50 callers add and one worker processes, 50 at a time; three nodes, each write synced on a majority before the reply",
+  work: "jobs that 50 callers add and one worker processes, 50 at a time, with BullMQ and with consume; three nodes, each write synced on a majority before the reply",
   peer: "Redis with appendfsync always, one node",
   writesData: true,
   isCluster: true,
@@ -25,7 +25,7 @@ export const jobs: Row = {
 async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVoters(bench);
   await using peer = (await startBaseline(bench)) ?? (await startCluster(bench, durableRedis, 1));
-  const load = jobsOf(bench.isQuick ? jobCount / quickDivisor : jobCount);
+  const load = jobsOf("bullmq", bench.isQuick ? jobCount / quickDivisor : jobCount);
   bench.started(shown(pinned(load.cores, load.command("PORT"))));
   bench.note("warming up");
   await queueLoad(await leaderOf(ours), load);
@@ -39,7 +39,7 @@ async function measure(bench: Bench): Promise<Findings> {
   const onFollower = (cluster: Cluster) => async () => {
     const leader = await leaderOf(cluster);
     const follower = cluster.specs.find(({ port }) => port !== leader.port);
-    return queueLoad(leader, jobsOf(load.elements, follower?.port));
+    return queueLoad(leader, jobsOf("bullmq", load.elements, follower?.port));
   };
   const atFollower = await bench.inPairs("worker at a follower", onFollower(ours), onFollower(peer));
   const cases: Case[] = [
@@ -54,5 +54,25 @@ async function measure(bench: Bench): Promise<Findings> {
     ours: runs.ours.map((run) => run.cpuMicrosPerOp / ours.specs.length),
     peer: runs.peer.map((run) => run.cpuMicrosPerOp / peer.specs.length),
   };
-  return { ...findings, figures: [...findings.figures, memberCpu] };
+  const ofConsume = await compareLibraries(bench, ours, load.elements);
+  return { ...findings, figures: [...findings.figures, memberCpu, ...ofConsume] };
+}
+
+/** Alternates between `consume` and BullMQ on the same cluster. The row's peer has no part in these figures. */
+async function compareLibraries(bench: Bench, cluster: Cluster, count: number): Promise<Figure[]> {
+  const [consume, bullMq] = [jobsOf("consume", count), jobsOf("bullmq", count)];
+  const run = async (load: QueueLoad): Promise<number> =>
+    (await queueLoad(await leaderOf(cluster), load)).opsPerSecond;
+  bench.started(shown(pinned(consume.cores, consume.command("PORT"))));
+  await run(consume);
+  const { ours, peer } = await bench.inPairs(
+    "consume against BullMQ",
+    () => run(consume),
+    () => run(bullMq),
+  );
+  const ratios = ours.map((rate, i) => rate / peer[i]!);
+  return [
+    { name: "consume throughput", unit: "op/s", better: "higher", ours, peer: [] },
+    { name: "consume throughput relative to BullMQ", unit: "x", better: "higher", ours: ratios, peer: [] },
+  ];
 }

@@ -7,6 +7,7 @@ import { type RedisSetWord, setOptionsIn } from "../options/set-options.ts";
 import type { Bulk, Conditions, Key, Revised, SetConditions, Value } from "./commands.ts";
 import * as commands from "./commands.ts";
 import { Hash } from "./hash.ts";
+import { JobStream } from "./job-stream.ts";
 import { JsonDocuments } from "./json.ts";
 import { List } from "./list.ts";
 import { MemberSet } from "./member-set.ts";
@@ -249,6 +250,11 @@ export class Keyspace {
   /** Returns a handle to the stream at `key`. To read it in a consumer group, use `KvClient.consume`. */
   stream<T extends { readonly [F in keyof T]: Value } = AnyFields>(key: Key): Stream<T> {
     return new Stream(this.#runner, this.#key(key));
+  }
+
+  /** Returns a handle to the stream of jobs at `key`, whose payloads have the type `T`. See `KvClient.consume`. */
+  jobs<T = unknown>(key: Key): JobStream<T> {
+    return new JobStream(this.#runner, this.#key(key));
   }
 
   /**

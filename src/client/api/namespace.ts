@@ -1,4 +1,3 @@
-import { systemRandom } from "../../platform/random.ts";
 import { type ConsumeOptions, Consumer, type Task } from "../coordination/consumer.ts";
 import { Election } from "../coordination/election.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "../coordination/key-lease.ts";
@@ -9,6 +8,7 @@ import { type QueueOptions, type Turn, takeTurn } from "../coordination/queue.ts
 import { type Instance, Service } from "../coordination/service.ts";
 import { KeyWatch, type WatchOptions } from "../coordination/watch.ts";
 import { type HeldLock, withLock } from "../coordination/with-lock.ts";
+import { type JobHandler, Worker, type WorkerOptions } from "../coordination/worker.ts";
 import { KvClientError } from "../errors.ts";
 import {
   optionsOfConfig,
@@ -18,6 +18,7 @@ import {
   optionsOfQueue,
   optionsOfSubscribe,
   optionsOfWatch,
+  optionsOfWorker,
 } from "../options/coordination-options.ts";
 import { type SubscribeOptions, Subscription } from "../pubsub/subscription.ts";
 import type { Key, Value } from "./commands.ts";
@@ -103,6 +104,21 @@ export class Namespace extends Keyspace {
   }
 
   /**
+   * Processes the jobs of a stream (see `jobs`) as a worker in a consumer group:
+   *
+   *     await client.consume<Mail>("mails", "senders", (job) => send(job.payload), { signal });
+   *
+   * A job is finished when the handler returns. If the handler throws or the worker dies, the job is retried,
+   * and after its last attempt it moves to the dead-letter stream. Resolves when `signal` is aborted or the
+   * client is closed, and the running jobs have ended.
+   */
+  consume<T = unknown>(
+    stream: Key,
+    group: string,
+    handler: JobHandler<T>,
+    options?: WorkerOptions<T>,
+  ): Promise<void>;
+  /**
    * Consumes a stream as a member of a consumer group. Each entry goes to one consumer in the group:
    *
    *     for await (const mail of client.consume<Mail>("mails", "senders")) {
@@ -116,11 +132,20 @@ export class Namespace extends Keyspace {
   consume<T extends { readonly [F in keyof T]: Value } = AnyFields>(
     stream: Key,
     group: string,
-    options: ConsumeOptions = {},
-  ): AsyncGenerator<Task<T>, void, undefined> {
-    optionsOfConsume.check(options);
-    const name = systemRandom.bytes(8).toString("hex");
-    return new Consumer<T>(this.#coordinator, stream, group, name, options).tasks();
+    options?: ConsumeOptions,
+  ): AsyncGenerator<Task<T>, void, undefined>;
+  consume<T>(
+    stream: Key,
+    group: string,
+    third: JobHandler<T> | ConsumeOptions = {},
+    options: WorkerOptions<T> = {},
+  ): Promise<void> | AsyncGenerator<Task<T>, void, undefined> {
+    if (typeof third === "function") {
+      optionsOfWorker.check(options);
+      return new Worker(this.#coordinator, stream, group, third, options).run();
+    }
+    optionsOfConsume.check(third);
+    return new Consumer<T>(this.#coordinator, stream, group, third).tasks();
   }
 
   /**

@@ -1,150 +1,112 @@
-import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import { pairs } from "../api/collection.ts";
 import { type Key, list } from "../api/commands.ts";
-import { prefixed } from "../api/prefix.ts";
 import { readEntries, type StreamEntry } from "../api/stream.ts";
-import { isTransientError, type KvClientError } from "../errors.ts";
-import { type Coordinator, either, pauseAfter } from "./keys.ts";
+import type { KvClientError } from "../errors.ts";
+import type { Claim } from "./claims.ts";
+import { GroupMember, type MemberOptions, pollMs } from "./group-member.ts";
+import { claimReturned } from "./group-scripts.ts";
+import type { Coordinator } from "./keys.ts";
 
-export interface ConsumeOptions {
+export interface ConsumeOptions extends MemberOptions {
   /**
-   * The number of entries fetched at a time. Defaults to 10. Other consumers cannot receive fetched entries.
+   * The number of entries fetched at a time. Defaults to 10. Other consumers cannot receive fetched entries
+   * until this one stops.
    */
   readonly count?: number;
-  /**
-   * The milliseconds after which an unacknowledged entry is reassigned to another consumer in the group,
-   * because its consumer may have died. Defaults to 60_000. Set it higher than the time needed to process
-   * `count` entries.
-   */
-  readonly takeOver?: number;
-  /** Aborting this signal ends the iteration without an error. */
-  readonly signal?: AbortSignal;
 }
 
 /** A stream entry that has been delivered to this consumer for processing. */
 export interface Task<T> extends StreamEntry<T> {
   /**
-   * Acknowledges the entry. If that does not happen within `takeOver` milliseconds, it is reassigned to
-   * another consumer.
+   * Acknowledges the entry. If the loop continues or ends without this call, the entry is delivered again
+   * within `takeOver` milliseconds.
    */
   done(): Promise<void>;
 }
 
-/** One consumer in a stream's consumer group. See `KvClient.consume`. */
+/** Iterates over the entries that a consumer group assigns to one consumer. See `KvClient.consume`. */
 export class Consumer<T> {
   readonly #client: Coordinator;
-  readonly #stream: Key;
-  readonly #group: string;
-  readonly #name: string;
+  readonly #member: GroupMember;
   readonly #count: number;
-  readonly #takeOverMs: number;
-  readonly #signal: AbortSignal;
-  /** Whether the group may still have to be created. */
-  #lacksGroup = true;
+  /** When to next look for entries that other consumers have returned. */
+  #nextPollMs = 0;
   /**
    * When to next scan for other consumers' overdue entries. `#cursor` is the ID at which that scan resumes.
    */
-  #nextClaimMs = 0;
+  #nextScanMs = 0;
   #cursor = "0-0";
 
-  /** `name` must be unique among the group's consumers. */
-  constructor(client: Coordinator, stream: Key, group: string, name: string, options: ConsumeOptions) {
-    const { count = 10, takeOver = 60_000, signal } = options;
+  constructor(client: Coordinator, stream: Key, group: string, options: ConsumeOptions) {
     this.#client = client;
-    this.#stream = prefixed(client.prefix, stream);
-    this.#group = group;
-    this.#name = name;
-    this.#count = count;
-    this.#takeOverMs = takeOver;
-    this.#signal = either(client.signal, signal);
+    this.#member = new GroupMember(client, stream, group, options);
+    this.#count = options.count ?? 10;
   }
 
   async *tasks(): AsyncGenerator<Task<T>, void, undefined> {
+    const member = this.#member;
+    member.join();
     try {
-      while (!this.#signal.aborted)
-        for (const entry of await this.#fetch()) {
-          if (this.#signal.aborted) return;
-          yield { ...entry, done: () => this.#write("XACK", this.#stream, this.#group, entry.id) };
+      while (!member.isStopped) {
+        const entries = await member.fetch(() => this.#nextEntries());
+        const claims = entries.map(({ id }) => member.claims.hold(id));
+        for (const [i, claim] of claims.entries()) {
+          if (member.isStopped) return;
+          if (claim.isLost) {
+            member.claims.finish(claim);
+            continue;
+          }
+          claim.isStarted = true;
+          yield { ...entries[i]!, done: () => this.#acknowledge(claim) };
+          member.claims.abandon(claim);
         }
-    } finally {
-      await this.#leave().catch(() => {});
-    }
-  }
-
-  /** Fetches the next entries, retrying transient errors until a member responds. */
-  async #fetch(): Promise<readonly StreamEntry<T>[]> {
-    for (let failures = 0; !this.#signal.aborted; failures++) {
-      try {
-        if (this.#lacksGroup) await this.#makeGroup();
-        const late = this.#client.monotonicMs() < this.#nextClaimMs ? [] : await this.#lateEntries();
-        return late.length > 0 ? late : await this.#newEntries();
-      } catch (error) {
-        if (this.#signal.aborted) break;
-        if ((error as KvClientError).code === "NOGROUP") this.#lacksGroup = true;
-        else if (!isTransientError(error)) throw error;
-        await pauseAfter(this.#client, failures, this.#signal);
       }
+    } finally {
+      await member.leave();
     }
-    return [];
   }
 
-  /** Creates the group, starting at the stream's first entry, unless it already exists. */
-  async #makeGroup(): Promise<void> {
-    await this.#write("XGROUP", "CREATE", this.#stream, this.#group, "0", "MKSTREAM").catch(
-      (error: KvClientError) => {
-        if (error.code !== "BUSYGROUP") throw error;
-      },
-    );
-    this.#lacksGroup = false;
+  async #acknowledge(claim: Claim): Promise<void> {
+    const member = this.#member;
+    await member.write("XACK", member.stream, member.group, claim.id);
+    member.claims.finish(claim);
   }
 
-  /** Claims up to `count` entries that have been pending for longer than `takeOver` (XAUTOCLAIM). */
-  async #lateEntries(): Promise<readonly StreamEntry<T>[]> {
-    const late = [this.#stream, this.#group, this.#name, this.#takeOverMs, this.#cursor];
-    const [cursor, entries] = await this.#client.run(
-      { kind: "write", words: ["XAUTOCLAIM", ...late, "COUNT", this.#count], convert: list },
-      undefined,
-    );
+  async #nextEntries(): Promise<readonly StreamEntry<T>[]> {
+    const nowMs = this.#client.monotonicMs();
+    const returned = nowMs < this.#nextPollMs ? [] : await this.#returnedEntries();
+    if (returned.length > 0) return returned;
+    const overdue = nowMs < this.#nextScanMs ? [] : await this.#overdueEntries();
+    if (overdue.length > 0) return overdue;
+    return this.#member.read(this.#count, Math.min(this.#nextPollMs, this.#nextScanMs));
+  }
+
+  /** Claims up to `count` entries that other consumers have returned. */
+  async #returnedEntries(): Promise<readonly StreamEntry<T>[]> {
+    let waitMs = pollMs;
+    const reply = await this.#member
+      .evaluate(claimReturned, [], [this.#count])
+      .catch((error: KvClientError) => {
+        // A user who may not execute scripts receives these entries when they are overdue.
+        if (!/NOPERM|ACL failure/.test(error.message)) throw error;
+        waitMs = deniedPollMs;
+        return [];
+      });
+    const entries = readEntries<T, "text">(reply);
+    if (entries.length === 0) this.#nextPollMs = this.#client.monotonicMs() + waitMs;
+    return entries;
+  }
+
+  /** Claims up to `count` entries that have been idle for longer than `takeOver` (XAUTOCLAIM). */
+  async #overdueEntries(): Promise<readonly StreamEntry<T>[]> {
+    const { stream, group, name, takeOverMs } = this.#member;
+    const words = ["XAUTOCLAIM", stream, group, name, takeOverMs, this.#cursor, "COUNT", this.#count];
+    const [cursor, entries] = list(await this.#member.write(...words));
     this.#cursor = String(cursor);
     // The scan is complete. Schedule the next one.
-    if (this.#cursor === "0-0") this.#nextClaimMs = this.#client.monotonicMs() + this.#takeOverMs / 2;
+    if (this.#cursor === "0-0") this.#nextScanMs = this.#client.monotonicMs() + takeOverMs / 2;
     return readEntries<T, "text">(entries!);
-  }
-
-  /** Blocks for new entries on a dedicated connection. */
-  async #newEntries(): Promise<readonly StreamEntry<T>[]> {
-    const signal = this.#signal;
-    const connection = await this.#client.acquire({ signal });
-    try {
-      const untilClaim = Math.ceil(this.#nextClaimMs - this.#client.monotonicMs());
-      const waitMs = Math.max(1, Math.min(blockMs, untilClaim));
-      const wait = ["COUNT", this.#count, "BLOCK", waitMs, "STREAMS", this.#stream, ">"];
-      const words = ["XREADGROUP", "GROUP", this.#group, this.#name, ...wait];
-      const reply = await connection.send(words, { timeout: waitMs + graceMs, signal });
-      return reply === null ? [] : readEntries<T, "text">(pairs(reply)[0]![1]!);
-    } finally {
-      connection.release();
-    }
-  }
-
-  /**
-   * Removes this consumer from its group, unless it has pending entries for another consumer to claim. A
-   * script makes this atomic, because an abandoned read may still assign it an entry.
-   */
-  async #leave(): Promise<void> {
-    const words = ["EVAL", removal, 1, this.#stream, this.#group, this.#name];
-    await this.#client.run({ kind: "harmless", words, convert: () => {} }, undefined);
-  }
-
-  #write(...words: readonly RequestArgument[]): Promise<void> {
-    return this.#client.run({ kind: "write", words, convert: () => {} }, undefined);
   }
 }
 
-const removal = `
-if #redis.call('XPENDING', KEYS[1], ARGV[1], '-', '+', 1, ARGV[2]) > 0 then return 0 end
-return redis.call('XGROUP', 'DELCONSUMER', KEYS[1], ARGV[1], ARGV[2])`;
-
-/** The BLOCK timeout of each read. It bounds how long an unresponsive member goes unnoticed. */
-const blockMs = 5_000;
-const graceMs = 2_000;
+/** The time between polls while the user lacks the permission for them. */
+const deniedPollMs = 5_000;

@@ -5,6 +5,7 @@ import type { KeyRangeOptions } from "../coordination/listing.ts";
 import type { ConfigOptions } from "../coordination/live-config.ts";
 import type { QueueOptions } from "../coordination/queue.ts";
 import type { WatchOptions } from "../coordination/watch.ts";
+import type { WorkerOptions } from "../coordination/worker.ts";
 import type { SubscribeOptions } from "../pubsub/subscription.ts";
 import { common, type NamesOf, options } from "./operation-options.ts";
 import type { OptionNames } from "./option-names.ts";
@@ -12,6 +13,7 @@ import type { OptionNames } from "./option-names.ts";
 // The option validators of watches, subscriptions and the coordination primitives.
 
 const ofConsume: NamesOf<ConsumeOptions> = { count: 0, takeOver: 0, signal: 0 };
+const ofWorker: NamesOf<WorkerOptions> = { concurrency: 0, backoff: 0, takeOver: 0, signal: 0, onError: 0 };
 const ofWatch: NamesOf<WatchOptions> = { as: 0, since: 0, initial: 0, signal: 0, onInterrupted: 0 };
 const ofSubscribe: NamesOf<SubscribeOptions> = { as: 0, pattern: 0, signal: 0 };
 const ofKeyRange: NamesOf<Omit<KeyRangeOptions, keyof OperationOptions>> = {
@@ -28,6 +30,7 @@ const ofQueue: NamesOf<QueueOptions> = { ttl: 0, wait: 0, signal: 0 };
 const ofConfig: NamesOf<ConfigOptions<unknown>> = { schema: 0, onRefused: 0, onInterrupted: 0 };
 
 export const optionsOfConsume: OptionNames = options(ofConsume);
+export const optionsOfWorker: OptionNames = options(ofWorker);
 export const optionsOfWatch: OptionNames = options(ofWatch);
 export const optionsOfSubscribe: OptionNames = options(ofSubscribe);
 export const optionsOfKeyRange: OptionNames = options({ ...common, ...ofKeyRange });

@@ -1,5 +1,6 @@
 import type { Conditions, SetConditions } from "../api/commands.ts";
 import type { FieldConditions } from "../api/hash.ts";
+import type { AddJobOptions } from "../api/job-stream.ts";
 import type { PathConditions } from "../api/json.ts";
 import type { AcquireOptions } from "../api/lease.ts";
 import type { As, OperationOptions, ScanOptions } from "../api/runner.ts";
@@ -39,6 +40,7 @@ const ofPath: NamesOf<PathConditions> = { ifAbsent: 0, ifPresent: 0 };
 const ofScores: NamesOf<ScoreConditions> = { ifAbsent: 0, ifPresent: 0, ifGreater: 0, ifLess: 0 };
 const ofRange: NamesOf<RangeOptions<unknown>> = { min: 0, max: 0, reverse: 0, offset: 0, limit: 0 };
 const ofStream: NamesOf<Omit<AddOptions, keyof OperationOptions>> = { maxLength: 0 };
+const ofJob: NamesOf<Omit<AddJobOptions, keyof OperationOptions>> = { delay: 0 };
 const ofStreamRange: NamesOf<Omit<StreamRangeOptions<"text">, keyof OperationOptions | "as">> = {
   from: 0,
   to: 0,
@@ -87,6 +89,7 @@ export const optionsOfFields: OptionNames = ofCollection(ofFields);
 export const optionsOfDocument: OptionNames = ofCollection(ofPath);
 export const optionsOfScores: OptionNames = ofCollection(ofScores);
 export const optionsOfStream: OptionNames = ofCollection(ofStream);
+export const optionsOfJob: OptionNames = ofCollection(ofJob);
 export const optionsOfStreamRange: OptionNames = options({ ...ofRead, ...ofStreamRange });
 export const optionsOfRange: OptionNames = options({ ...ofRead, ...ofRange });
 export const optionsOfLease: OptionNames = options({ timeout: 0, signal: 0, as: 0 });

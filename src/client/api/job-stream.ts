@@ -1,0 +1,74 @@
+import { optionsOfJob } from "../options/operation-options.ts";
+import { wrongOption } from "../options/option-names.ts";
+import { Collection } from "./collection.ts";
+import { type Key, whole } from "./commands.ts";
+import { stringifyJson } from "./json-text.ts";
+import type { OperationOptions, Runner } from "./runner.ts";
+import { siblingKey } from "./sibling-key.ts";
+import { Stream } from "./stream.ts";
+
+export interface AddJobOptions extends OperationOptions {
+  /** The milliseconds before the job may start, by the cluster's clock. Defaults to 0. */
+  readonly delay?: number;
+}
+
+/** The fields of an entry in a dead-letter stream. */
+export interface DeadLetter {
+  /** The ID that the job had. */
+  readonly job: string;
+  /** The consumer group in which the job failed. */
+  readonly group: string;
+  /** The job's payload as JSON text. */
+  readonly payload: string;
+  readonly attempts: number;
+  /** Why the last attempt failed. */
+  readonly error: string;
+}
+
+/**
+ * A stream of background jobs, which `KvClient.consume` passes to a handler. Each entry has the field `payload`
+ * with JSON text, and optionally the field `delay`.
+ */
+export class JobStream<T> extends Collection {
+  readonly #runner: Runner;
+  readonly #key: Key;
+
+  constructor(runner: Runner, key: Key) {
+    super(runner, key);
+    this.#runner = runner;
+    this.#key = key;
+  }
+
+  /** Adds a job whose payload is stored as JSON. Resolves with its ID. */
+  add(payload: T, options: AddJobOptions = {}): Promise<string> {
+    let fields: readonly (string | number)[];
+    try {
+      fields = ["payload", stringifyJson(payload), ...delayField(options.delay ?? 0)];
+    } catch (error) {
+      if (this.#runner.isQueuing) throw error;
+      return Promise.reject(error);
+    }
+    return this.run("write", "XADD", ["*", ...fields], String, options, optionsOfJob);
+  }
+
+  /** The number of jobs that are waiting, delayed or running. */
+  size(options?: OperationOptions): Promise<number> {
+    return this.run("read", "XLEN", [], whole, options);
+  }
+
+  /** The stream of the jobs whose last attempt has failed. They stay there until you delete them. */
+  get deadLetters(): Stream<DeadLetter> {
+    return new Stream(this.#runner, deadLetterKey(this.#key));
+  }
+}
+
+export function deadLetterKey(stream: Key): Key {
+  return siblingKey(stream, "dead");
+}
+
+/** A negative delay counts as 0, since it may be the time until a moment that has just passed. */
+function delayField(delay: number): readonly (string | number)[] {
+  if (typeof delay !== "number" || !Number.isSafeInteger(Math.ceil(delay)))
+    throw wrongOption("delay", "a number of milliseconds", delay);
+  return delay > 0 ? ["delay", Math.ceil(delay)] : [];
+}

@@ -1,0 +1,162 @@
+import { Script } from "../api/script.ts";
+
+// The Lua scripts of stream consumers. The group's pending entries list is the only record of who holds an
+// entry, and its delivery count is the number of the attempt. An entry that no worker holds belongs to one of
+// two reserved consumers: `kvorum:returned` if it can be delivered now, and `kvorum:delayed` if it waits for
+// the time that the group's schedule, a sorted set, has for it.
+
+/** The beginning of each script that `GroupMember.evaluate` executes. */
+const member = `
+local stream, group, me, takeOver = KEYS[1], ARGV[1], ARGV[2], tonumber(ARGV[3])
+local returned, delayed = 'kvorum:returned', 'kvorum:delayed'
+local function pendingOf(owner, count) return redis.call('XPENDING', stream, group, '-', '+', count, owner) end
+local function deliveriesOf(owner, id)
+  local pending = redis.call('XPENDING', stream, group, id, id, 1, owner)[1]
+  return pending and pending[4]
+end
+local function assign(owner, id, deliveries)
+  return redis.call('XCLAIM', stream, group, owner, 0, id, 'RETRYCOUNT', deliveries)[1]
+end
+local function removeIfEmpty(owner)
+  if #pendingOf(owner, 1) == 0 then redis.call('XGROUP', 'DELCONSUMER', stream, group, owner) end
+end
+local function argumentSet(first)
+  local set = {}
+  for i = first, #ARGV do set[ARGV[i]] = true end
+  return set
+end`;
+
+/**
+ * Resets the idle time of the given entries, and returns those that the consumer no longer holds. It skips an
+ * entry that was deleted from the stream, because XCLAIM would acknowledge it.
+ */
+export const renew: Script<string[]> = new Script(`${member}
+local lost = {}
+for i = 4, #ARGV do
+  local id = ARGV[i]
+  if not deliveriesOf(me, id) then lost[#lost + 1] = id
+  elseif #redis.call('XRANGE', stream, id, id) > 0 then redis.call('XCLAIM', stream, group, me, 0, id, 'JUSTID') end
+end
+return lost`);
+
+/**
+ * Returns the consumer's entries to the group, except for the given ones and those that are overdue anyway.
+ * Their delivery does not count. A consumer without entries is removed.
+ */
+export const release: Script<unknown> = new Script(`${member}
+local started = argumentSet(4)
+local page = pendingOf(me, 100)
+while #page > 0 do
+  for _, pending in ipairs(page) do
+    local id, idle, deliveries = pending[1], pending[3], pending[4]
+    if not started[id] and idle < takeOver then assign(returned, id, math.max(deliveries - 1, 0)) end
+  end
+  page = redis.call('XPENDING', stream, group, '(' .. page[#page][1], '+', 100, me)
+end
+removeIfEmpty(me)`);
+
+/** Claims up to ARGV[4] entries that other consumers have returned. */
+export const claimReturned: Script = new Script(`${member}
+local entries = {}
+local found = pendingOf(returned, ARGV[4])
+for _, pending in ipairs(found) do entries[#entries + 1] = assign(me, pending[1], pending[4] + 1) end
+if #found > 0 then removeIfEmpty(returned) end
+return entries`);
+
+/** The beginning of the scripts for jobs, whose further keys are the schedule and the dead-letter stream. */
+const worker = `${member}
+local schedule, deadLetters = KEYS[2], KEYS[3]
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local function field(entry, name)
+  local fields = entry[2]
+  for i = 1, #fields, 2 do if fields[i] == name then return fields[i + 1] end end
+end
+local function postpone(id, attempts, due)
+  if assign(delayed, id, attempts) then redis.call('ZADD', schedule, due, id) end
+end
+local function deadLetter(id, attempts, message)
+  local entry = assign(me, id, attempts)
+  if not entry then return end
+  redis.call('XADD', deadLetters, '*', 'job', id, 'group', group,
+    'payload', field(entry, 'payload') or cjson.encode(entry[2]), 'attempts', attempts, 'error', message)
+  redis.call('XACKDEL', stream, group, 'ACKED', 'IDS', 1, id)
+end`;
+
+/** A job that has been assigned to a worker. `payload` is null if the entry lacks that field. */
+export type Delivery = readonly [id: string, attempt: number, payload: string | null];
+
+/**
+ * Claims jobs in this order: overdue, returned, due and new ones. It moves new jobs with a delay to the
+ * schedule, and examines a bounded number of entries. The result is the jobs, the milliseconds until it
+ * should be executed again, and whether more jobs may be overdue.
+ *
+ * The arguments are the number of jobs wanted, the number of attempts allowed, whether to look for overdue jobs,
+ * whether the worker accepts the last attempt of one, and the IDs of the worker's running jobs.
+ */
+export const claimJobs: Script<[jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1]> = new Script(`${worker}
+local wanted, attemptsMax = tonumber(ARGV[4]), tonumber(ARGV[5])
+local seeksOverdue, acceptsLast, running = ARGV[6] == '1', ARGV[7] == '1', argumentSet(8)
+local jobs, budget, hasOverdue = {}, 1000, false
+local function room() return math.min(wanted - #jobs, budget) end
+local function deliver(entry, attempt)
+  budget = budget - 1
+  if not entry then return end
+  local delay = string.match(field(entry, 'delay') or '', '^%d+$')
+  local due = delay and string.match(entry[1], '^%d+') + delay
+  if due and due > now then return postpone(entry[1], 0, due) end
+  jobs[#jobs + 1] = { entry[1], attempt, field(entry, 'payload') or false }
+end
+local function claim(id, attempts) deliver(assign(me, id, attempts + 1), attempts + 1) end
+local function takeOverFrom(owner)
+  for _, pending in ipairs(redis.call('XPENDING', stream, group, 'IDLE', takeOver, '-', '+', budget, owner)) do
+    local id, attempts = pending[1], pending[4]
+    local isLast = attempts + 1 == attemptsMax
+    if room() == 0 or running[id] or (isLast and not acceptsLast) then hasOverdue = true
+    elseif attempts >= attemptsMax then
+      budget = budget - 1
+      deadLetter(id, attempts, 'the worker died or stopped responding during the last attempt')
+    else
+      acceptsLast = acceptsLast and not isLast
+      claim(id, attempts)
+    end
+  end
+end
+
+-- Fails with NOGROUP before XINFO can fail with another error.
+pendingOf(me, 1)
+for _, consumer in ipairs(seeksOverdue and redis.call('XINFO', 'CONSUMERS', stream, group) or {}) do
+  local name, count, idle = consumer[2], consumer[4], consumer[6]
+  if count == 0 and idle > takeOver then removeIfEmpty(name)
+  elseif count > 0 and name ~= delayed and name ~= returned then takeOverFrom(name) end
+end
+hasOverdue = hasOverdue or room() == 0
+for _, pending in ipairs(pendingOf(returned, room())) do claim(pending[1], pending[4]) end
+for _, id in ipairs(redis.call('ZRANGEBYSCORE', schedule, '-inf', now, 'LIMIT', 0, room())) do
+  local attempts = deliveriesOf(delayed, id)
+  if attempts then claim(id, attempts) else budget = budget - 1 end
+  redis.call('ZREM', schedule, id)
+end
+while room() > 0 do
+  local read = redis.call('XREADGROUP', 'GROUP', group, me, 'COUNT', room(), 'STREAMS', stream, '>')
+  if not read or #read[1][2] == 0 then break end
+  for _, entry in ipairs(read[1][2]) do deliver(entry, 1) end
+end
+local due = room() == 0 and now or redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2] or math.huge
+return { jobs, math.min(math.max(due - now, 0), takeOver / 2), hasOverdue and 1 or 0 }`);
+
+/**
+ * Records a failed attempt, unless another worker has taken the job over. The arguments are the job's ID, the
+ * attempt, the milliseconds until the next attempt or -1 for none, and the error.
+ */
+export const failJob: Script<unknown> = new Script(`${worker}
+local id, attempt, backoff = ARGV[4], tonumber(ARGV[5]), tonumber(ARGV[6])
+if deliveriesOf(me, id) ~= attempt then return end
+if backoff < 0 then deadLetter(id, attempt, ARGV[7]) else postpone(id, attempt, now + backoff) end`);
+
+/**
+ * Acknowledges the job ARGV[2] in the group ARGV[1], and sets KEYS[2] if it was still pending. IF can test that
+ * key, but not a reply.
+ */
+export const acknowledgeJob: Script<unknown> = new Script(`
+if redis.call('XACKDEL', KEYS[1], ARGV[1], 'ACKED', 'IDS', 1, ARGV[2])[1] > 0 then redis.call('SET', KEYS[2], 1) end`);
