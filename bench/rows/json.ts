@@ -31,7 +31,7 @@ return redis.call('SET', KEYS[1], cjson.encode(document))`;
 
 export const json: Row = {
   name: "json",
-  work: `Reading and changing one field of ${format.count(keys)} JSON documents of 1 KB, 50 connections, pipelines of 16; memory per document; time by document size; one node in memory on one core`,
+  work: `Reading and changing one field of ${format.count(keys)} JSON documents of 1 KB, 50 connections, pipelines of 16; memory per document; time by document size, also in a transaction, in a script and beside a watch; one node in memory on one core`,
   peer: "a cjson script in Redis without persistence, kvorum's own hashes, or the compact text",
   supportsBaseline: false,
   run: measure,
@@ -43,8 +43,10 @@ async function measure(bench: Bench): Promise<Findings> {
     `A document has ${Object.keys(profile).length} fields and ${profileText.length} bytes of compact text. The script decodes a string with cjson, and encodes it again after a change. The hashes have the same fields.`,
     "Memory is the growth of used_memory, including the key and its index entry.",
     "The times per MB compare a document of 10 MB with one of 100 KB, so a ratio of at most 1 means that time grows at most linearly.",
+    "The appends add two characters to an array, in pipelines of 20, and compare a document of 4 MB with one of 40 KB. The transaction also renews the TTL. The watch is on other keys.",
   ]);
-  return { ...findings, figures: [...findings.figures, await memory(bench), ...(await scaling(bench))] };
+  const others = [await memory(bench), ...(await scaling(bench)), ...(await appends(bench))];
+  return { ...findings, figures: [...findings.figures, ...others] };
 }
 
 /** A server, and the command that it is sent. */
@@ -144,4 +146,71 @@ async function timeCommands(pipeline: Pipeline, bytes: number): Promise<number[]
     medians.push(median(durationsMs) / (text.length / 1e6));
   }
   return medians;
+}
+
+const append = ["JSON.ARRAPPEND", "chat", "$.messages", '"hi"'];
+/** The ways to send `append`, each of which must be able to return to the previous version. */
+const appendCases: Readonly<Record<string, string[][]>> = {
+  "in MULTI": [["MULTI"], append, ["EXPIRE", "chat", "3600"], ["EXEC"]],
+  "in a script": [
+    [
+      "EVAL",
+      "return redis.call(ARGV[1], KEYS[1], ARGV[2], ARGV[3])",
+      "1",
+      "chat",
+      append[0]!,
+      ...append.slice(2),
+    ],
+  ],
+  "beside a watch": [append],
+};
+
+async function appends(bench: Bench): Promise<Figure[]> {
+  const figures: Figure[] = [];
+  for (const [name, commands] of Object.entries(appendCases)) {
+    await using server = await bench.startKvorum();
+    using pipeline = await Pipeline.open(server.port);
+    const isWatched = commands.length === 1 && commands[0] === append;
+    const [large, small] = [4_000_000, 40_000].map(
+      (bytes) => () => timeAppends(server, pipeline, bytes, commands, isWatched),
+    );
+    await small!();
+    const runs = await bench.inPairs(`append ${name}`, large!, small!);
+    figures.push({ name: `append ${name}`, unit: "µs/op", better: "lower", ...pick(runs, ({ us }) => us) });
+    if (isWatched)
+      figures.push({
+        name: "history per append",
+        unit: "B/op",
+        better: "lower",
+        ...pick(runs, ({ bytes }) => bytes),
+      });
+  }
+  return figures;
+}
+
+/** Returns the time and the growth of the history for one append to a new document of about `documentBytes`. */
+async function timeAppends(
+  { port }: Server,
+  pipeline: Pipeline,
+  documentBytes: number,
+  commands: string[][],
+  isWatched: boolean,
+): Promise<{ us: number; bytes: number }> {
+  const [rounds, perRound] = [100, 20];
+  const messages = Array(documentBytes / 200).fill({ role: "user", text: "x".repeat(175) });
+  await pipeline.call([
+    ["DEL", "chat"],
+    ["JSON.SET", "chat", "$", JSON.stringify({ messages })],
+    ["EXPIRE", "chat", "3600"],
+  ]);
+  if (isWatched) await ask(port, "CHANGES", "PREFIX", "flags/", "TIMEOUT", "1");
+  const historyBytes = async (): Promise<number> => (await infoNumber(port, "mem_history"))!;
+  const batch = Array(perRound).fill(commands).flat();
+  const bytesBefore = await historyBytes();
+  const startMs = performance.now();
+  for (let round = 0; round < rounds; round++) await pipeline.call(batch);
+  const us = ((performance.now() - startMs) * 1_000) / (rounds * perRound);
+  const bytes = ((await historyBytes()) - bytesBefore) / (rounds * perRound);
+  assert.equal(await ask(port, "JSON.ARRLEN", "chat", ".messages"), messages.length + rounds * perRound);
+  return { us, bytes };
 }

@@ -164,6 +164,11 @@ const replayRules = {
   linearAppends: 10,
   /** RESTORE no longer counts decompression in addition to the elements that result from it. */
   prepaidDecoding: 10,
+  /**
+   * The history keeps the edits of JSON documents as deltas, and whole documents of any size. Transactions and JSON.MSET
+   * are no longer charged for copies that they do not make.
+   */
+  documentDeltas: 10,
 } as const;
 
 /**

@@ -6,6 +6,7 @@ import type { Builder } from "./builder.ts";
 import { movedBytesPerStep, stepsPerAllocation, stepsPerChange, stepsPerSkip } from "./costs.ts";
 import { IntList } from "./int-list.ts";
 import { countOf, depthOf, endOf, formAt, forms, payloadOf } from "./node.ts";
+import { Patches } from "./patches.ts";
 import { textBytesOf } from "./print.ts";
 
 /**
@@ -13,16 +14,14 @@ import { textBytesOf } from "./print.ts";
  * whole `node`, or children of it, whose number then grows by `count`. A count of -1 for a whole node removes it.
  */
 const change = { node: 0, from: 1, to: 2, addedFrom: 3, addedTo: 4, count: 5, width: 6 } as const;
-/** A row of `Edit.#patches`, which lists all byte ranges to replace in ascending order, including headers. */
-const patch = { from: 0, to: 1, addedFrom: 2, addedTo: 3, width: 4 } as const;
 
 /**
  * A set of changes to one document, in three phases:
  *
  * 1. `replace`, `remove` and `splice` collect changes, in terms of the unchanged document. A change within a value that
  *    is replaced or removed is dropped.
- * 2. `prepare` adds the new headers of the enclosing arrays and objects, and checks the limits.
- * 3. `apply` cannot fail. It works in place, and moves each byte at most once, however many changes there are.
+ * 2. `prepare` turns them into `patches`, with the new headers of the enclosing arrays and objects, and checks the limits.
+ * 3. `patches.apply` cannot fail.
  */
 export class Edit {
   /** Holds the nodes that the changes insert. Its meter counts the work. */
@@ -32,9 +31,10 @@ export class Edit {
   root = 0;
   /** The change in the size of the compact text. `prepare` sets it. */
   textGrowth = 0;
+  /** The byte ranges that change. `prepare` sets them. */
+  readonly patches: Patches = new Patches();
   #size = 0;
   readonly #changes = new IntList();
-  readonly #patches = new IntList();
   /** The order of the changes by node, if it differs from that of the list, and the rank of the next one. */
   #order: Float64Array | undefined;
   #next = 0;
@@ -50,7 +50,7 @@ export class Edit {
     this.bytes = bytes;
     this.root = root;
     this.#changes.clear();
-    this.#patches.clear();
+    this.patches.reset();
     this.#order = undefined;
     return this;
   }
@@ -116,14 +116,14 @@ export class Edit {
     return part?.result();
   }
 
-  /** Returns a changed copy of the root node, after `headBytes` unused bytes. Throws like `prepare`. */
-  result(headBytes: number = 0): Buffer {
+  /** Returns a changed copy of the root node. Throws like `prepare`. */
+  result(): Buffer {
     const size = this.prepare();
     this.added.meter.spend(stepsPerAllocation + this.#size);
-    const copy = allocatePooled(headBytes + Math.max(size, this.#size));
-    copyBytes(this.bytes, this.root, this.root + this.#size, copy, headBytes);
-    this.apply(copy, headBytes);
-    return copy.subarray(0, headBytes + size);
+    const copy = allocatePooled(Math.max(size, this.#size));
+    copyBytes(this.bytes, this.root, this.root + this.#size, copy, 0);
+    this.patches.apply(copy, 0);
+    return copy.subarray(0, size);
   }
 
   /** Returns the size of the changed document. Throws KvorumError if it exceeds a limit. */
@@ -132,67 +132,15 @@ export class Edit {
     this.#size = endOf(this.bytes, this.root) - this.root;
     this.#order = this.#changes.sortedRows(change.width, meter);
     this.#next = 0;
-    this.#patches.length = 0;
+    const patches = this.patches.reset(this.root, this.root + this.#size);
     this.#measured.to = -1;
     this.textGrowth = 0;
     const size = this.#size + (this.isEmpty ? 0 : this.#visit(this.root, 0));
     // A document can already be above the limit, if a member with less memory has joined.
     if (size > this.#size) meter.checkDocument(size);
-    let shift = 0;
-    let steps = 0;
-    for (let row = 0; row < this.#patches.length; row += patch.width) {
-      shift += this.#growthOf(row);
-      steps += this.#patches.at(row + patch.addedTo) - this.#patches.at(row + patch.addedFrom);
-      if (shift !== 0) steps += (this.#keptEnd(row) - this.#patches.at(row + patch.to)) / movedBytesPerStep;
-    }
-    meter.spend(Math.ceil(steps));
+    patches.added = this.added.bytes;
+    meter.spend(patches.addedBytes + Math.ceil(patches.movedBytes / movedBytesPerStep));
     return size;
-  }
-
-  /** Changes the document, or a copy of it, at offset `root` of `target`, which must have space for both versions. */
-  apply(target: Buffer, root: number): void {
-    const patches = this.#patches;
-    const offset = root - this.root;
-    // Bytes that move towards the start go first and in ascending order, so that none is overwritten before it has moved.
-    let shift = 0;
-    for (let row = 0; row < patches.length; row += patch.width) {
-      shift += this.#growthOf(row);
-      if (shift < 0) this.#moveKept(row, target, offset, shift);
-    }
-    for (let row = patches.length - patch.width; row >= 0; row -= patch.width) {
-      if (shift > 0) this.#moveKept(row, target, offset, shift);
-      shift -= this.#growthOf(row);
-    }
-    for (let row = 0; row < patches.length; row += patch.width) {
-      const at = patches.at(row + patch.from) + offset + shift;
-      copyBytes(
-        this.added.bytes,
-        patches.at(row + patch.addedFrom),
-        patches.at(row + patch.addedTo),
-        target,
-        at,
-      );
-      shift += this.#growthOf(row);
-    }
-  }
-
-  /** Moves the unchanged bytes after a patch. */
-  #moveKept(row: number, target: Buffer, offset: number, shift: number): void {
-    const from = this.#patches.at(row + patch.to) + offset;
-    const to = this.#keptEnd(row) + offset;
-    if (from < to) target.copyWithin(from + shift, from, to);
-  }
-
-  /** The end of the unchanged bytes after a patch. */
-  #keptEnd(row: number): number {
-    const next = row + patch.width;
-    return next < this.#patches.length ? this.#patches.at(next + patch.from) : this.root + this.#size;
-  }
-
-  #growthOf(row: number): number {
-    const patches = this.#patches;
-    const removed = patches.at(row + patch.to) - patches.at(row + patch.from);
-    return patches.at(row + patch.addedTo) - patches.at(row + patch.addedFrom) - removed;
   }
 
   /** Adds the patches for the node at `at`, which is or contains that of the next change. Returns its growth in bytes. */
@@ -208,8 +156,7 @@ export class Edit {
     const ownEnd = this.#next;
     const form = formAt(bytes, at);
     const payload = payloadOf(bytes, at);
-    const header = this.#patches.length;
-    this.#patch(at, at, 0, 0);
+    const header = this.patches.add(at, at, 0, 0);
     let growth = 0;
     let count = 0;
     for (let child = payload; ; ) {
@@ -246,10 +193,8 @@ export class Edit {
     // The closing bracket counts as the separator after the last child, so an empty container is one byte longer.
     this.textGrowth += Number(end + growth === payload) - Number(end === payload);
     const written = added.header(form, end - payload + growth, countOf(bytes, at, added.meter) + count);
-    this.#patches.set(header + patch.to, payload);
-    this.#patches.set(header + patch.addedFrom, written);
-    this.#patches.set(header + patch.addedTo, added.length);
-    return growth + this.#growthOf(header);
+    this.patches.set(header, payload, written, added.length);
+    return growth + (added.length - written) - (payload - at);
   }
 
   /** Calls `#exchange` for the change with this rank. */
@@ -281,14 +226,7 @@ export class Edit {
         `recursion limit exceeded: the document would have more than ${limits.jsonDepthMax} levels`,
       );
     this.textGrowth += measured.textBytes - textBytesOf(this.bytes, from, to, meter);
-    return this.#patch(from, to, addedFrom, addedTo);
-  }
-
-  #patch(from: number, to: number, addedFrom: number, addedTo: number): number {
-    this.#patches.push(from);
-    this.#patches.push(to);
-    this.#patches.push(addedFrom);
-    this.#patches.push(addedTo);
+    this.patches.add(from, to, addedFrom, addedTo);
     return addedTo - addedFrom - (to - from);
   }
 

@@ -87,7 +87,8 @@ const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] =
       JSON.stringify({ n: 1, all: [0.5, true, false, null, "é\n"], long: numbered(30) }),
     ],
   ],
-  [0, ["JSON.SET", "document", "$.text", JSON.stringify("x".repeat(300))]],
+  [0, ["JSON.SET", "document", "$.text", JSON.stringify("x".repeat(1_300))]],
+  [0, ["JSON.MSET", "document", "$.all[0]", "0.25", "document", "$.added", "[]"]],
 ];
 /** Commands from a client of another member that has not got its reply yet. */
 const waiting: readonly (readonly string[])[] = [

@@ -116,7 +116,8 @@ export const dataLimits = {
   watchNoteMs: 60_000,
   /**
    * Maximum size of an overwritten value that is retained in a database's change history. A larger value is
-   * omitted, because copying it would cost far more than a write such as SETBIT.
+   * omitted, because copying it would cost far more than a write such as SETBIT. JSON documents and the values of
+   * etcd clients are exempt.
    */
   historyValueBytesMax: 2_097_152, // 2 MiB
   /**

@@ -76,7 +76,7 @@ export class RangeReader {
       if (revision === 0 || (isReversed && !state.history.hasChangesAfter(keyspace.db, revision)))
         forEachKey(keyspace, part, isReversed, visitUntilSpent, spend, skip);
       else if (isReversed) throw new ReadOvertaken();
-      else forEachKeyAt(keyspace, state.history, part, revision, visitUntilSpent, spend, skip);
+      else forEachKeyAt(keyspace, state.history, part, revision, visitUntilSpent, { spend, skip });
       if (rest === undefined) return;
       yield;
     }

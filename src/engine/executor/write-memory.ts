@@ -2,6 +2,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { GrowthClass } from "../../protocol/commands/cost.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import { isLargeDocument } from "../storage/keys/edits.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import { valueLength } from "../storage/memory/record.ts";
@@ -121,8 +122,9 @@ export class WriteMemory {
     const growsByRequest = !grows || allocates === "request" || allocates === "elements";
     const isPaid = isCopy && growsByRequest && size < trackedBytesMin;
     const before = this.#charged.get(name) ?? (isPaid ? Math.max(0, size - addedBytes) : 0);
-    // A record is copied whole, and a tree only where it changes.
-    let after = Math.min(Math.max(before + bytesMax, recordBytes), size);
+    // A record is copied whole. A tree or a large document is copied only where it changes.
+    const wholeBytes = handle !== 0 && isLargeDocument(keyspace.arena, handle) ? 0 : recordBytes;
+    let after = Math.min(Math.max(before + bytesMax, wholeBytes), size);
     // A list that shrinks at its ends frees each copied node before it copies the next.
     if (!grows && command.group === "list" && allocates === "elements")
       after = Math.min(after, Math.max(before, listEndsBytes));

@@ -53,13 +53,15 @@ export class KeyNotifier implements KeyObserver {
     if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, true);
   }
 
-  updating(handle: number): void {
+  updating(handle: number, delta?: Buffer): void {
     // A list or sorted set can have waiters although it exists, if all its elements are reserved.
     if (this.#waiters.hasReservations && kindOf(this.#keyspace.arena, handle) !== kinds.stream)
       this.ready(handle);
     if (this.#isReported(handle)) this.#changes.set(this.#keyspace, handle, false);
     this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
-    if (this.#hasHistory()) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));
+    if (!this.#hasHistory()) return;
+    if (delta === undefined) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));
+    else this.#history.edits(this.#keyspace, handle, delta);
   }
 
   replaced(handle: number): void {

@@ -106,7 +106,8 @@ test("a change reports the bytes that formatting adds to both versions", () => {
   assert.deepEqual(thousands, [5, 10]);
 });
 
-test("the history omits a large document, but keeps its type", () => {
+test("under engine version 9, the history omits a large document, but keeps its type", () => {
+  c = etcdEngine(introducedIn.documentDeltas - 1);
   c.run("JSON.SET", "doc", "$", `"${"x".repeat(limits.historyValueBytesMax)}"`);
   c.run("DEL", "doc");
   const [written, deleted] = changesFrom(c.engine.revision - 1);

@@ -124,11 +124,12 @@ function countOf({ state, keyspace }: Execution, options: RangeOptions, isPast: 
 
 function visit(
   { state, keyspace }: Execution,
-  { range: wanted, isReversed, revision }: RangeOptions,
+  { range: wanted, isReversed, revision, answer }: RangeOptions,
   isPast: boolean,
   visitKey: VisitKey,
 ): void {
-  if (isPast) forEachKeyAt(keyspace, state.history, wanted, revision, visitKey);
+  if (isPast)
+    forEachKeyAt(keyspace, state.history, wanted, revision, visitKey, { keysOnly: answer === "keys" });
   else forEachKey(keyspace, wanted, isReversed, visitKey);
 }
 

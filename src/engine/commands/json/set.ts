@@ -10,11 +10,11 @@ import { orMoreMemory } from "../../replicated-limits.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { MemberTable } from "../set/member-table.ts";
 import { readArgument } from "../shared/arguments.ts";
-import { findKey } from "../shared/lookup.ts";
 import { readPath, readValue, wrongArgumentCount } from "./arguments.ts";
+import { Draft } from "./draft.ts";
 import type { Workspace } from "./execute.ts";
 import { jsonWrite } from "./registration.ts";
-import { commitEdit, editedCopy, openDocument, putDocument, replaceDocument, select } from "./stored.ts";
+import { commitEdit, openDocument, putDocument, select } from "./stored.ts";
 import { forEachDistinct } from "./update.ts";
 
 /** The commands that create documents, and set or merge values in them. */
@@ -68,32 +68,29 @@ function merge(x: Execution, w: Workspace): void {
   else x.out.null();
 }
 
-/** JSON.MSET key path value …: executes the updates in order on copies, and stores those only if all succeed. */
+/** JSON.MSET key path value …: executes the updates in order, and stores their results only if all succeed. */
 function mset(x: Execution, w: Workspace): void {
   const { args, keyspace, state } = x;
-  const { edit, added } = w;
   if (args.count % 3 !== 1) throw wrongArgumentCount(x.command.name);
-  /** For each distinct key, its first argument and its new document. */
-  const copies: { readonly index: number; document: Buffer | undefined }[] = [];
+  const drafts: Draft[] = [];
+  const bytesOf = (draft: Draft): number =>
+    state.rules.documentDeltas ? draft.heldBytes : draft.documentBytes;
   let copiedBytes = 0;
   try {
     for (let index = 1; index < args.count; index += 3) {
       readArgument(x, index, key);
       const number = keys.addNew(key, keyspace.hashElement(args.bytes, key.from, key.to));
-      copies[number] ??= { index, document: undefined };
-      const copy = copies[number];
-      added.length = 0;
+      drafts[number] ??= new Draft(index);
+      const draft = drafts[number];
+      w.added.length = 0;
       const path = readPath(x, w, index + 1);
       const value = readRoot(x, w, index + 2);
-      copiedBytes -= copy.document?.length ?? 0;
-      if (copy.document !== undefined) edit.open(copy.document, documentHeadBytes);
-      if (copy.document === undefined && openDocument(x, w, index) === 0)
-        copy.document = Buffer.from(newDocument(w, path, value));
-      else {
+      copiedBytes -= bytesOf(draft);
+      if (draft.open(x, w)) {
         planSet(w, path, value, true);
-        if (!edit.isEmpty) copy.document = editedCopy(w);
-      }
-      copiedBytes += copy.document?.length ?? 0;
+        if (!w.edit.isEmpty) draft.add(x, w);
+      } else draft.create(newDocument(w, path, value));
+      copiedBytes += bytesOf(draft);
       if (copiedBytes > state.limits.multipliedBytesMax)
         throw new KvorumError(
           "TOO_LARGE",
@@ -103,12 +100,7 @@ function mset(x: Execution, w: Workspace): void {
   } finally {
     keys.clear();
   }
-  for (const { index, document } of copies) {
-    if (document === undefined) continue;
-    const handle = findKey(x, index);
-    if (handle === 0) putDocument(x, index, document, 0);
-    else replaceDocument(x, handle, document);
-  }
+  for (const draft of drafts) draft.store(x);
   x.out.ok();
 }
 

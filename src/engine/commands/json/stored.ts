@@ -1,8 +1,11 @@
 import { copyBytes } from "../../../base/words.ts";
+import { DeltaWriter } from "../../../json/delta.ts";
 import { documentHeadBytes, setTextBytes, textBytesAt } from "../../../json/document.ts";
 import type { IntList } from "../../../json/int-list.ts";
+import type { Patches } from "../../../json/patches.ts";
 import type { Path } from "../../../json/path/path.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { isLargeDocument, usesDeltas } from "../../storage/keys/edits.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds, typedHeadBytes, writeTypedHead } from "../../storage/trees/head.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -22,7 +25,7 @@ export function openDocument(x: Execution, w: Workspace, index: number = 1): num
 /** Opens a record in `w.edit`. Returns false if it holds no document. */
 export function openRecord({ keyspace: { arena } }: Execution, w: Workspace, handle: number): boolean {
   if (kindOf(arena, handle) !== kinds.json) return false;
-  w.edit.open(bytesOf(arena, handle), valueStart(arena, handle) + typedHeadBytes + documentHeadBytes);
+  w.edit.open(bytesOf(arena, handle), valueStart(arena, handle) + rootOffset);
   return true;
 }
 
@@ -38,52 +41,56 @@ export function commitEdit(
   handle: number,
   size: number = w.edit.prepare(),
 ): void {
-  const { edit } = w;
-  if (edit.isEmpty) return;
-  const textBytes = editedTextBytes(w);
-  resize(x, handle, documentHeadBytes + size, (bytes, at) => {
-    setTextBytes(bytes, at, textBytes);
-    edit.apply(bytes, at + documentHeadBytes);
-  });
-}
-
-/** Returns a copy of the open document with `w.edit` applied. Throws KvorumError if it exceeds a limit. */
-export function editedCopy(w: Workspace): Buffer {
-  const copy = w.edit.result(documentHeadBytes);
-  setTextBytes(copy, 0, editedTextBytes(w));
-  return copy;
+  if (!w.edit.isEmpty) patchDocument(x, handle, w.edit.patches, size, editedTextBytes(w));
 }
 
 /** The size of the compact text after the prepared edit. A document that is above a lowered limit may still shrink. */
-function editedTextBytes({ edit, meter }: Workspace): number {
+export function editedTextBytes({ edit, meter }: Workspace): number {
   const textBytes = textBytesAt(edit.bytes, edit.root - documentHeadBytes) + edit.textGrowth;
   if (edit.textGrowth > 0) meter.checkDocument(textBytes);
   return textBytes;
 }
 
-/** Replaces the document in the record `handle`, which keeps its TTL. */
-export function replaceDocument(x: Execution, handle: number, encoded: Buffer): void {
-  x.work += encoded.length;
-  resize(x, handle, encoded.length, (bytes, at) => copyBytes(encoded, 0, encoded.length, bytes, at));
-}
-
-/** Creates the next version of a record. `write` gets the old document, with space for one of `size` bytes. */
-function resize(
+/** Applies patches to the root node in the record `handle`, which then has `size` bytes and a text of `textBytes`. */
+export function patchDocument(
   x: Execution,
   handle: number,
+  patches: Patches,
   size: number,
-  write: (bytes: Buffer, at: number) => void,
+  textBytes: number,
 ): void {
-  const { keyspace } = x;
+  const { keyspace, state } = x;
   const { arena } = keyspace;
   const before = valueLength(arena, handle);
-  const after = typedHeadBytes + size;
-  if (keyspace.copiesForUndo(handle)) x.work += before;
+  const after = rootOffset + size;
+  const keepsOld = state.isInTransaction || state.history.isKept(x.db);
+  const removedBytes = keepsOld ? patches.removedBytes : 0;
+  const isSmallEdit = keepsOld && usesDeltas(arena, handle) && 2 * removedBytes < Math.min(before, after);
+  if (state.isInTransaction && state.rules.documentDeltas && isLargeDocument(arena, handle))
+    x.work += Math.min(before, 2 * removedBytes);
+  else if (keyspace.copiesForUndo(handle)) x.work += before;
   x.changed = true;
-  const touched = keyspace.touchCollection(handle, Math.max(before, after), after);
-  write(bytesOf(arena, touched), valueStart(arena, touched) + typedHeadBytes);
-  if (after < before) keyspace.resizeCollection(touched, after, after);
+  const next = isSmallEdit
+    ? keyspace.edit(handle, after, undoDelta(x, handle, patches))
+    : keyspace.touchCollection(handle, Math.max(before, after), after);
+  const start = valueStart(arena, next);
+  setTextBytes(bytesOf(arena, next), start + typedHeadBytes, textBytes);
+  patches.apply(bytesOf(arena, next), start + rootOffset);
+  if (after < before && !isSmallEdit) keyspace.resizeCollection(next, after, after);
 }
+
+/** Returns the delta that reverts `patchDocument`. */
+function undoDelta({ keyspace: { arena } }: Execution, handle: number, patches: Patches): Buffer {
+  const bytes = bytesOf(arena, handle);
+  const root = valueStart(arena, handle) + rootOffset;
+  writer.keep(typedHeadBytes).drop(documentHeadBytes);
+  writer.insert(bytes, root - documentHeadBytes, root);
+  return writer.undo(patches, bytes, root).finish();
+}
+
+/** The offset of the root node in the value of a record. */
+const rootOffset = typedHeadBytes + documentHeadBytes;
+const writer: DeltaWriter = new DeltaWriter();
 
 /** Sets the key in argument `index` to a document, whatever it holds. `deadline` is its expiry time, or 0 for none. */
 export function putDocument(x: Execution, index: number, encoded: Buffer, deadline: number): void {

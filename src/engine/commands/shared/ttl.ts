@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline, clusterTimeOf } from "../../storage/keys/deadline.ts";
+import { isLargeDocument } from "../../storage/keys/edits.ts";
 import { deadlineOf, valueLength } from "../../storage/memory/record.ts";
 
 /**
@@ -42,8 +43,10 @@ export function setDeadline(x: Execution, handle: number, deadline: number): voi
  */
 function moveDeadline(x: Execution, handle: number, deadline: number): void {
   const { keyspace, state } = x;
+  const isEdited = state.rules.documentDeltas && isLargeDocument(keyspace.arena, handle);
   const mustCopy =
-    (deadlineOf(keyspace.arena, handle) === 0) !== (deadline === 0) || keyspace.copiesForUndo(handle);
+    (deadlineOf(keyspace.arena, handle) === 0) !== (deadline === 0) ||
+    (keyspace.copiesForUndo(handle) && !isEdited);
   const moved = keyspace.expire(handle, deadline);
   if (state.rules.layoutIndependentSteps ? mustCopy : moved !== handle)
     x.work += valueLength(keyspace.arena, moved);

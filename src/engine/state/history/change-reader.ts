@@ -159,12 +159,13 @@ export class ChangeReader {
 
   #changeOf(db: number, position: number, key: Buffer): KeyChange {
     const changes = this.#state.history.of(db);
+    const keyspace = this.#state.keyspaces[db]!;
     const { revision, previous: replaced } = changes.journal.at(position);
-    version.read(replaced);
+    const isPreviousOmitted = isValueCompacted(replaced);
+    changes.readPrevious(keyspace, position, keySpan.set(key, 0, key.length), version);
     const previousGapBytes = gapBytesOf(version);
     const previous = stateOf(version);
-    const isPreviousOmitted = isValueCompacted(replaced);
-    changes.readResult(this.#state.keyspaces[db]!, position, keySpan.set(key, 0, key.length), version);
+    changes.readResult(keyspace, position, keySpan, version);
     const gapBytes = previousGapBytes + gapBytesOf(version);
     const state = stateOf(version);
     const isValueOmitted = state !== undefined && version.isValueOmitted;

@@ -1,12 +1,14 @@
 import { compareRanges } from "../../../base/words.ts";
-import { type Spend, stepsPerEarlierVersion, stepsPerLookup } from "../../costs.ts";
+import { applyDelta, DeltaChain } from "../../../json/delta.ts";
+import { type Spend, stepsPerEarlierVersion, stepsPerLookup, uncounted } from "../../costs.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Arena } from "../../storage/memory/arena.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { EditedVersions } from "./edited-versions.ts";
 import { ChangeJournal } from "./journal.ts";
-import type { KeyVersion } from "./key-version.ts";
+import { KeyVersion } from "./key-version.ts";
 import { Removals } from "./removals.ts";
 import { areEqual, RevisionIndex } from "./revision-index.ts";
 import { skipped } from "./skipped-rows.ts";
@@ -21,10 +23,14 @@ import { skipped } from "./skipped-rows.ts";
  *
  * A read of the past follows the chain from the key's record, or from its removal. Overwriting a key therefore
  * updates no index. A key has at most one entry per revision.
+ *
+ * The entry of an edited document holds a delta from the next version. Its value is restored from the first later
+ * version that is whole, which may be the record.
  */
 export class DatabaseHistory {
   readonly journal: ChangeJournal;
   readonly removals: Removals;
+  readonly edited: EditedVersions;
   readonly #index: RevisionIndex;
   readonly #context: ApplyContext;
   /** The revision of the latest removal. */
@@ -37,6 +43,7 @@ export class DatabaseHistory {
   constructor(pages: PagePool, context: ApplyContext) {
     this.journal = new ChangeJournal(pages);
     this.removals = new Removals(pages, context);
+    this.edited = new EditedVersions(this.journal);
     this.#index = new RevisionIndex(this.journal);
     this.#context = context;
   }
@@ -74,6 +81,11 @@ export class DatabaseHistory {
     this.removals.delete(key, revision);
   }
 
+  /** Returns the position of the change that a revision has made to a key, or -1. */
+  find(keyspace: Keyspace, revision: number, key: Span): number {
+    return this.#index.find(keyspace, revision, key);
+  }
+
   /** Turns the change that the running revision has made to a key into a removal. */
   removeChanged(keyspace: Keyspace, revision: number, key: Span): void {
     const position = this.#index.find(keyspace, revision, key);
@@ -82,56 +94,101 @@ export class DatabaseHistory {
     this.#addRemoval(key, revision, position);
   }
 
-  /** Replaces `version`, the current state of a key, with its state after all changes of `revision`. */
-  rewind(keyspace: Keyspace, key: Span, revision: number, version: KeyVersion, spend: Spend): void {
-    if (version.exists && version.modified <= revision) return;
+  /**
+   * Replaces `version`, the current state of a key, with its state after all changes of `revision`. With `keysOnly`, its
+   * value must not be used.
+   */
+  rewind(
+    keyspace: Keyspace,
+    key: Span,
+    revision: number,
+    version: KeyVersion,
+    spend: Spend,
+    keysOnly: boolean = false,
+  ): void {
+    const position = this.#rewind(keyspace, key, revision, version, spend);
+    const lacksValue = version.isDelta || version.isValueOmitted;
+    if (position >= 0 && lacksValue && !keysOnly) this.readPrevious(keyspace, position, key, version, spend);
+  }
+
+  /** Reads the version that the change at `position` replaced. */
+  readPrevious(
+    keyspace: Keyspace,
+    position: number,
+    key: Span,
+    into: KeyVersion,
+    spend: Spend = uncounted,
+  ): void {
+    if (!this.edited.read(position, into).isDelta) return;
+    const deltas = new DeltaChain();
+    const later = new KeyVersion();
+    for (let at = position, version = into; version.isDelta; version = later) {
+      spend(stepsPerEarlierVersion + version.value.storedLength);
+      deltas.push(version.value.stored);
+      at = this.#findNext(keyspace, at, key, later);
+      if (at >= 0) this.edited.read(at, later);
+    }
+    spend(later.value.storedLength);
+    if (later.isValueOmitted) into.omitValue();
+    else into.setValue(applyDelta(deltas.backward(), later.value.stored));
+  }
+
+  /** Reads the version that the change at `position` gave its key. */
+  readResult(keyspace: Keyspace, position: number, key: Span, into: KeyVersion): void {
+    const next = this.#findNext(keyspace, position, key, into);
+    if (next >= 0) this.readPrevious(keyspace, next, key, into);
+  }
+
+  /** Like `rewind` with `keysOnly`. Returns the position of the entry that holds the version, or -1 if none does. */
+  #rewind(keyspace: Keyspace, key: Span, revision: number, version: KeyVersion, spend: Spend): number {
+    if (version.exists && version.modified <= revision) return -1;
     const { journal } = this;
-    const removal = this.removals.firstAfter(key, revision);
-    if (removal >= 0) version.read(journal.at(removal).previous);
+    let position = this.removals.firstAfter(key, revision);
+    if (position >= 0) version.read(journal.at(position).previous);
     // A frequently written key has a long chain, but is soon found by scanning forward from the revision. The
     // two searches take turns.
     let scanned = -1;
     while (version.exists && version.modified > revision) {
       spend(stepsPerEarlierVersion);
       skipped.rows += stepsPerEarlierVersion / stepsPerLookup;
-      const position = this.#index.find(keyspace, version.modified, key);
-      if (position < 0) return;
+      position = this.#index.find(keyspace, version.modified, key);
+      if (position < 0) break;
       version.read(journal.at(position).previous);
-      if (!version.exists || version.modified <= revision) return;
+      if (!version.exists || version.modified <= revision) break;
       if (scanned < 0) scanned = journal.seek(revision + 1);
       for (const end = Math.min(position, scanned + scannedPerVersion); scanned < end; scanned++) {
         const entry = journal.at(scanned);
         if (!areEqual(entry.key, key)) continue;
         version.read(entry.previous);
-        return;
+        return scanned;
       }
     }
+    return position;
   }
 
   /**
-   * Reads the version that the change at `position` gave its key. It links the entries that it passes, so a
-   * watch that catches up on a frequently written key follows the chain only once.
+   * Returns the position of the entry that holds the result of the change at `position`. If there is none, it reads the
+   * result into `into` and returns -1. It links the entries that it passes, so a watch that catches up on a frequently
+   * written key follows the chain only once.
    */
-  readResult(keyspace: Keyspace, position: number, key: Span, into: KeyVersion): void {
+  #findNext(keyspace: Keyspace, position: number, key: Span, into: KeyVersion): number {
     const { journal } = this;
     const { revision, isRemoval } = journal.at(position);
-    into.exists = false;
-    if (isRemoval) return;
-    let next = journal.nextOf(position);
-    if (next < 0) {
-      into.readRecord(keyspace, keyspace.locate(key.bytes, key.from, key.to));
-      if (into.exists && into.modified <= revision) return;
-      next = this.removals.firstAfter(key, revision);
-    }
+    let next = isRemoval ? -1 : journal.nextOf(position);
+    if (next >= 0) return next;
+    into.readRecord(keyspace, isRemoval ? 0 : keyspace.locate(key.bytes, key.from, key.to));
+    if (isRemoval || (into.exists && into.modified <= revision)) return -1;
+    next = this.removals.firstAfter(key, revision);
     if (next >= 0) into.read(journal.at(next).previous);
     while (into.exists && into.modified > revision) {
       const earlier = this.#index.find(keyspace, into.modified, key);
-      if (earlier < 0) return;
+      if (earlier < 0) return next;
       if (next >= 0 && next < this.#tailBefore) journal.link(earlier, next);
       next = earlier;
       into.read(journal.at(next).previous);
     }
     if (next >= 0 && next < this.#tailBefore) journal.link(position, next);
+    return next;
   }
 
   /** By how many keys the `count` changes from the position `start` on have grown the range [from, to). */
@@ -175,11 +232,13 @@ export class DatabaseHistory {
 
   clear(): void {
     this.journal.clear();
+    this.edited.clear();
     this.removals.clear();
     this.#index.prune();
   }
 
   commit(): void {
+    this.edited.commit();
     this.removals.commit();
     this.#endTransaction();
   }
@@ -189,6 +248,7 @@ export class DatabaseHistory {
     if (this.#tailBefore === Number.POSITIVE_INFINITY) return;
     while (journal.tail > this.#tailBefore) journal.dropLast();
     for (const position of this.#toggled) journal.setRemoval(position, !journal.at(position).isRemoval);
+    this.edited.clear();
     this.removals.undo();
     this.#index.prune();
     this.#endTransaction();

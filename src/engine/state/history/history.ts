@@ -1,12 +1,20 @@
 import { limits } from "../../../base/limits.ts";
+import { applyDelta } from "../../../json/delta.ts";
 import { type Spend, uncounted } from "../../costs.ts";
 import type { ReplicatedLimits } from "../../replicated-limits.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
-import { isCollection, isEtcdKey, keyLength, modifiedOf, valueLength } from "../../storage/memory/record.ts";
+import {
+  isCollection,
+  isEtcdKey,
+  keyLength,
+  modifiedOf,
+  valueLength,
+  versionOf,
+} from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
-import { stringLength } from "../../storage/trees/head.ts";
+import { kindOf, kinds, stringLength } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { EngineRules } from "../../version.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
@@ -122,6 +130,7 @@ export class History {
 
   /** Discards the history of a database, and stops recording its changes. */
   stop(db: number): void {
+    this.of(db).edited.clear();
     this.#parts.tables.delete(tables.kept, rowKey.clear().byte(db));
     this.reload();
     this.wake();
@@ -139,6 +148,7 @@ export class History {
 
   /** Discards the history up to and including the running write, whose changes are too many to record. */
   restart(db: number): void {
+    this.of(db).edited.clear();
     this.forgetUpTo(db, this.#context.revision);
   }
 
@@ -189,7 +199,10 @@ export class History {
     const { arena, db } = keyspace;
     const { revision } = this.#context;
     // Readers never see intermediate states of a revision, so skip versions written by this revision.
-    if (modifiedOf(arena, handle) === revision) return;
+    if (modifiedOf(arena, handle) === revision) {
+      this.#endEdits(keyspace, handle);
+      return;
+    }
     const valueBytes = valueLength(arena, handle);
     if (mayHaveLease || valueBytes > smallValueBytesMax || isCollection(arena, handle)) {
       this.#save(keyspace, handle, false);
@@ -200,13 +213,68 @@ export class History {
     this.#recorded(keyLength(arena, handle) + metadataBytes + valueBytes);
   }
 
+  /** Like `replaces`, for an edit of a document that `delta` reverts. It usually saves only the delta. */
+  edits(keyspace: Keyspace, handle: number, delta: Buffer): void {
+    const changes = this.of(keyspace.db);
+    const isFirst = modifiedOf(keyspace.arena, handle) !== this.#context.revision;
+    let deltas = isFirst ? undefined : changes.edited.deltasAt(this.#findEdited(keyspace, handle));
+    if (!this.#keepsDelta(keyspace, handle, delta.length, deltas?.bytes ?? 0)) {
+      this.replaces(keyspace, handle, true);
+      return;
+    }
+    if (isFirst) {
+      before.readRecord(keyspace, handle);
+      if (this.#context.isUndoable) before.omitValue();
+      else before.setValue(delta, true);
+      this.#append(keyspace, handle, false);
+      if (this.#context.isUndoable) deltas = changes.edited.begin();
+    }
+    if (deltas === undefined) return;
+    deltas.push(delta);
+    this.#savedValue(delta.length);
+    this.#grown(delta.length);
+  }
+
+  /** Whether to save a delta of `bytes` instead of a document. The running revision has saved deltas of `earlierBytes`. */
+  #keepsDelta({ arena }: Keyspace, handle: number, bytes: number, earlierBytes: number): boolean {
+    const size = valueLength(arena, handle);
+    if (!this.#parts.rules.documentDeltas || earlierBytes + bytes > size) return false;
+    if (!this.#hasRoom()) return bytes <= smallValueBytesMax;
+    // Save a whole version at intervals, so that restoring any version takes about as long as formatting it.
+    const interval = 2 ** (32 - Math.clz32(size / documentBytesPerDelta));
+    return versionOf(arena, handle) % interval !== 0;
+  }
+
+  /** Returns the journal position of the running revision's change to a record, or -1 if it cannot have deltas. */
+  #findEdited(keyspace: Keyspace, handle: number): number {
+    const { arena, db } = keyspace;
+    const changes = this.of(db);
+    if (changes.edited.isEmpty || kindOf(arena, handle) !== kinds.json) return -1;
+    return changes.find(keyspace, this.#context.revision, readKeyOf(arena, handle, key));
+  }
+
+  /** Saves the whole previous version of a document that the running transaction has edited, and now replaces or removes. */
+  #endEdits(keyspace: Keyspace, handle: number): void {
+    const position = this.#findEdited(keyspace, handle);
+    if (position < 0) return;
+    const { edited } = this.of(keyspace.db);
+    const deltas = edited.deltasAt(position);
+    if (deltas === undefined) return;
+    before.readRecord(keyspace, handle);
+    const value = this.#hasRoom() ? applyDelta(deltas.backward(), before.value.stored) : undefined;
+    edited.end(position, value);
+    this.#savedValue(value?.length ?? 0);
+    this.#grown(value?.length ?? 0);
+  }
+
   /** Saves the version of a record that is about to be removed. */
   removes(keyspace: Keyspace, handle: number): void {
     const { arena, db } = keyspace;
     const { revision } = this.#context;
-    if (modifiedOf(arena, handle) === revision)
+    if (modifiedOf(arena, handle) === revision) {
+      this.#endEdits(keyspace, handle);
       this.of(db).removeChanged(keyspace, revision, readKeyOf(arena, handle, key));
-    else this.#save(keyspace, handle, true);
+    } else this.#save(keyspace, handle, true);
   }
 
   /**
@@ -226,24 +294,28 @@ export class History {
    * instead.
    */
   #save(keyspace: Keyspace, handle: number, isRemoval: boolean): void {
-    const { arena, db } = keyspace;
-    const { revision } = this.#context;
     before.readRecord(keyspace, handle);
     if (before.value.storedLength > limits.historyValueBytesMax && !this.#keepsLarge(keyspace, handle)) {
       before.value.clear();
-      if (this.#parts.rules.historyJournal) before.isValueOmitted = true;
-      else this.forget(db, revision);
-    } else if (
-      this.#entryBytes > this.#parts.limits.historyEntryBytesMax &&
-      this.#mayOmit(keyspace, handle, isRemoval)
-    ) {
-      before.value.clear();
-      before.isValueOmitted = true;
-    }
+      if (this.#parts.rules.historyJournal) before.omitValue();
+      else this.forget(keyspace.db, this.#context.revision);
+    } else if (!this.#hasRoom() && this.#mayOmit(keyspace, handle, isRemoval)) before.omitValue();
+    this.#append(keyspace, handle, isRemoval);
+  }
+
+  /** Appends the version in `before` to the journal, with the key of a record. */
+  #append({ arena, db }: Keyspace, handle: number, isRemoval: boolean): void {
     this.#savedValue(before.value.storedLength);
     const { length } = before;
-    before.write(this.of(db).append(revision, isRemoval, readKeyOf(arena, handle, key), length));
+    before.write(
+      this.of(db).append(this.#context.revision, isRemoval, readKeyOf(arena, handle, key), length),
+    );
     this.#recorded(key.length + length);
+  }
+
+  /** Whether the current log entry may save another large value. */
+  #hasRoom(): boolean {
+    return this.#entryBytes <= this.#parts.limits.historyEntryBytesMax;
   }
 
   /**
@@ -259,10 +331,14 @@ export class History {
     return isLarge && rules.historyJournal && !isEtcdKey(arena, handle);
   }
 
-  /** etcd clients can write values over `limits.historyValueBytesMax`, and expect to read their earlier versions. */
+  /**
+   * Whether to save a value over `limits.historyValueBytesMax`. etcd clients expect to read the earlier versions of their
+   * keys, and the deltas of a document depend on its later versions.
+   */
   #keepsLarge({ arena }: Keyspace, handle: number): boolean {
-    const hasRoom = this.#entryBytes <= this.#parts.limits.historyEntryBytesMax;
-    return hasRoom && this.#parts.rules.raisedEtcdLimits && isEtcdKey(arena, handle);
+    const { rules } = this.#parts;
+    const isDocument = rules.documentDeltas && kindOf(arena, handle) === kinds.json;
+    return this.#hasRoom() && (isDocument || (rules.raisedEtcdLimits && isEtcdKey(arena, handle)));
   }
 
   /** The bytes of the values that the running transaction has saved. */
@@ -278,6 +354,10 @@ export class History {
   #recorded(bytes: number): void {
     this.#backlog++;
     this.wake();
+    this.#grown(bytes);
+  }
+
+  #grown(bytes: number): void {
     this.#bytesUntilGrowth -= bytes;
     if (this.#bytesUntilGrowth > 0) return;
     this.#bytesUntilGrowth = growthBytes;
@@ -378,6 +458,8 @@ const backlogPerStep = 2_000;
  * that replaces it.
  */
 const smallValueBytesMax = 1_024;
+/** The history saves a whole document after one delta for at most this many of its bytes. */
+const documentBytesPerDelta = 256;
 /** The fraction of a transaction's memory budget above which the values of deleted keys are omitted. */
 const savedValuesShare = 0.6;
 /** The growth in bytes after which the size limit is checked again. */

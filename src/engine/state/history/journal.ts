@@ -20,7 +20,13 @@ import {
   writeEntryHead,
 } from "./journal-entry.ts";
 import { inlineBytesMax, JournalPage, JournalReader, slotBytes } from "./journal-reader.ts";
-import { copyWithoutValue, headerBytesMax, metadataBytes, writeMetadata } from "./key-version.ts";
+import {
+  copyWithoutValue,
+  headerBytesMax,
+  type KeyVersion,
+  metadataBytes,
+  writeMetadata,
+} from "./key-version.ts";
 
 /** An append-only sequence of changes in revision order. Compaction drops its front, and an undo its end. */
 export class ChangeJournal extends JournalReader {
@@ -111,6 +117,24 @@ export class ChangeJournal extends JournalReader {
     page.bytes += slotBytes + entryBytes;
     this.bytes += slotBytes + entryBytes;
     return page;
+  }
+
+  /**
+   * Replaces previous versions from position `first` on, which must belong to the running revision. `versionAt` returns
+   * undefined for those that stay. Entries are contiguous, so all of them move to a stack and back.
+   */
+  replaceVersions(first: number, versionAt: (position: number) => KeyVersion | undefined): void {
+    const stack = new ChangeJournal(this.#pool);
+    while (this.tail > first) this.#moveLast(stack, versionAt(this.tail - 1));
+    while (stack.tail > 0) stack.#moveLast(this, undefined);
+  }
+
+  #moveLast(target: ChangeJournal, version: KeyVersion | undefined): void {
+    const { revision, isRemoval, key, previous } = this.at(this.tail - 1);
+    const to = target.append(revision, isRemoval, key, (version ?? previous).length);
+    if (version !== undefined) version.write(to);
+    else copyRange(previous.bytes, previous.view, previous.from, previous.to, to.bytes, to.view, to.from);
+    this.dropLast();
   }
 
   /** Changes whether an entry of the running revision leaves its key deleted. */

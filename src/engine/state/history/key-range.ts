@@ -121,7 +121,7 @@ export function countPartAt(
     else if (version.exists) count++;
     return next === undefined;
   };
-  forEachVersionAt(keyspace, history, range, revision, visit, uncounted);
+  forEachVersionAt(keyspace, history, range, revision, visit, uncounted, true);
   skipped.rows += count;
   return { count, next };
 }
@@ -165,19 +165,18 @@ export function forEachRecord(
   });
 }
 
-/** Visits the keys of a range as they were at a revision, in order. */
+/** Visits the keys of a range as they were at a revision, in order. With `keysOnly`, their values must not be used. */
 export function forEachKeyAt(
   keyspace: Keyspace,
   history: History,
   range: KeyRange,
   revision: number,
   visit: VisitKey,
-  spend: Spend = uncounted,
-  skip?: SkipKey,
+  { spend = uncounted, skip, keysOnly = false }: { spend?: Spend; skip?: SkipKey; keysOnly?: boolean } = {},
 ): void {
   const visitExisting: VisitVersion = (key, version, isCompacted) =>
     version.exists ? visit(key, version) : isCompacted || skip?.(key) !== false;
-  forEachVersionAt(keyspace, history, range, revision, visitExisting, spend);
+  forEachVersionAt(keyspace, history, range, revision, visitExisting, spend, keysOnly);
 }
 
 /** Like `VisitKey`. `isCompacted` marks a removed key that other members may have freed already. */
@@ -194,6 +193,7 @@ function forEachVersionAt(
   revision: number,
   visit: VisitVersion,
   spend: Spend,
+  keysOnly: boolean,
 ): void {
   const changes = history.of(keyspace.db);
   const { removals } = changes;
@@ -212,7 +212,7 @@ function forEachVersionAt(
       else removed = removals.nextKey(key, true);
     }
     if (!continues) return false;
-    changes.rewind(keyspace, key, revision, version, spend);
+    changes.rewind(keyspace, key, revision, version, spend, keysOnly);
     continues = visit(key, version, false);
     return continues;
   }
@@ -221,7 +221,7 @@ function forEachVersionAt(
     past.set(key, 0, key.length);
     removed = removals.nextKey(past, true);
     removedVersion.exists = false;
-    changes.rewind(keyspace, past, revision, removedVersion, spend);
+    changes.rewind(keyspace, past, revision, removedVersion, spend, keysOnly);
     // Compacted removals must not affect the step count, because each member frees them at its own pace.
     const isCompacted =
       !removedVersion.exists && removals.firstAfter(past, history.firstKnown(keyspace.db) - 1) < 0;

@@ -1,4 +1,5 @@
 import { limits } from "../../../base/limits.ts";
+import { isDelta } from "../../../json/delta.ts";
 import type { KeyState } from "../../../protocol/key-state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
@@ -35,12 +36,15 @@ export class KeyVersion {
   readonly value: VersionValue = new VersionValue();
   /** Whether the history has not saved the value, because it is too large. `value` is then empty. */
   isValueOmitted = false;
+  /** Whether `value` is not yet the value, but the delta that turns the key's next value into it. */
+  isDelta = false;
 
   /** Reads the version in a record. Handle 0 means that the key does not exist. */
   readRecord(keyspace: Keyspace, handle: number): void {
     const { arena, db, leases } = keyspace;
     this.exists = handle !== 0;
     this.isValueOmitted = false;
+    this.isDelta = false;
     if (handle === 0) return;
     this.kind = kindOf(arena, handle);
     this.created = createdOf(arena, handle);
@@ -55,6 +59,19 @@ export class KeyVersion {
       this.kind = kinds.string;
       this.value.setChunked(keyspace, handle);
     }
+  }
+
+  /** Replaces the value with one in its stored form, or with a delta. */
+  setValue(bytes: Buffer, isDeltaOfValue: boolean = false): void {
+    this.isValueOmitted = false;
+    this.isDelta = isDeltaOfValue;
+    this.#setValue(bytes, 0, bytes.length);
+  }
+
+  omitValue(): void {
+    this.isValueOmitted = true;
+    this.isDelta = false;
+    this.value.clear();
   }
 
   get typeName(): string {
@@ -74,16 +91,20 @@ export class KeyVersion {
   /**
    * Serializes this version, which must exist, for the history. A key that does not exist has no bytes there.
    *
-   *      0  u8   kind, low 3 bits | has a lease 1 bit | value omitted 1 bit | value compacted 1 bit | kind, high 2 bits
+   *      0  u8   kind, low 3 bits | has a lease 1 bit | `valueForms` 2 bits | kind, high 2 bits
    *      1  u48  created revision
    *      7  u48  modified revision
    *     13  u48  version
-   *     19  …    lease ID (8 bytes, if any), then the value as its record stores it
+   *     19  …    lease ID (8 bytes, if any), then the value as its record stores it, or a delta (src/json/delta.ts)
    */
   write({ bytes, view, from }: Span): void {
     const { value, lease } = this;
-    const form =
-      formOfKind(this.kind) | (lease === undefined ? 0 : leaseBit) | (this.isValueOmitted ? omittedBit : 0);
+    const valueForm = this.isValueOmitted
+      ? valueForms.omitted
+      : this.isDelta
+        ? valueForms.delta
+        : valueForms.whole;
+    const form = formOfKind(this.kind) | (lease === undefined ? 0 : leaseBit) | valueForm;
     writeMetadata(view, from, form, this.created, this.modified, this.version);
     const at = from + metadataBytes + (lease?.copy(bytes, from + metadataBytes) ?? 0);
     value.copyStored(bytes, view, at);
@@ -92,11 +113,13 @@ export class KeyVersion {
   /** Reads a version that `write` has serialized. */
   read(row: Span): void {
     this.isValueOmitted = false;
+    this.isDelta = false;
     this.exists = row.length > 0;
     if (!this.exists) return;
     const form = row.bytes[row.from]!;
     this.kind = kindOfForm(form) as Kind;
-    this.isValueOmitted = (form & omittedBit) !== 0;
+    this.isValueOmitted = (form & valueForms.omitted) !== 0;
+    this.isDelta = (form & valueFormMask) === valueForms.delta;
     this.created = readNumber(row, 1);
     this.modified = readNumber(row, 7);
     this.version = readNumber(row, 13);
@@ -106,8 +129,9 @@ export class KeyVersion {
     this.#setValue(row.bytes, hasLease ? start + leaseBytes : start, row.to, row.view);
   }
 
-  #setValue(bytes: Buffer, from: number, to: number, view: DataView): void {
-    const format = this.kind === kinds.string || this.isValueOmitted ? undefined : textFormatOf(this.kind);
+  #setValue(bytes: Buffer, from: number, to: number, view?: DataView): void {
+    const isPlain = this.kind === kinds.string || this.isValueOmitted || this.isDelta;
+    const format = isPlain ? undefined : textFormatOf(this.kind);
     this.value.set(bytes, from, to, view, format);
   }
 }
@@ -121,8 +145,9 @@ function kindOfForm(form: number): number {
 }
 
 const leaseBit = 8;
-const omittedBit = 16;
-const compactedBit = 32;
+/** How a serialized version holds its value. `compacted` includes the bit of `omitted`. */
+const valueForms = { whole: 0, omitted: 16, delta: 32, compacted: 48 } as const;
+const valueFormMask = 48;
 const leaseBytes = 8;
 export const metadataBytes = 19;
 
@@ -152,13 +177,13 @@ export function lengthWithoutValue(bytes: Buffer, at: number): number {
 /** Copies a serialized version without its value, and marks the value as compacted. Returns the copy's size. */
 export function copyWithoutValue(version: Buffer, target: Buffer, at: number): number {
   const length = version.copy(target, at, 0, lengthWithoutValue(version, 0));
-  target[at]! |= omittedBit | compactedBit;
+  target[at]! |= valueForms.compacted;
   return length;
 }
 
 /** Whether a serialized version had a value, until `copyWithoutValue` removed it. */
 export function isValueCompacted({ bytes, from, length }: Span): boolean {
-  return length > 0 && (bytes[from]! & compactedBit) !== 0;
+  return length > 0 && (bytes[from]! & valueFormMask) === valueForms.compacted;
 }
 
 /** Whether bytes from a snapshot are valid for `KeyVersion.read`. */
@@ -168,7 +193,9 @@ export function isVersion({ bytes, from, to, length }: Span): boolean {
   const kind = kindOfForm(form);
   const valueFrom = from + lengthWithoutValue(bytes, from);
   if (valueFrom > to || !isKind(kind)) return false;
-  if ((form & omittedBit) !== 0 || textFormatOf(kind) === undefined) return true;
+  if ((form & valueFormMask) === valueForms.delta)
+    return kind === kinds.json && isDelta(bytes.subarray(valueFrom, to));
+  if ((form & valueForms.omitted) !== 0 || textFormatOf(kind) === undefined) return true;
   return typesByKind[kind].contiguous!.isValid(bytes, valueFrom, to);
 }
 

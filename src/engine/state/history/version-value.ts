@@ -81,6 +81,12 @@ export class VersionValue {
     return this.#keyspace === undefined && this.#format === undefined ? this.#stored.copy() : this.bytes;
   }
 
+  /** The bytes that the history saves, without a copy. The value must not be a chunked string. */
+  get stored(): Buffer {
+    const { bytes, from, to } = this.#stored;
+    return bytes.subarray(from, to);
+  }
+
   /** Copies the `storedLength` bytes that the history saves. */
   copyStored(target: Buffer, targetView: DataView, at: number): void {
     const { bytes, view, from, to } = this.#stored;

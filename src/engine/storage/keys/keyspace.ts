@@ -1,5 +1,6 @@
 import { assert } from "../../../base/assert.ts";
 import { limits } from "../../../base/limits.ts";
+import { emptyDelta } from "../../../json/delta.ts";
 import type { Arena } from "../memory/arena.ts";
 import {
   bumpVersion,
@@ -13,6 +14,7 @@ import {
   flagsOf,
   historyFlag,
   isCollection,
+  isEtcdKey,
   keyLengthAt,
   lengthMask,
   rawFlag,
@@ -28,12 +30,13 @@ import type { Accesses, Uses } from "./accesses.ts";
 import { type ApplyContext, hasExpired } from "./apply-context.ts";
 import type { CandidateSet } from "./candidate-set.ts";
 import type { Deadlines } from "./deadlines.ts";
+import { usesDeltas } from "./edits.ts";
 import { ExpiringHashes } from "./expiring-hashes.ts";
 import type { Index } from "./index.ts";
 import type { KeyFinder } from "./key-finder.ts";
 import { KeyOrder } from "./key-order.ts";
 import { fitsInPlace, type RecordMetadata, RecordStore, writeBytes } from "./record-store.ts";
-import { type RecordSaver, type Saver, saveForSnapshot } from "./saver.ts";
+import { isNeededBy, type RecordSaver, type Saver, saveForSnapshot } from "./saver.ts";
 import type { KeyObserver, LeaseLookup, Shared } from "./shared.ts";
 import { UndoLog } from "./undo-log.ts";
 
@@ -318,6 +321,33 @@ export class Keyspace {
     return moved;
   }
 
+  /**
+   * Creates the next version of a document, which will have `size` bytes. The undo log and the history keep `delta`, which
+   * turns the new value into the old one, instead of a copy. The record has the old value and space for the new one: the
+   * caller must change the value in place.
+   */
+  edit(
+    handle: number,
+    size: number,
+    delta: Buffer,
+    deadline: number = deadlineOf(this.arena, handle),
+  ): number {
+    const { arena } = this;
+    const before = valueLength(arena, handle);
+    const keepsLayout = (deadlineOf(arena, handle) === 0) === (deadline === 0);
+    // A snapshot saves old records at the commit, so it needs them intact.
+    const edited =
+      keepsLayout && !this.#isNeeded(handle) ? this.#undoLog.edit(handle, delta, size) : undefined;
+    const capacity = Math.max(before, size, edited?.size ?? 0);
+    if (this.observer.isActive) this.observer.updating(handle, delta);
+    if (edited === undefined)
+      return this.#write(handle, deadline, collectionFlag, size, before, capacity, delta.length > 0);
+    if (this.#tryInPlace(handle, deadline, collectionFlag, size, capacity)) return handle;
+    const next = this.#relocate(handle, deadline, collectionFlag, size, before, capacity);
+    this.#undoLog.moved(handle, next);
+    return next;
+  }
+
   /** Replaces the value of a record and keeps its deadline. */
   replace(handle: number, value: Buffer, valueFrom: number, valueTo: number): number {
     const moved = this.#nextVersion(handle, deadlineOf(this.arena, handle), 0, valueTo - valueFrom, 0);
@@ -335,9 +365,9 @@ export class Keyspace {
     return moved;
   }
 
-  /** Whether a change copies the record for the rollback of a transaction. This is the same on all members. */
+  /** Whether a change is the first to a record in a transaction, and so may copy it. This is the same on all members. */
   copiesForUndo(handle: number): boolean {
-    return this.#undoLog.mustKeep(handle);
+    return this.#undoLog.isUnchanged(handle);
   }
 
   /** The number of keys that the running transaction has added, replaced or removed. This is the same on all members. */
@@ -348,6 +378,7 @@ export class Keyspace {
   /** Sets or removes the deadline of a record. */
   expire(handle: number, deadline: number): number {
     const size = valueLength(this.arena, handle);
+    if (usesDeltas(this.arena, handle)) return this.edit(handle, size, emptyDelta, deadline);
     return this.#nextVersion(handle, deadline, flagsOf(this.arena, handle), size, size, size, false);
   }
 
@@ -490,27 +521,61 @@ export class Keyspace {
     capacity: number = size,
     isEdited: boolean = true,
   ): number {
-    const { arena, store } = this;
     if (this.observer.isActive) this.observer.updating(handle);
-    const words = wordsOf(arena, handle);
-    const at = firstWord(handle);
+    return this.#write(handle, deadline, flags, size, kept, capacity, isEdited);
+  }
+
+  /** The part of `#nextVersion` that follows the call of the observer. */
+  #write(
+    handle: number,
+    deadline: number,
+    flags: number,
+    size: number,
+    kept: number,
+    capacity: number,
+    isEdited: boolean,
+  ): number {
+    const { arena } = this;
     const isLent = isEdited && arena.isLent(handle);
     const mustMove = this.#undoLog.mustKeep(handle) || (this.#hasSavers() && this.#save(handle)) || isLent;
-    const word0 = words[at]!;
-    const newFlags = (word0 & etcdFlags) === etcdFlags && flags !== collectionFlag ? etcdFlags : flags;
-    if (!mustMove && ((word0 & deadlineFlag) === 0) === (deadline === 0)) {
-      const valueAt = recordBytes(word0, keyLengthAt(words, at), 0);
-      const fits = fitsInPlace(arena, handle, valueAt + size, valueAt + Math.max(capacity, size));
-      if (fits && canBumpVersion(words, at, this.context.revision)) {
-        bumpVersion(words, at, this.context.revision);
-        setFlagsAndLength(arena, handle, newFlags, size);
-        if (deadline !== 0) this.deadlines.change(handle, deadline);
-        return handle;
-      }
-    }
-    const next = store.createNext(handle, newFlags, deadline, size, kept, capacity);
-    store.relink(handle, next, deadline);
+    const newFlags = isEtcdKey(arena, handle) && flags !== collectionFlag ? etcdFlags : flags;
+    if (!mustMove && this.#tryInPlace(handle, deadline, newFlags, size, capacity)) return handle;
+    const next = this.#relocate(handle, deadline, newFlags, size, kept, capacity);
     this.#undoLog.release(handle);
+    return next;
+  }
+
+  /** Gives a record its next version in its slot. Changes nothing and returns false if the slot or the header is unsuitable. */
+  #tryInPlace(handle: number, deadline: number, flags: number, size: number, capacity: number): boolean {
+    const { arena } = this;
+    const words = wordsOf(arena, handle);
+    const at = firstWord(handle);
+    const word0 = words[at]!;
+    if (((word0 & deadlineFlag) === 0) !== (deadline === 0)) return false;
+    const valueAt = recordBytes(word0, keyLengthAt(words, at), 0);
+    const wanted = valueAt + Math.max(capacity, size);
+    if (
+      !fitsInPlace(arena, handle, valueAt + size, wanted) ||
+      !canBumpVersion(words, at, this.context.revision)
+    )
+      return false;
+    bumpVersion(words, at, this.context.revision);
+    setFlagsAndLength(arena, handle, flags, size);
+    if (deadline !== 0) this.deadlines.change(handle, deadline);
+    return true;
+  }
+
+  /** Writes and links the next version of a record in a new slot. The caller must release the old one. */
+  #relocate(
+    handle: number,
+    deadline: number,
+    flags: number,
+    size: number,
+    kept: number,
+    capacity: number,
+  ): number {
+    const next = this.store.createNext(handle, flags, deadline, size, kept, capacity);
+    this.store.relink(handle, next, deadline);
     return next;
   }
 
@@ -556,6 +621,16 @@ export class Keyspace {
 
   #hasSavers(): boolean {
     return this.saver !== undefined || this.exports.length > 0;
+  }
+
+  /** Whether a snapshot, an export or a zero-copy reply needs a record as it is. */
+  #isNeeded(handle: number): boolean {
+    const isNeeded = (saver: RecordSaver): boolean => isNeededBy(saver, this.store, handle);
+    return (
+      this.arena.isLent(handle) ||
+      (this.saver !== undefined && isNeeded(this.saver)) ||
+      this.exports.some(isNeeded)
+    );
   }
 
   /** Passes a record that is about to change to the snapshot and the exports. Returns true if any reads it in place. */

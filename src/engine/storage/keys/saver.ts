@@ -26,8 +26,17 @@ export interface Saver extends RecordSaver {
  * Saves a record that is about to change, if the snapshot needs it. Returns true if the snapshot reads
  * directly from the record's memory, so that the next version must be written elsewhere.
  */
-export function saveForSnapshot(saver: RecordSaver, { arena, finder }: RecordStore, handle: number): boolean {
-  if (saver.hasLent(bytesOf(arena, handle))) return true;
-  if (modifiedOf(arena, handle) > saver.revision || finder.hashOf(handle) < saver.from) return false;
-  return saver.save(handle);
+export function saveForSnapshot(saver: RecordSaver, store: RecordStore, handle: number): boolean {
+  return (
+    saver.hasLent(bytesOf(store.arena, handle)) || (isUnsaved(saver, store, handle) && saver.save(handle))
+  );
+}
+
+/** Whether a snapshot is reading a record, or has yet to read it. */
+export function isNeededBy(saver: RecordSaver, store: RecordStore, handle: number): boolean {
+  return saver.hasLent(bytesOf(store.arena, handle)) || isUnsaved(saver, store, handle);
+}
+
+function isUnsaved(saver: RecordSaver, { arena, finder }: RecordStore, handle: number): boolean {
+  return modifiedOf(arena, handle) <= saver.revision && finder.hashOf(handle) >= saver.from;
 }

@@ -29,8 +29,8 @@ export interface KeyObserver {
   readonly isActive: boolean;
   /** A new key has been created. */
   created(handle: number): void;
-  /** A record is about to get its next version. */
-  updating(handle: number): void;
+  /** A record is about to get its next version. If there is a `delta`, it turns the next value into the current one. */
+  updating(handle: number, delta?: Buffer): void;
   /** A key has been given a whole new value, as by SET. */
   replaced(handle: number): void;
   /** A collection is about to be overwritten by a string. */
