@@ -242,3 +242,16 @@ test("a worker continues after its stream was deleted", async () => {
   await until(() => seen.length === 2);
   assert.deepEqual(seen, ["first", "second"]);
 });
+
+test("a worker can start in a full store, and retries and finishes jobs there", async (t) => {
+  await client.call("XGROUP", "CREATE", "full", "g", "0", "MKSTREAM");
+  for (const payload of ["good", "bad"]) await client.jobs("full").add(payload, { delay: 1 });
+  await client.call("CONFIG", "SET", "maxmemory", 1);
+  t.after(() => client.call("CONFIG", "SET", "maxmemory", 0));
+  await assert.rejects(client.jobs("full").add("more"), { code: "OOM" });
+  await using worker = startWorker(client, "full", (job) => assert.equal(job.payload, "good"), {
+    backoff: [1],
+  });
+  await Promise.race([worker.ended, drained("full")]);
+  assert.equal(await client.jobs("full").deadLetters.size(), 1);
+});

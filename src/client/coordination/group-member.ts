@@ -153,7 +153,8 @@ export class GroupMember {
   async #createGroup(): Promise<void> {
     await this.write("XGROUP", "CREATE", this.stream, this.group, "0", "MKSTREAM").catch(
       (error: KvClientError) => {
-        if (error.code !== "BUSYGROUP") throw error;
+        // A full store rejects the command even if the group exists, and needs consumers to drain it.
+        if (error.code !== "BUSYGROUP" && error.code !== "OOM") throw error;
       },
     );
     this.#lacksGroup = false;
