@@ -160,6 +160,8 @@ export const stepsPerLogLine = 5_000;
 export const stepsPerRemovedKey = 2_800;
 /** Steps to find the previous version of a key in the history. */
 export const stepsPerEarlierVersion = 1_200;
+/** Finding a delta of a document in the history and combining it with others, apart from its bytes. */
+export const stepsPerDelta = 2_000;
 /** Steps per byte of text to format a JSON document for a range, a comparison or DUMP. */
 export const stepsPerFormattedByte = 8;
 /** Steps to read one change in a scan of the history. */

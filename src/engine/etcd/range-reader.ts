@@ -99,7 +99,7 @@ export class RangeReader {
     const keyspace = this.#state.etcdKeyspace;
     const revision = this.#pastRevision();
     if (revision === 0) into.readRecord(keyspace, keyspace.locate(key.bytes, key.from, key.to));
-    else this.#state.history.readAt(keyspace, key, revision, into);
+    else this.#state.history.readAt(keyspace, key, revision, into, this.spend);
     this.#checkValue(into);
   }
 

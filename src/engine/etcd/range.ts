@@ -193,7 +193,15 @@ function writeSingleKey(
   const { key } = request;
   const keyspace = state.etcdKeyspace;
   named.set(key, 0, key.length);
-  if (isPast) state.history.readAt(keyspace, named, request.revision, present);
+  if (isPast)
+    state.history.readAt(
+      keyspace,
+      named,
+      request.revision,
+      present,
+      spend,
+      request.countOnly || request.keysOnly,
+    );
   else if (pending !== undefined) pending.read(key, present);
   else present.readRecord(keyspace, keyspace.find(key, 0, key.length));
   if (!present.exists) return;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { etcdTxn } from "../../../../test/support/etcd/engine-calls.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { ChangeReader } from "../../state/history/change-reader.ts";
@@ -58,6 +59,36 @@ test("the history saves whole versions at intervals, which stay under 1 KB per c
   for (let i = 0; i < 2_000; i++) c.run(...append);
   assert.ok(c.engine.history.of(0).journal.largeBytes > 300_000);
   assert.ok(c.engine.history.bytes < 2_000 * 1_000);
+});
+
+test("large changes are followed by a whole version once they add up to the document", () => {
+  const c = withDocument(1_000_000);
+  for (let i = 0; i < 100; i++) c.run("JSON.SET", "doc", "$.part", `"${String(i % 10).repeat(60_000)}"`);
+  assert.equal(Math.floor(c.engine.history.of(0).journal.largeBytes / 1_000_000), 3);
+});
+
+test("restoring a version counts toward the work limits", () => {
+  const c = withDocument(1_000_000);
+  const { revision } = c.engine;
+  for (let i = 0; i < 3_000; i++) c.run(...append);
+  c.run("KVORUM", "SCRIPTTIME", 20);
+  using _ = lowerLimits({ etcdWorkMin: 1_000_000 });
+  const read = (request: object): unknown => {
+    const range = { key: Buffer.from("doc"), revision: BigInt(revision), ...request };
+    return etcdTxn(c, { success: Array(4).fill({ request_range: range }) });
+  };
+  assert.throws(() => read({}), /too much data/);
+  read({ count_only: true });
+  c.transaction(["INCR", "committed"], ...Array(3).fill(["RANGE", "PREFIX", "doc", "AT", revision]));
+  assert.equal(c.run("EXISTS", "committed"), "0");
+});
+
+test("FLUSHDB saves large documents only up to its limit, and keeps the history", () => {
+  const c = withDocument(7_000_000);
+  for (const key of ["b", "c"]) c.run("COPY", "doc", key);
+  c.run("FLUSHDB");
+  assert.equal(Math.round(c.engine.history.bytes / 1e6), 14);
+  assert.deepEqual(versionsFrom(c, c.engine.revision), Array(3).fill("deleted"));
 });
 
 test("a watch gets every version of a large document, also after its replacement or deletion", () => {

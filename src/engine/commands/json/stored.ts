@@ -5,7 +5,7 @@ import type { IntList } from "../../../json/int-list.ts";
 import type { Patches } from "../../../json/patches.ts";
 import type { Path } from "../../../json/path/path.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { isLargeDocument, usesDeltas } from "../../storage/keys/edits.ts";
+import { isLargeDocument, stepsPerLargeDocument, usesDeltas } from "../../storage/keys/edits.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds, typedHeadBytes, writeTypedHead } from "../../storage/trees/head.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -67,7 +67,10 @@ export function patchDocument(
   const removedBytes = keepsOld ? patches.removedBytes : 0;
   const isSmallEdit = keepsOld && usesDeltas(arena, handle) && 2 * removedBytes < Math.min(before, after);
   if (state.isInTransaction && state.rules.documentDeltas && isLargeDocument(arena, handle))
-    x.work += Math.min(before, 2 * removedBytes);
+    x.work += Math.min(
+      before,
+      2 * removedBytes + (keyspace.copiesForUndo(handle) ? stepsPerLargeDocument : 0),
+    );
   else if (keyspace.copiesForUndo(handle)) x.work += before;
   x.changed = true;
   const next = isSmallEdit

@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline, clusterTimeOf } from "../../storage/keys/deadline.ts";
-import { isLargeDocument } from "../../storage/keys/edits.ts";
+import { isLargeDocument, stepsPerLargeDocument } from "../../storage/keys/edits.ts";
 import { deadlineOf, valueLength } from "../../storage/memory/record.ts";
 
 /**
@@ -43,13 +43,12 @@ export function setDeadline(x: Execution, handle: number, deadline: number): voi
  */
 function moveDeadline(x: Execution, handle: number, deadline: number): void {
   const { keyspace, state } = x;
-  const isEdited = state.rules.documentDeltas && isLargeDocument(keyspace.arena, handle);
-  const mustCopy =
-    (deadlineOf(keyspace.arena, handle) === 0) !== (deadline === 0) ||
-    (keyspace.copiesForUndo(handle) && !isEdited);
+  const changesLayout = (deadlineOf(keyspace.arena, handle) === 0) !== (deadline === 0);
+  const mustCopy = changesLayout || keyspace.copiesForUndo(handle);
+  const isEdited = !changesLayout && state.rules.documentDeltas && isLargeDocument(keyspace.arena, handle);
   const moved = keyspace.expire(handle, deadline);
   if (state.rules.layoutIndependentSteps ? mustCopy : moved !== handle)
-    x.work += valueLength(keyspace.arena, moved);
+    x.work += isEdited ? stepsPerLargeDocument : valueLength(keyspace.arena, moved);
 }
 
 /** Removes the TTL of a record. Returns false if it had none. */

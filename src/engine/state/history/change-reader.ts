@@ -162,13 +162,11 @@ export class ChangeReader {
     const keyspace = this.#state.keyspaces[db]!;
     const { revision, previous: replaced } = changes.journal.at(position);
     const isPreviousOmitted = isValueCompacted(replaced);
-    changes.readPrevious(keyspace, position, keySpan.set(key, 0, key.length), version);
-    const previousGapBytes = gapBytesOf(version);
-    const previous = stateOf(version);
-    changes.readResult(keyspace, position, keySpan, version);
-    const gapBytes = previousGapBytes + gapBytesOf(version);
-    const state = stateOf(version);
-    const isValueOmitted = state !== undefined && version.isValueOmitted;
+    changes.readChange(keyspace, position, keySpan.set(key, 0, key.length), before, after);
+    const gapBytes = gapBytesOf(before) + gapBytesOf(after);
+    const previous = stateOf(before);
+    const state = stateOf(after);
+    const isValueOmitted = state !== undefined && after.isValueOmitted;
     return { revision, key, state, previous, isValueOmitted, isPreviousOmitted, gapBytes };
   }
 }
@@ -182,4 +180,5 @@ const bytesPerRead = 4_194_304;
 /** The work of skipping a change, relative to reading it. */
 const unwantedShare = 1 / 16;
 const keySpan: Span = new Span();
-const version: KeyVersion = new KeyVersion();
+const before: KeyVersion = new KeyVersion();
+const after: KeyVersion = new KeyVersion();

@@ -1,10 +1,11 @@
 import { compareRanges } from "../../../base/words.ts";
 import { applyDelta, DeltaChain } from "../../../json/delta.ts";
-import { type Spend, stepsPerEarlierVersion, stepsPerLookup, uncounted } from "../../costs.ts";
+import { type Spend, stepsPerDelta, stepsPerEarlierVersion, stepsPerLookup } from "../../costs.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Arena } from "../../storage/memory/arena.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
+import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { EditedVersions } from "./edited-versions.ts";
 import { ChangeJournal } from "./journal.ts";
@@ -96,7 +97,7 @@ export class DatabaseHistory {
 
   /**
    * Replaces `version`, the current state of a key, with its state after all changes of `revision`. With `keysOnly`, its
-   * value must not be used.
+   * value must not be used. `spend` is charged for finding the version; the result is the steps of restoring its value.
    */
   rewind(
     keyspace: Keyspace,
@@ -105,38 +106,42 @@ export class DatabaseHistory {
     version: KeyVersion,
     spend: Spend,
     keysOnly: boolean = false,
-  ): void {
+  ): number {
     const position = this.#rewind(keyspace, key, revision, version, spend);
-    const lacksValue = version.isDelta || version.isValueOmitted;
-    if (position >= 0 && lacksValue && !keysOnly) this.readPrevious(keyspace, position, key, version, spend);
+    if (keysOnly || !(version.isDelta || version.isValueOmitted)) return 0;
+    if (position < 0) version.omitValue();
+    const steps = position < 0 ? 0 : this.#readPrevious(keyspace, position, key, version);
+    skipped.rows += Math.floor(steps / stepsPerLookup);
+    return steps;
   }
 
-  /** Reads the version that the change at `position` replaced. */
-  readPrevious(
+  /** Reads the version that the change at `position` replaced, and the one that it gave its key. */
+  readChange(
     keyspace: Keyspace,
     position: number,
     key: Span,
-    into: KeyVersion,
-    spend: Spend = uncounted,
+    previous: KeyVersion,
+    result: KeyVersion,
   ): void {
-    if (!this.edited.read(position, into).isDelta) return;
+    const next = this.#findNext(keyspace, position, key, result);
+    if (next >= 0) this.#readPrevious(keyspace, next, key, result);
+    if (this.edited.read(position, previous).isDelta) restore(previous, previous.value.stored, result);
+  }
+
+  /** Reads the version that the change at `position` replaced. Returns the steps that it took to restore its value. */
+  #readPrevious(keyspace: Keyspace, position: number, key: Span, into: KeyVersion): number {
+    if (!this.edited.read(position, into).isDelta) return 0;
     const deltas = new DeltaChain();
     const later = new KeyVersion();
+    let steps = 0;
     for (let at = position, version = into; version.isDelta; version = later) {
-      spend(stepsPerEarlierVersion + version.value.storedLength);
+      steps += stepsPerDelta + 2 * version.value.storedLength;
       deltas.push(version.value.stored);
       at = this.#findNext(keyspace, at, key, later);
       if (at >= 0) this.edited.read(at, later);
     }
-    spend(later.value.storedLength);
-    if (later.isValueOmitted) into.omitValue();
-    else into.setValue(applyDelta(deltas.backward(), later.value.stored));
-  }
-
-  /** Reads the version that the change at `position` gave its key. */
-  readResult(keyspace: Keyspace, position: number, key: Span, into: KeyVersion): void {
-    const next = this.#findNext(keyspace, position, key, into);
-    if (next >= 0) this.readPrevious(keyspace, next, key, into);
+    restore(into, deltas.backward(), later);
+    return steps + later.value.storedLength;
   }
 
   /** Like `rewind` with `keysOnly`. Returns the position of the entry that holds the version, or -1 if none does. */
@@ -188,7 +193,23 @@ export class DatabaseHistory {
       into.read(journal.at(next).previous);
     }
     if (next >= 0 && next < this.#tailBefore) journal.link(position, next);
+    if (into.exists && into.kind === kinds.json) this.#linkEarlier(keyspace, position, key);
     return next;
+  }
+
+  /**
+   * Links the changes of a key before `position`. Links are local, so finding them is not charged, and reads of ever
+   * earlier versions must not each follow the whole chain.
+   */
+  #linkEarlier(keyspace: Keyspace, position: number, key: Span): void {
+    const { journal } = this;
+    for (let next = position; ; ) {
+      linked.read(journal.at(next).previous);
+      const earlier = linked.exists ? this.#index.find(keyspace, linked.modified, key) : -1;
+      if (earlier < 0 || journal.nextOf(earlier) >= 0) return;
+      if (next < this.#tailBefore) journal.link(earlier, next);
+      next = earlier;
+    }
   }
 
   /** By how many keys the `count` changes from the position `start` on have grown the range [from, to). */
@@ -275,9 +296,16 @@ export class DatabaseHistory {
   }
 }
 
+/** Sets the value of a version from a later one, to which `delta` applies. */
+function restore(version: KeyVersion, delta: Buffer, later: KeyVersion): void {
+  if (later.isValueOmitted) version.omitValue();
+  else version.setValue(applyDelta(delta, later.value.stored));
+}
+
 function isBefore(a: Span, b: Span): boolean {
   return compareRanges(a.view, a.from, a.to, b.view, b.from, b.to) < 0;
 }
 
 /** The number of consecutive entries that can be read in the time that one lookup in the history takes. */
 export const scannedPerVersion = 8;
+const linked: KeyVersion = new KeyVersion();

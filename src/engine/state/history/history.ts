@@ -240,8 +240,8 @@ export class History {
     const size = valueLength(arena, handle);
     if (!this.#parts.rules.documentDeltas || earlierBytes + bytes > size) return false;
     if (!this.#hasRoom()) return bytes <= smallValueBytesMax;
-    // Save a whole version at intervals, so that restoring any version takes about as long as formatting it.
-    const interval = 2 ** (32 - Math.clz32(size / documentBytesPerDelta));
+    // Save a whole version once the deltas add up to about its size, so that restoring one takes time in proportion to it.
+    const interval = 2 ** (32 - Math.clz32(size / (bytes + deltaOverheadBytes)));
     return versionOf(arena, handle) % interval !== 0;
   }
 
@@ -267,14 +267,14 @@ export class History {
     this.#grown(value?.length ?? 0);
   }
 
-  /** Saves the version of a record that is about to be removed. */
-  removes(keyspace: Keyspace, handle: number): void {
+  /** Saves the version of a record that is about to be removed. Without `mayBeLarge`, a large document is omitted. */
+  removes(keyspace: Keyspace, handle: number, mayBeLarge: boolean = true): void {
     const { arena, db } = keyspace;
     const { revision } = this.#context;
     if (modifiedOf(arena, handle) === revision) {
       this.#endEdits(keyspace, handle);
       this.of(db).removeChanged(keyspace, revision, readKeyOf(arena, handle, key));
-    } else this.#save(keyspace, handle, true);
+    } else this.#save(keyspace, handle, true, mayBeLarge);
   }
 
   /**
@@ -282,10 +282,17 @@ export class History {
    * history is discarded instead.
    */
   clears(keyspace: Keyspace): void {
-    const isTooLarge =
-      keyspace.records > limits.keysPerSlice || clearedBytes(keyspace, this.#parts.rules) > clearedBytesMax;
-    if (isTooLarge) this.restart(keyspace.db);
-    else keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => this.removes(keyspace, handle));
+    const { arena, records } = keyspace;
+    let bytesLeft =
+      records > limits.keysPerSlice ? -1 : clearedBytesMax - clearedBytes(keyspace, this.#parts.rules);
+    if (bytesLeft < 0) this.restart(keyspace.db);
+    else
+      keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
+        // Large documents are saved only while they fit beside the other values.
+        const size = valueLength(arena, handle);
+        if (size > limits.historyValueBytesMax && kindOf(arena, handle) === kinds.json) bytesLeft -= size;
+        this.removes(keyspace, handle, bytesLeft >= 0);
+      });
   }
 
   /**
@@ -293,9 +300,12 @@ export class History {
    * omitted. Engine versions before 8 cannot mark it as omitted, and compact the history before this revision
    * instead.
    */
-  #save(keyspace: Keyspace, handle: number, isRemoval: boolean): void {
+  #save(keyspace: Keyspace, handle: number, isRemoval: boolean, mayBeLarge: boolean = true): void {
     before.readRecord(keyspace, handle);
-    if (before.value.storedLength > limits.historyValueBytesMax && !this.#keepsLarge(keyspace, handle)) {
+    if (
+      before.value.storedLength > limits.historyValueBytesMax &&
+      !this.#keepsLarge(keyspace, handle, mayBeLarge)
+    ) {
       before.value.clear();
       if (this.#parts.rules.historyJournal) before.omitValue();
       else this.forget(keyspace.db, this.#context.revision);
@@ -335,9 +345,9 @@ export class History {
    * Whether to save a value over `limits.historyValueBytesMax`. etcd clients expect to read the earlier versions of their
    * keys, and the deltas of a document depend on its later versions.
    */
-  #keepsLarge({ arena }: Keyspace, handle: number): boolean {
+  #keepsLarge({ arena }: Keyspace, handle: number, keepsDocument: boolean): boolean {
     const { rules } = this.#parts;
-    const isDocument = rules.documentDeltas && kindOf(arena, handle) === kinds.json;
+    const isDocument = keepsDocument && rules.documentDeltas && kindOf(arena, handle) === kinds.json;
     return this.#hasRoom() && (isDocument || (rules.raisedEtcdLimits && isEtcdKey(arena, handle)));
   }
 
@@ -364,10 +374,21 @@ export class History {
     this.onGrowth();
   }
 
-  /** Reads a key as it was after all changes of `revision`, which must not be older than `oldest`. */
-  readAt(keyspace: Keyspace, name: Span, revision: number, into: KeyVersion, spend: Spend = uncounted): void {
+  /**
+   * Reads a key as it was after all changes of `revision`, which must not be older than `oldest`. `spend` is charged for
+   * restoring its value from deltas. With `keysOnly`, the value must not be used.
+   */
+  readAt(
+    keyspace: Keyspace,
+    name: Span,
+    revision: number,
+    into: KeyVersion,
+    spend: Spend = uncounted,
+    keysOnly: boolean = false,
+  ): void {
     into.readRecord(keyspace, keyspace.locate(name.bytes, name.from, name.to));
-    this.of(keyspace.db).rewind(keyspace, name, revision, into, spend);
+    const steps = this.of(keyspace.db).rewind(keyspace, name, revision, into, uncounted, keysOnly);
+    if (steps > 0) spend(steps);
   }
 
   /** The number of changes that a database's journal holds, including compacted ones that are not freed yet. */
@@ -458,8 +479,8 @@ const backlogPerStep = 2_000;
  * that replaces it.
  */
 const smallValueBytesMax = 1_024;
-/** The history saves a whole document after one delta for at most this many of its bytes. */
-const documentBytesPerDelta = 256;
+/** The bytes that a delta counts for, in addition to its own, toward the next whole version of its document. */
+const deltaOverheadBytes = 256;
 /** The fraction of a transaction's memory budget above which the values of deleted keys are omitted. */
 const savedValuesShare = 0.6;
 /** The growth in bytes after which the size limit is checked again. */

@@ -204,6 +204,11 @@ function forEachVersionAt(
   while (continues && removed !== undefined && (range.to === undefined || removed.compare(range.to) < 0))
     visitRemoved(removed);
 
+  function rewind(key: Span, version: KeyVersion): void {
+    const steps = changes.rewind(keyspace, key, revision, version, spend, keysOnly);
+    if (steps > 0) spend(steps);
+  }
+
   function visitCurrent(key: Span, version: KeyVersion): boolean {
     while (continues && removed !== undefined) {
       const order = removed.compare(key.bytes, key.from, key.to);
@@ -212,7 +217,7 @@ function forEachVersionAt(
       else removed = removals.nextKey(key, true);
     }
     if (!continues) return false;
-    changes.rewind(keyspace, key, revision, version, spend, keysOnly);
+    rewind(key, version);
     continues = visit(key, version, false);
     return continues;
   }
@@ -221,7 +226,7 @@ function forEachVersionAt(
     past.set(key, 0, key.length);
     removed = removals.nextKey(past, true);
     removedVersion.exists = false;
-    changes.rewind(keyspace, past, revision, removedVersion, spend, keysOnly);
+    rewind(past, removedVersion);
     // Compacted removals must not affect the step count, because each member frees them at its own pace.
     const isCompacted =
       !removedVersion.exists && removals.firstAfter(past, history.firstKnown(keyspace.db) - 1) < 0;

@@ -25,13 +25,16 @@ export function usesDeltas(arena: Arena, handle: number): boolean {
   return valueLength(arena, handle) > copiedBytesMax && kindOf(arena, handle) === kinds.json;
 }
 
-/**
- * Whether a record is a document with a page of its own. An edit may move a record, on some members only. Moving such a
- * document frees as many pages as it takes, so a transaction is charged only for its deltas.
- */
+/** Whether a record is a document with a page of its own. A transaction is charged for its deltas instead of its size. */
 export function isLargeDocument(arena: Arena, handle: number): boolean {
   return valueLength(arena, handle) > slabBytesMax && kindOf(arena, handle) === kinds.json;
 }
+
+/**
+ * The steps for the first change that a transaction makes to a large document. They pay for one page (../memory/demand.ts),
+ * because a member that is taking a snapshot copies the document, as it would outside a transaction.
+ */
+export const stepsPerLargeDocument: number = slabBytesMax;
 
 const copiedBytesMax = 1_024;
 
