@@ -1,11 +1,12 @@
 import { useMemo, useState } from "preact/hooks";
+import { TypeSelect, typeLabel } from "../keys/types.tsx";
 import { compareNames } from "../parts/bytes.ts";
 import { Pager } from "../parts/controls.tsx";
 import { DatabaseSelect } from "../parts/database-select.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { clock, count, number } from "../parts/format.ts";
 import { useSignal } from "../parts/signal.ts";
-import { Deletion, DeletionPreview, deletionForm } from "./deletion.ts";
+import { Deletion, DeletionPreview, deletionForm, type KeyFilter } from "./deletion.ts";
 import { JobStatus } from "./job-status.tsx";
 import { KeyTable } from "./key-table.tsx";
 
@@ -13,12 +14,10 @@ const pageRows = 50;
 /** Larger previews are listed in scan order, because sorting would block the tab. */
 const sortedKeysMax = 10_000;
 
-/** Opens deletion by pattern, with `pattern` filled in unless it is empty or a deletion is running. */
-export function DeleteButton({ db, pattern }: { readonly db: number; readonly pattern: string }) {
+/** Opens deletion by pattern with exactly this filter, unless a deletion is running. */
+export function DeleteButton(filter: KeyFilter) {
   const open = (): void => {
-    const next = pattern || deletionForm.pattern;
-    const isSame = db === deletionForm.db && next === deletionForm.pattern;
-    if (!isSame && !deletionForm.isDeleting) deletionForm.edit(db, next);
+    if (!deletionForm.isDeleting) deletionForm.edit(filter);
     location.assign("#delete");
   };
   return (
@@ -30,26 +29,26 @@ export function DeleteButton({ db, pattern }: { readonly db: number; readonly pa
 
 /** Lists the keys that match a pattern, and deletes them after a confirmation. */
 export function DeletePage() {
-  const { db, pattern, job, isDeleting } = useSignal(deletionForm);
+  const { filter, job, isDeleting } = useSignal(deletionForm);
+  const { db, pattern, type } = filter;
+  const edit = (change: Partial<KeyFilter>): void => deletionForm.edit({ ...filter, ...change });
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    deletionForm.replaceJob(new DeletionPreview(db, pattern));
+    deletionForm.replaceJob(new DeletionPreview(filter));
   };
   return (
     <section class="panel deletion">
       <h2>Delete by pattern</h2>
-      <p class="remark">
-        The pattern matches whole names, of keys of any type. *, ? and [ ] are wildcards, and \xHH is one
-        byte.
-      </p>
+      <p class="remark">The pattern matches whole names. *, ? and [ ] are wildcards, and \xHH is one byte.</p>
       <div class="toolbar">
-        <DatabaseSelect db={db} disabled={isDeleting} choose={(other) => deletionForm.edit(other, pattern)} />
+        <DatabaseSelect db={db} disabled={isDeleting} choose={(other) => edit({ db: other })} />
+        <TypeSelect type={type} disabled={isDeleting} choose={(other) => edit({ type: other })} />
         <form class="toolbar" onSubmit={submit}>
           <input
             {...{ "aria-label": "Pattern", placeholder: "session:*", value: pattern, disabled: isDeleting }}
             {...{ required: true, spellcheck: false, autocomplete: "off" }}
             autocapitalize="off"
-            onInput={(event) => deletionForm.edit(db, event.currentTarget.value)}
+            onInput={(event) => edit({ pattern: event.currentTarget.value })}
           />
           <button type="submit" class="main" disabled={isDeleting}>
             Preview
@@ -83,7 +82,8 @@ function Preview({ preview }: { readonly preview: DeletionPreview }) {
 }
 
 function Matches({ preview }: { readonly preview: DeletionPreview }) {
-  const { db, keys, pattern } = preview;
+  const { keys } = preview;
+  const { db, pattern, type } = preview.filter;
   const [offsets, setOffsets] = useState<readonly number[]>([]);
   const [isConfirming, setConfirming] = useState(false);
   const start = offsets.at(-1) ?? 0;
@@ -110,6 +110,7 @@ function Matches({ preview }: { readonly preview: DeletionPreview }) {
           act={() => deletionForm.replaceJob(new Deletion(preview))}
         >
           <pre>{pattern}</pre>
+          {type !== "" && <p>Type: {typeLabel(type)}</p>}
           <p>
             The keys in the preview will be permanently deleted from all members, even if their values have
             changed since. Other keys are not affected.

@@ -12,16 +12,27 @@ import { isKeyDenied, Job } from "./job.ts";
 const previewKeysMax = 1_000_000;
 const previewBytesMax = 64_000_000;
 
-/** Collects the names of the keys that match a pattern. */
-export class DeletionPreview extends Job {
+/** Selects the keys to delete. */
+export interface KeyFilter {
+  readonly db: number;
+  /** A glob pattern, as the user types it. */
   readonly pattern: string;
+  /** A value type, or "" for all types. */
+  readonly type: string;
+}
+
+const emptyFilter: KeyFilter = { db: 0, pattern: "", type: "" };
+
+/** Collects the names of the keys that match a filter. */
+export class DeletionPreview extends Job {
+  readonly filter: KeyFilter;
   readonly keys = new Set<Bytes>();
   /** Whether more keys match than a preview can hold. */
   isFull = false;
 
-  constructor(db: number, pattern: string) {
-    super(db);
-    this.pattern = pattern;
+  constructor(filter: KeyFilter) {
+    super(filter.db);
+    this.filter = filter;
   }
 
   get isPartial(): boolean {
@@ -30,7 +41,7 @@ export class DeletionPreview extends Job {
 
   protected async *steps(): AsyncGenerator<void, void> {
     let bytes = 0;
-    for await (const keys of this.scan(globOf(this.pattern))) {
+    for await (const keys of this.scan(globOf(this.filter.pattern), this.filter.type)) {
       yield;
       for (const key of keys) {
         bytes += key.length;
@@ -101,24 +112,22 @@ export class Deletion extends Job {
   }
 }
 
-/** The state of the view for deletion by pattern. `job` always belongs to the current database and pattern. */
+/** The state of the view for deletion by pattern. `job` always belongs to the current filter. */
 class DeletionForm extends Signal {
-  db = 0;
-  pattern = "";
+  filter = emptyFilter;
   job: DeletionPreview | Deletion | undefined;
 
   constructor() {
     super();
-    login.onLogout(() => this.edit(0, ""));
+    login.onLogout(() => this.edit(emptyFilter));
   }
 
   get isDeleting(): boolean {
     return this.job instanceof Deletion && this.job.status === "running";
   }
 
-  edit(db: number, pattern: string): void {
-    this.db = db;
-    this.pattern = pattern;
+  edit(filter: KeyFilter): void {
+    this.filter = filter;
     this.replaceJob(undefined);
   }
 

@@ -60,10 +60,10 @@ export abstract class Job extends Signal {
    * Yields the matching keys in batches, and an empty batch for a SCAN without matches. Updates `progress`
    * after each batch, if the user may execute DBSIZE.
    */
-  protected async *scan(pattern: Bytes): AsyncGenerator<readonly Bytes[], void> {
+  protected async *scan(pattern: Bytes, type = ""): AsyncGenerator<readonly Bytes[], void> {
     const total = Number(await call(cluster.base, this.db, "DBSIZE").catch(() => 0));
     let examined = 0;
-    for await (const { keys, scanned } of scanKeys(this.db, pattern)) {
+    for await (const { keys, scanned } of scanKeys(this.db, pattern, type)) {
       const added = Math.min(scanned, total) - examined;
       for (const batch of keys.length === 0 ? [keys] : batchesOf(keys)) {
         yield batch;

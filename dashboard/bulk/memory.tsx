@@ -38,7 +38,7 @@ export function MemoryPage() {
           </div>
           <div class="toolbar">
             <DatabaseSelect db={db} choose={(other) => location.assign(memoryUrl(other, ""))} />
-            {prefix !== "" && <DeleteButton db={db} pattern={prefixGlob(prefix)} />}
+            {prefix !== "" && <DeleteButton db={db} pattern={prefixGlob(prefix)} type="" />}
             <button type="button" class="main" onClick={() => analyze(prefix)}>
               Analyze
             </button>

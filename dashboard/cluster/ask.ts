@@ -27,6 +27,13 @@ export class Failure extends Error {
   }
 }
 
+/** A write was rejected because the key has changed since it was read. It cannot succeed until the key is read again. */
+export class Conflict extends Failure {
+  constructor() {
+    super("Another client has changed this key, so nothing was saved. Reload it and try again.");
+  }
+}
+
 /**
  * Sends an API request to a member. `base` is "" for the member that served the dashboard, otherwise a URL
  * such as "http://127.0.0.1:8380/".

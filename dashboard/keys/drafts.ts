@@ -13,6 +13,8 @@ export interface Draft {
   /** The value on which the edit is based. Saving fails if the key has another one by then. */
   readonly base: Bytes;
   readonly value: Bytes;
+  /** Set once saving has failed because the key no longer has the value `base`. */
+  readonly hasConflict?: boolean;
   readonly editorState: StateStore;
 }
 

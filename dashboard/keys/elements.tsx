@@ -37,7 +37,7 @@ export function Elements({ db, name, version, edited, kind }: ContentProps & { r
   const [paging, setPaging] = useState({ search, cursors: [] as readonly string[] });
   const cursors = paging.search === search ? paging.cursors : [];
   const cursor = cursors.at(-1);
-  const { data, error } = useLoad(
+  const { data, error, reload } = useLoad(
     (isWanted) => readPage(db, name, kind, search, cursor, isWanted),
     [search, cursor, version],
   );
@@ -72,12 +72,16 @@ export function Elements({ db, name, version, edited, kind }: ContentProps & { r
       />
       <Pager cursors={cursors} next={data?.next} move={(moved) => setPaging({ search, cursors: moved })} />
       {opened && (
-        <ElementDialog {...{ name, kind, apply, row: opened.row }} close={() => setOpened(undefined)} />
+        <ElementDialog
+          {...{ name, kind, apply, reload, row: opened.row }}
+          close={() => setOpened(undefined)}
+        />
       )}
       {doomed && (
         <Dialog
           {...{ title: `Remove this ${one}?`, action: "Remove", isDangerous: true }}
           close={() => setDoomed(undefined)}
+          conflicted={reload}
           act={() => apply(kind.remove(name, doomed))}
         >
           <pre>
@@ -151,10 +155,11 @@ interface ElementDialogProps {
   /** The element to edit, or to copy if it is immutable. Undefined for a new one. */
   readonly row: Row | undefined;
   readonly apply: (change: Write) => Promise<void>;
+  readonly reload: () => void;
   readonly close: () => void;
 }
 
-function ElementDialog({ name, kind, row, apply, close }: ElementDialogProps) {
+function ElementDialog({ name, kind, row, apply, reload, close }: ElementDialogProps) {
   const [cells, setCells] = useState<readonly Bytes[]>(row?.cells ?? emptyCells(kind));
   const [one] = kind.unit;
   const isTooLong = (row?.cells ?? []).reduce((sum, cell) => sum + cell.length, 0) > editableBytesMax;
@@ -166,7 +171,7 @@ function ElementDialog({ name, kind, row, apply, close }: ElementDialogProps) {
       : [`Add ${one}`, "Add"];
   return (
     <Dialog
-      {...{ title, action, close, isWide: true }}
+      {...{ title, action, close, conflicted: reload, isWide: true }}
       isBlocked={isTooLong || (isEdit && cells.every((cell, i) => cell === row.cells[i]))}
       act={() => apply(isEdit ? kind.edit!(name, row, cells) : kind.add(name, cells))}
     >

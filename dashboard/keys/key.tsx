@@ -108,7 +108,7 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
         {content?.value !== undefined && !isOrphaned && (
           <WholeValue
             key={content.type}
-            {...{ db, name, draft, type: content.type, stored: content.value }}
+            {...{ db, name, draft, reload, type: content.type, stored: content.value }}
             saved={(value) => {
               update({ ...content, value });
               edited();

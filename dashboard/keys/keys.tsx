@@ -12,7 +12,7 @@ import { KeyView } from "./key.tsx";
 import { KeyList } from "./key-list.tsx";
 import { NewKey } from "./new-key.tsx";
 import { searchGlob } from "./pattern.ts";
-import { TypeOptions } from "./types.tsx";
+import { TypeSelect } from "./types.tsx";
 
 type Layout = "Tree" | "List";
 
@@ -71,11 +71,8 @@ export function KeysPage() {
             New key
           </button>
           <DatabaseSelect db={db} choose={(other) => location.assign(keyUrl(other))} />
-          <select aria-label="Type" value={type} onChange={(event) => setType(event.currentTarget.value)}>
-            <option value="">All types</option>
-            <TypeOptions />
-          </select>
-          <DeleteButton db={db} pattern={text && searchGlob(text)} />
+          <TypeSelect type={type} choose={setType} />
+          <DeleteButton db={db} pattern={text === "" ? "*" : searchGlob(text)} type={type} />
         </div>
         {list}
       </section>

@@ -24,3 +24,25 @@ export function TypeOptions() {
     </>
   );
 }
+
+interface TypeSelectProps {
+  /** A reply of TYPE, or "" for all types. */
+  readonly type: string;
+  readonly disabled?: boolean;
+  readonly choose: (type: string) => void;
+}
+
+/** A filter by type. */
+export function TypeSelect({ type, disabled, choose }: TypeSelectProps) {
+  return (
+    <select
+      aria-label="Type"
+      value={type}
+      disabled={disabled}
+      onChange={(event) => choose(event.currentTarget.value)}
+    >
+      <option value="">All types</option>
+      <TypeOptions />
+    </select>
+  );
+}

@@ -20,14 +20,16 @@ interface ValueProps {
   readonly draft: Draft | undefined;
   readonly isLeaseKnown: boolean;
   readonly saved: (value: Bytes) => void;
+  readonly reload: () => void;
 }
 
 /** Shows a string or a JSON document, and lets the user edit it as a whole. */
-export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved }: ValueProps) {
+export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved, reload }: ValueProps) {
   const [isConfirming, setConfirming] = useState(false);
   const [editorState] = useState<StateStore>(draft?.editorState ?? new Map());
   const isDocument = type === documentType;
   const base = draft?.base ?? stored;
+  const isOutdated = base !== stored || draft?.hasConflict === true;
   const isTruncated = base.length > editableBytesMax;
   const unedited = useMemo(() => {
     // Drop the last character of a truncated value, since it may be incomplete.
@@ -37,7 +39,7 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved 
   const value = draft?.value ?? unedited;
   const change = isTruncated
     ? undefined
-    : (typed: Bytes) => drafts.set({ db, name, type, base, editorState, value: typed });
+    : (typed: Bytes) => drafts.set({ ...draft, db, name, type, base, editorState, value: typed });
   // The editor starts again when a draft ends, or when another value is loaded while there is no draft.
   const editor = useRef({ version: 0, source: draft ?? stored }).current;
   if (draft === undefined && editor.source !== stored) {
@@ -59,7 +61,7 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved 
             {isDocument && " Use JSON.GET and JSON.SET with a path in the console."}
           </p>
         )}
-        {base !== stored && (
+        {isOutdated && (
           <p class="notice">
             The stored value has changed since you began this edit, so it cannot be saved. Copy what you need,
             then reload.
@@ -78,10 +80,16 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved 
         )}
         {draft && (
           <div class="buttons">
-            <button type="submit" class="main" disabled={base !== stored}>
+            <button type="submit" class="main" disabled={isOutdated}>
               Save
             </button>
-            <button type="button" onClick={() => drafts.discard(db, name)}>
+            <button
+              type="button"
+              onClick={() => {
+                drafts.discard(db, name);
+                if (isOutdated) reload();
+              }}
+            >
               Undo
             </button>
           </div>
@@ -91,6 +99,7 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved 
         <Dialog
           {...{ title: `Overwrite ${keyLabel(name)}?`, action: "Overwrite", isDangerous: true }}
           close={() => setConfirming(false)}
+          conflicted={() => draft && drafts.set({ ...draft, hasConflict: true })}
           act={async () => {
             const written = await (isDocument ? writeDocument : writeString)(db, name, base, value);
             drafts.discard(db, name);

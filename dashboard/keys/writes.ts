@@ -1,5 +1,5 @@
 import type { Value } from "../../src/http/api.ts";
-import { call, callAll, Failure, isError } from "../cluster/ask.ts";
+import { Conflict, call, callAll, Failure, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { type Bytes, wire } from "../parts/bytes.ts";
 import { shown } from "../parts/text.ts";
@@ -8,7 +8,7 @@ import { shown } from "../parts/text.ts";
  * Lua scripts that change one element only if it still has the content that the user saw. Comparing the element
  * rather than watching the key lets an edit succeed while other clients write to other elements.
  *
- * A script returns a key of `conflicts`, unless it succeeds. It adds before it removes, so that the key never
+ * A script returns "changed" or "exists", unless it succeeds. It adds before it removes, so that the key never
  * becomes empty and loses its TTL.
  */
 export const scripts = {
@@ -60,15 +60,18 @@ export const scripts = {
     return redis.call('JSON.GET', KEYS[1])`,
 } as const;
 
-const conflicts = {
-  changed: "Another client has changed this key, so nothing was saved. Reload it and try again.",
-  exists: "This name already exists in the key, so nothing was saved. Edit that one, or choose another name.",
-} as const;
+function failureOf(conflict: "changed" | "exists"): Failure {
+  return conflict === "changed"
+    ? new Conflict()
+    : new Failure(
+        "This name already exists in the key, so nothing was saved. Edit that one, or choose another name.",
+      );
+}
 
 /** A command, and what a reply of 0 means if it is a conflict. */
 export interface Write {
   readonly words: readonly Bytes[];
-  readonly ifZero?: keyof typeof conflicts;
+  readonly ifZero?: "changed" | "exists";
 }
 
 export function scripted(script: string, key: Bytes, ...args: readonly Bytes[]): Write {
@@ -79,8 +82,8 @@ export function scripted(script: string, key: Bytes, ...args: readonly Bytes[]):
 export async function write(db: number, { words, ifZero }: Write): Promise<Value> {
   const [reply = null] = await callAll(cluster.base, db, [words.map(wire)]);
   if (isError(reply)) throw new Failure(reply.error.replace(/ script: .*/s, ""));
-  if (reply === "changed" || reply === "exists") throw new Failure(conflicts[reply]);
-  if (reply === 0 && ifZero !== undefined) throw new Failure(conflicts[ifZero]);
+  if (reply === "changed" || reply === "exists") throw failureOf(reply);
+  if (reply === 0 && ifZero !== undefined) throw failureOf(ifZero);
   return reply;
 }
 
@@ -94,6 +97,6 @@ export async function writeString(db: number, key: Bytes, before: Bytes, after: 
   else if (
     (await call(cluster.base, db, "SET", wire(key), wire(after), "IFEQ", wire(before), "KEEPTTL")) === null
   )
-    throw new Failure(conflicts.changed);
+    throw new Conflict();
   return after;
 }

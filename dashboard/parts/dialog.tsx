@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Conflict } from "../cluster/ask.ts";
 import { useNavigationGuard } from "./route.ts";
 
 interface DialogProps {
@@ -10,6 +11,8 @@ interface DialogProps {
   /** Performs the action. The dialog closes on success and shows the error on failure. */
   readonly act: (form: FormData) => Promise<void> | void;
   readonly close: () => void;
+  /** Called if the action fails with `Conflict`. The dialog then no longer offers the action. */
+  readonly conflicted?: () => void;
   /** Disables the confirm button. */
   readonly isBlocked?: boolean;
   /** Makes room for a value editor. */
@@ -19,10 +22,11 @@ interface DialogProps {
 
 /** A confirmation dialog. Escape and "Cancel" close it without performing the action. */
 export function Dialog(props: DialogProps) {
-  const { title, action, isDangerous, act, close, isBlocked, isWide, children } = props;
+  const { title, action, isDangerous, act, close, conflicted, isBlocked, isWide, children } = props;
   const element = useRef<HTMLDialogElement>(null);
   const [failure, setFailure] = useState("");
   const [isBusy, setBusy] = useState(false);
+  const [hasConflict, setConflict] = useState(false);
   const [isEdited, setEdited] = useState(false);
   useNavigationGuard(isEdited);
   useLayoutEffect(() => {
@@ -32,6 +36,7 @@ export function Dialog(props: DialogProps) {
 
   async function submit(event: SubmitEvent): Promise<void> {
     event.preventDefault();
+    if (hasConflict) return;
     setBusy(true);
     setFailure("");
     try {
@@ -40,6 +45,8 @@ export function Dialog(props: DialogProps) {
     } catch (error) {
       setFailure(error instanceof Error ? error.message : String(error));
       setBusy(false);
+      setConflict(error instanceof Conflict);
+      if (error instanceof Conflict) conflicted?.();
     }
   }
 
@@ -57,9 +64,11 @@ export function Dialog(props: DialogProps) {
           <button type="button" onClick={close}>
             Cancel
           </button>
-          <button type="submit" class={isDangerous ? "danger" : "main"} disabled={isBusy || isBlocked}>
-            {isBusy ? "…" : action}
-          </button>
+          {!hasConflict && (
+            <button type="submit" class={isDangerous ? "danger" : "main"} disabled={isBusy || isBlocked}>
+              {isBusy ? "…" : action}
+            </button>
+          )}
         </div>
       </form>
     </dialog>

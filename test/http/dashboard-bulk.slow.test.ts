@@ -72,6 +72,40 @@ test("a prefix with binary bytes, HTML and wildcards is measured and deleted exa
   assert.equal(await client.call("DBSIZE"), 1);
 });
 
+test("bulk delete has the database, search and type of the key list", program, async () => {
+  const { client, page } = ui;
+  const previewList = async (search: string, type: string, keys: string): Promise<void> => {
+    await ui.openView("Keys");
+    await page.getByLabel("Search for keys").fill(search);
+    await page.getByLabel("Type", { exact: true }).selectOption(type);
+    await page.getByRole("status").getByText(keys, { exact: true }).waitFor();
+    await ui.button("Bulk delete").click();
+    await ui.button("Preview").click();
+    await ui.button(`Delete ${keys}`).waitFor();
+  };
+  await client.call("SET", "user:1", "in database 0");
+  await client.call("SELECT", 3);
+  await client.call("MSET", "user:1", "x", "user:2", "x", "other", "x");
+  await client.call("HSET", "user:3", "plan", "pro");
+  await client.call("JSON.SET", "user:4", "$", "{}");
+  await ui.visit("#keys/3");
+  await previewList("user:", "json", "1 key");
+  await previewList("user:", "All types", "4 keys");
+  await previewList("", "string", "3 keys");
+  await page.getByLabel("Type", { exact: true }).selectOption("hash");
+  await ui.button("Delete 3 keys").waitFor({ state: "detached" });
+  await previewList("user:", "string", "2 keys");
+  await ui.button("Delete 2 keys").click();
+  await ui.confirm("Delete");
+  await see("Deleted 2 of 2 keys");
+  assert.deepEqual(
+    [await client.call("DBSIZE"), await client.call("EXISTS", "other", "user:3", "user:4")],
+    [3, 3],
+  );
+  await client.call("SELECT", 0);
+  assert.equal(await client.call("DBSIZE"), 1);
+});
+
 test("an analysis with too many prefixes says so, and still finds the largest", program, async () => {
   await fill(2_100, (i) => `${i}:`.padStart(4_000, "p"));
   await ui.client.call("SET", "big:one", "x".repeat(500_000));

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { program } from "../support/browser.ts";
 import { Dashboard } from "../support/dashboard.ts";
+import { until } from "../support/until.ts";
 
 const ui = new Dashboard();
 const editor = () => ui.page.getByRole("textbox", { name: "Document", exact: true });
@@ -54,7 +55,10 @@ test("bad JSON and concurrent changes save nothing and keep the edit", program, 
   await expectRefusal("Another client has changed this key");
   assert.equal(await client.call("JSON.GET", "doc"), '{"a":5,"b":2}');
 
-  await client.call("SET", "doc", '{"a":1,"b":2}');
+  await ui.button("Undo").click();
+  await until(async () => (await editor().inputValue()).includes('"a": 5'));
+  await replace("2", "3");
+  await client.call("SET", "doc", '{"a":5,"b":2}');
   await expectRefusal("Another client has changed this key");
   await ui.openView("Console");
   await page.goBack();
