@@ -154,6 +154,8 @@ const replayRules = {
   flushIgnoresOmittedValues: 10,
   /** If release 0.2.0 has split the cluster, a script may again use KEYS or FLUSHALL on its shard (`redirectRecord`). */
   legacySplitScripts: 10,
+  /** Writes to JSON documents accept IFREV and a TTL, and JSON.GETREV returns the revision. */
+  documentOptions: 10,
   /** A write serves blocked commands immediately, and their replies are held until their clients are confirmed. */
   heldReplies: 10,
   /** KVORUM USER can require that the user exists, or that it does not. */

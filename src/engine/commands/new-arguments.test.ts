@@ -149,3 +149,24 @@ test("RESTORE derives entries-read for a stream from Redis 6, except in old log 
   });
   assert.deepEqual(counts, ["nil", "0"]);
 });
+
+test("IFREV and expiry options of documents need engine version 10, and old log entries keep their errors", () => {
+  for (const [line, before, now] of [
+    ["JSON.SET d $ 2 PX 100", /the only options are NX and XX/, "OK"],
+    ["JSON.SET d $ 2 KEEPTTL", /the only options are NX and XX/, "OK"],
+    ["JSON.MERGE d $ 2 IFREV 0", /wrong number of arguments/, "nil"],
+    ["JSON.DEL d $ IFREV 0", /wrong number of arguments/, "0"],
+    ["EVAL return(redis.call('json.merge','d','$',2,'PX',100)) 0", /Wrong number of args calling/, "OK"],
+  ] as const) {
+    const old = new EngineClient();
+    old.engine.raiseVersion(introducedIn.jsonDocuments);
+    const [first, second] = [old, newestClient()].map((client) => {
+      client.run("JSON.SET", "d", "$", 1);
+      return client.run(...line.split(" "));
+    });
+    assert.match(first!, before);
+    assert.equal(second, now, line);
+    if (line.startsWith("JSON")) assert.equal(neededBy(line.split(" ")), introducedIn.documentOptions, line);
+  }
+  assert.equal(neededBy("JSON.SET d $ 2 NX".split(" ")), introducedIn.jsonDocuments);
+});

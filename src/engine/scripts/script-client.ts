@@ -28,6 +28,7 @@ import { overMaxmemory } from "../state/scripts/growth-limit.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialMessage, denialOf, type User } from "../state/users/user.ts";
+import { type EngineRules, engineVersionMax } from "../version.ts";
 import { bytesAdded, bytesOfTargets } from "./added-bytes.ts";
 import { callWriter } from "./call-writer.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
@@ -285,8 +286,8 @@ export class ScriptClient {
   #refusalOf(command: Command | undefined): string {
     const { args, state } = this;
     if (command === undefined) return "ERR Unknown Redis command called from script";
-    const legacy = state.rules.redis8Arguments ? undefined : legacyArities.get(command.fullName);
-    if (!arityFits(legacy ?? command, args.count))
+    const legacy = state.version === engineVersionMax ? undefined : legacyArities.get(command.fullName);
+    if (!arityFits(legacy === undefined || state.rules[legacy.until] ? command : legacy, args.count))
       return "ERR Wrong number of args calling Redis command from script";
     if (isForbiddenById[command.id] || !(isOwn(command, state.version) || this.#executor.has(command)))
       return "ERR This Redis command is not allowed from script";
@@ -362,13 +363,15 @@ function lastKeyOf({ lastKey }: Command, { count }: Arguments): number {
 }
 
 /**
- * The arities of release 0.1.0 that have changed since. A script can store the error that it gets, so old log
+ * The arities that have changed, with the rule that changed them. A script can store the error that it gets, so old log
  * entries must replay with the old arities.
  */
-const legacyArities: ReadonlyMap<string, Pick<Command, "arity">> = new Map([
-  ["backup|begin", { arity: 2 }],
-  ["kvorum|join", { arity: -5 }],
-]);
+const legacyArities: ReadonlyMap<string, Pick<Command, "arity"> & { readonly until: keyof EngineRules }> =
+  new Map([
+    ["backup|begin", { arity: 2, until: "redis8Arguments" }],
+    ["kvorum|join", { arity: -5, until: "redis8Arguments" }],
+    ["json.merge", { arity: 4, until: "documentOptions" }],
+  ]);
 
 /** The errors of Redis 7.0 for a denied command. */
 const legacyDenials: Readonly<Record<Denial["reason"], string>> = {

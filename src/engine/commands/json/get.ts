@@ -3,11 +3,13 @@ import { isLegacyPath, type Path } from "../../../json/path/path.ts";
 import type { Layout } from "../../../json/print.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { modifiedOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { introducedIn } from "../../version.ts";
 import { MemberTable } from "../set/member-table.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { readKey } from "../shared/lookup.ts";
-import { legacyRoot, readPath, wrongArgumentCount } from "./arguments.ts";
+import { legacyRoot, readLastPath, readPath, wrongArgumentCount } from "./arguments.ts";
 import { missingPath } from "./errors.ts";
 import type { Workspace } from "./execute.ts";
 import { jsonRead } from "./registration.ts";
@@ -17,6 +19,7 @@ import { openDocument, openRecord, select } from "./stored.ts";
 /** The commands that return documents or parts of them as JSON text. */
 export const jsonGetCommands: EngineCommands = {
   "json.get": jsonRead(get),
+  "json.getrev": { ...jsonRead(getrev), since: introducedIn.documentOptions },
   "json.mget": jsonRead(mget),
 };
 
@@ -30,6 +33,20 @@ function get(x: Execution, w: Workspace): void {
   if (paths.length > 1) printByPath(x, w, paths);
   else if (!print(w, path, path.isLegacy)) throw missingPath();
   replyText(x, w);
+}
+
+/** JSON.GETREV key [path]: replies like JSON.GET, and with the revision of the last write to the key. */
+function getrev(x: Execution, w: Workspace): void {
+  const path = readLastPath(x, w, 2);
+  const handle = openDocument(x, w);
+  if (handle === 0) {
+    x.out.nullArray();
+    return;
+  }
+  if (!print(w, path, path.isLegacy)) throw missingPath();
+  x.out.array(2);
+  replyText(x, w);
+  x.out.integer(modifiedOf(x.keyspace.arena, handle));
 }
 
 function mget(x: Execution, w: Workspace): void {

@@ -4,23 +4,27 @@ import type { Path } from "../../../json/path/path.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { removeRecord } from "../shared/values.ts";
-import { readLastPath } from "./arguments.ts";
+import { IFREV } from "../string/options.ts";
+import { readLastPath, readPath } from "./arguments.ts";
 import { missingKey } from "./errors.ts";
 import type { Workspace } from "./execute.ts";
 import { jsonWrite } from "./registration.ts";
 import { commitEdit, openDocument, select } from "./stored.ts";
+import { jsonWriteWithOptions } from "./write-options.ts";
+
+const deletion = jsonWriteWithOptions("json.del", { first: 3, allowed: IFREV, run: del, unchanged: 0 });
 
 /** The commands that delete or empty values in a document. They do not count values within others that they remove. */
 export const jsonRemoveCommands: EngineCommands = {
-  "json.del": jsonWrite("json.del", del),
-  "json.forget": jsonWrite("json.del", del),
+  "json.del": deletion,
+  "json.forget": deletion,
   "json.clear": jsonWrite("json.clear", clear),
 };
 
 /** As in Redis, removing the last member or element of the root removes the key. */
-function del(x: Execution, w: Workspace): void {
+function del(x: Execution, w: Workspace, flags: number | undefined): number {
   const { edit } = w;
-  const path = readLastPath(x, w, 2);
+  const path = flags === undefined ? readLastPath(x, w, 2) : readPath(x, w, 2);
   const handle = openDocument(x, w);
   const isRoot = path.segments.length === 0;
   const count = handle === 0 ? 0 : isRoot ? 1 : forEachOutermost(w, path, (at) => edit.remove(at));
@@ -29,7 +33,7 @@ function del(x: Execution, w: Workspace): void {
     if (isRoot || size === emptyContainerBytes) removeRecord(x, handle);
     else commitEdit(x, w, handle, size);
   }
-  x.out.integer(count);
+  return count;
 }
 
 const emptyContainerBytes = 2;

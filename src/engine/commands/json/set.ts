@@ -10,26 +10,35 @@ import { orMoreMemory } from "../../replicated-limits.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { MemberTable } from "../set/member-table.ts";
 import { readArgument } from "../shared/arguments.ts";
-import { readPath, readValue, wrongArgumentCount } from "./arguments.ts";
+import { NX, optionsOfJsonMerge, optionsOfJsonSet, XX } from "../string/options.ts";
+import { checkArity, readPath, readValue, wrongArgumentCount } from "./arguments.ts";
 import { Draft } from "./draft.ts";
 import type { Workspace } from "./execute.ts";
 import { jsonWrite } from "./registration.ts";
 import { commitEdit, openDocument, putDocument, select } from "./stored.ts";
 import { forEachDistinct } from "./update.ts";
+import { jsonWriteWithOptions } from "./write-options.ts";
 
 /** The commands that create documents, and set or merge values in them. */
 export const jsonSetCommands: EngineCommands = {
-  "json.set": jsonWrite("json.set", set),
-  "json.merge": jsonWrite("json.merge", merge),
+  "json.set": jsonWriteWithOptions("json.set", {
+    first: 4,
+    allowed: optionsOfJsonSet,
+    run: set,
+    unchanged: false,
+  }),
+  "json.merge": jsonWriteWithOptions("json.merge", {
+    first: 4,
+    allowed: optionsOfJsonMerge,
+    run: merge,
+    unchanged: false,
+  }),
   "json.mset": jsonWrite("json.mset", mset),
 };
 
-function set(x: Execution, w: Workspace): void {
-  const { args } = x;
-  const isNx = args.count === 5 && args.is(4, "nx");
-  const isXx = args.count === 5 && args.is(4, "xx");
-  if (args.count > 4 && !isNx && !isXx)
-    throw new KvorumError("ERR", "syntax error: the only options are NX and XX");
+function set(x: Execution, w: Workspace, flags: number = readCondition(x)): boolean {
+  const isNx = (flags & NX) !== 0;
+  const isXx = (flags & XX) !== 0;
   const handle = openDocument(x, w);
   const path = readPath(x, w, 2);
   const value = readRoot(x, w, 3);
@@ -40,11 +49,19 @@ function set(x: Execution, w: Workspace): void {
     else if (!isStatic(path) || select(w, path).length === 0) planNewMember(w, path, value);
     commitEdit(x, w, handle);
   }
-  if (x.changed) x.out.ok();
-  else x.out.null();
+  return x.changed;
 }
 
-function merge(x: Execution, w: Workspace): void {
+/** Returns the flag of NX or XX, which are the only options of JSON.SET in Redis, or 0 if there is no option. */
+function readCondition({ args }: Execution): number {
+  if (args.count === 4) return 0;
+  if (args.count === 5 && args.is(4, "nx")) return NX;
+  if (args.count === 5 && args.is(4, "xx")) return XX;
+  throw new KvorumError("ERR", "syntax error: the only options are NX and XX");
+}
+
+function merge(x: Execution, w: Workspace, flags: number | undefined): boolean {
+  if (flags === undefined) checkArity(x, 4);
   const { edit, added } = w;
   const handle = openDocument(x, w);
   const path = readPath(x, w, 2);
@@ -64,8 +81,7 @@ function merge(x: Execution, w: Workspace): void {
     if (!isMatched) planNewMember(w, path, patch);
     commitEdit(x, w, handle);
   }
-  if (x.changed || isMatched) x.out.ok();
-  else x.out.null();
+  return x.changed || isMatched;
 }
 
 /** JSON.MSET key path value …: executes the updates in order, and stores their results only if all succeed. */

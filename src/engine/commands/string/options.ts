@@ -34,6 +34,8 @@ const absolute: number = EXAT | PXAT;
 
 export const optionsOfSet: number = conditions | GET | KEEPTTL | times;
 export const optionsOfMsetex: number = NX | XX | KEEPTTL | times;
+export const optionsOfJsonMerge: number = IFREV | KEEPTTL | times;
+export const optionsOfJsonSet: number = NX | XX | optionsOfJsonMerge;
 export const optionsOfGetex: number = PERSIST | times;
 
 /** The parsed options of SET, MSETEX or GETEX. The next command reuses the object. */

@@ -92,6 +92,8 @@ export class Demand {
       // JSON.MSET has three arguments for each key. A document that shrinks may be copied twice.
       this.#copies +=
         command.group === "json" ? 2 * (command.keyStep === 3 ? Math.ceil(args.count / 3) : 1) : 1;
+      // The expiry option of JSON.SET or JSON.MERGE may copy the document again.
+      if (command.group === "json" && args.count > 5) this.#copies++;
       if (allocates === "result" || command.group === "bitmap" || command.name === "setrange")
         this.#hasResult = true;
     }

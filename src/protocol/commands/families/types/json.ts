@@ -16,6 +16,8 @@ const write = {
   growth: "none",
 } as const;
 const growingWrite = { ...write, flags: ["write", "denyoom"], growth: "documents" } as const;
+const expiry =
+  "[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]";
 const ofAllDocuments = "O(N) where N is the total size of the documents";
 
 /** Commands for JSON documents. */
@@ -27,6 +29,14 @@ export const jsonDefinitions: readonly CommandDefinition[] = family("json", [
     isCacheable: true,
     summary: "Returns values of a JSON document as JSON text",
     syntax: "key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]",
+  },
+  {
+    ...read,
+    name: "json.getrev",
+    arity: -2,
+    since: "kvorum",
+    summary: "Returns values of a JSON document with the revision of the last write to it, for IFREV",
+    syntax: "key [path]",
   },
   {
     ...read,
@@ -43,7 +53,7 @@ export const jsonDefinitions: readonly CommandDefinition[] = family("json", [
     name: "json.set",
     arity: -4,
     summary: "Sets the values at a path in a JSON document, or creates the document",
-    syntax: "key path value [NX | XX]",
+    syntax: `key path value [NX | XX | IFREV revision] ${expiry}`,
   },
   {
     ...growingWrite,
@@ -58,23 +68,23 @@ export const jsonDefinitions: readonly CommandDefinition[] = family("json", [
   {
     ...growingWrite,
     name: "json.merge",
-    arity: 4,
+    arity: -4,
     summary: "Applies a JSON merge patch to the values at a path",
-    syntax: "key path value",
+    syntax: `key path value [IFREV revision] ${expiry}`,
   },
   {
     ...write,
     name: "json.del",
     arity: -2,
     summary: "Deletes the values at a path in a JSON document",
-    syntax: "key [path]",
+    syntax: "key [path [IFREV revision]]",
   },
   {
     ...write,
     name: "json.forget",
     arity: -2,
     summary: "Deletes the values at a path in a JSON document, like JSON.DEL",
-    syntax: "key [path]",
+    syntax: "key [path [IFREV revision]]",
   },
   {
     ...write,
