@@ -10,5 +10,5 @@ export function rawValueOf(value: unknown): Value {
   if (ArrayBuffer.isView(value)) return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
   if (isAnyArrayBuffer(value)) return Buffer.from(value);
   const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
-  throw new TypeError(`a raw item is text, a number, an ArrayBuffer or a view of one, and not ${type}`);
+  throw new TypeError(`a raw item must be a string, a number, an ArrayBuffer or a view of one, got ${type}`);
 }

@@ -29,7 +29,7 @@ type Done = (error?: unknown) => void;
 const dayMs = 24 * 60 * 60 * 1000;
 
 const takes = {
-  keys: 'a KvClient, or a part of its keys such as client.prefix("session:")',
+  keys: 'a KvClient, or a prefixed view such as client.prefix("session:")',
   ttl: "in milliseconds, for sessions whose cookie does not expire",
   disableTouch: "true: a request that does not change its session does not extend its TTL",
 };

@@ -41,9 +41,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   constructor(keys: Keyspace, ...options: readonly never[]) {
     super();
     if (keys !== undefined && !isKeyspace(keys))
-      throw new TypeError(
-        'KvorumKeyv takes a KvClient, or a part of its keys such as client.prefix("cache:")',
-      );
+      throw new TypeError('KvorumKeyv takes a KvClient, or a prefixed view such as client.prefix("cache:")');
     if (options.some((option) => option !== undefined))
       throw new TypeError(
         "KvorumKeyv has no options: `namespace`, `ttl` and `throwOnErrors` are options of Keyv",
@@ -213,7 +211,7 @@ function prefixesOf(namespace: string | undefined): { prefix: string; prefixInKe
 function serialized(value: unknown): string {
   if (typeof value !== "object" || isUint8Array(value)) return value as string;
   throw new TypeError(
-    "the value is an object, and KvorumKeyv stores text: Keyv needs `serialize` and `deserialize`",
+    "the value is an object, but KvorumKeyv stores only strings: set `serialize` and `deserialize` in Keyv",
   );
 }
 

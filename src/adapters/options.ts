@@ -13,7 +13,7 @@ export function checkOptions(
   const list = Object.entries(takes).map(([name, meaning]) => `\`${name}\` (${meaning})`);
   for (const [name, value] of Object.entries(options ?? {})) {
     if (value !== undefined && !Object.hasOwn(takes, name))
-      throw new TypeError(`${adapterName} has no option \`${name}\`; there are ${list.join(", ")}`);
+      throw new TypeError(`${adapterName} has no option \`${name}\`; the options are ${list.join(", ")}`);
   }
   if (!isKeyspace((options as { keys?: unknown } | undefined)?.keys))
     throw new TypeError(`${adapterName} needs the option \`keys\`: ${takes.keys}`);

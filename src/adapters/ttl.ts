@@ -14,9 +14,7 @@ export function ttlOptionOf(ttl: unknown, unitMs: number): { ttl?: number } {
   const ms = isNumeric ? Number(ttl) * unitMs : Number.NaN;
   if (Number.isNaN(ms)) {
     const unit = unitMs === 1 ? "milliseconds" : "seconds";
-    throw new TypeError(
-      `ttl must be a number of ${unit}, and is ${isNumeric ? `"${ttl}"` : `a ${typeof ttl}`}`,
-    );
+    throw new TypeError(`ttl must be a number of ${unit}, got ${isNumeric ? `"${ttl}"` : `a ${typeof ttl}`}`);
   }
   return ms === 0 || ms > foreverMs ? {} : { ttl: Math.max(1, Math.ceil(ms)) };
 }

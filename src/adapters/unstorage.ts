@@ -14,7 +14,7 @@ export interface KvorumDriverOptions {
 }
 
 const takes = {
-  keys: 'a KvClient, or a part of its keys such as client.prefix("app:")',
+  keys: 'a KvClient, or a prefixed view such as client.prefix("app:")',
   ttl: "in seconds, for items that are set without one",
 };
 

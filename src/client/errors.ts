@@ -5,7 +5,7 @@ import { ReplyError } from "../protocol/reply.ts";
 export const connectionErrorCodes = {
   UNREACHABLE: "no connection could be opened",
   REFUSED: "the server refused the connection",
-  TIMEOUT: "no reply arrived in time",
+  TIMEOUT: "the server did not reply before the timeout",
   CLOSED: "the connection is closed",
   BROKEN: "the server sent an invalid reply",
   BUSY: "too many calls are pending on this connection",
@@ -40,11 +40,22 @@ export class KvClientError extends Error {
   override readonly name = "KvClientError";
   readonly code: KvClientErrorCode;
   readonly applied: Applied;
+  /** The command that failed, such as "GET", or "MULTI" for a whole transaction. Absent if no command is concerned. */
+  declare readonly command?: string;
+  /** The command's first key or channel, including the prefix of a view. It is a string unless it is not valid UTF-8. */
+  declare readonly key?: string | Uint8Array;
 
-  constructor(code: KvClientErrorCode, message: string, applied: Applied = "no", options?: ErrorOptions) {
+  constructor(
+    code: KvClientErrorCode,
+    message: string,
+    applied: Applied = "no",
+    options?: ErrorOptions & { readonly command?: string; readonly key?: string | Uint8Array | undefined },
+  ) {
     super(message, options);
     this.code = code;
     this.applied = applied;
+    if (options?.command !== undefined) this.command = options.command;
+    if (options?.key !== undefined) this.key = options.key;
   }
 }
 
@@ -107,7 +118,7 @@ export function socketFailure(
   if (wasOpen) {
     return new ConnectionError(
       "CLOSED",
-      `the connection to ${where} broke (${code || error.message})`,
+      `the connection to ${where} was lost (${code || error.message})`,
       "no",
       {
         cause: error,
@@ -121,12 +132,12 @@ export function socketFailure(
 const reasons: Readonly<Record<string, string>> = {
   ECONNREFUSED: "nothing listens on WHERE",
   ENOENT: "there is no socket at WHERE",
-  ENOTFOUND: "the host of WHERE is not known",
-  EAI_AGAIN: "the host of WHERE cannot be looked up at present",
+  ENOTFOUND: "the host name of WHERE was not found: check the address",
+  EAI_AGAIN: "the DNS lookup for WHERE failed temporarily: try again",
   EHOSTUNREACH: "there is no route to the host of WHERE",
   ENETUNREACH: "there is no route to the network of WHERE",
-  ETIMEDOUT: "WHERE does not answer",
-  ECONNRESET: "WHERE closed the connection at once",
+  ETIMEDOUT: "the connection to WHERE timed out: check the address and the firewall",
+  ECONNRESET: "WHERE closed the connection immediately: check the port and the TLS options",
 };
 
 /**

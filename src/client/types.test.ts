@@ -29,6 +29,13 @@ export async function typesOfDocuments({ json }: KvClient, client: KvClient): Pr
       .add((keys) => keys.json.get<User>("u"))
       .commit(),
   ).is<[User | null]>();
+  exact(json.getWithRevision<User>("u")).is<Revised<User> | null>();
+  exact(json.set("u", "$", {}, { ttl: 1 })).is<boolean>();
+  exact(json.merge("u", "$", {}, { ifRevision: 1 })).is<number | null>();
+  exact(client.transaction().json.set("u", "$", {}, { ifRevision: 1 }).json.get<User>("u").commit()).is<
+    [number | null, User | null]
+  >();
+  await json.merge<{ at: Date; phone?: string }>("u", "$", { at: new Date(), phone: undefined });
   await json.merge<User>("u", "$", { home: { zip: null } });
   // @ts-expect-error: a user has no such member
   await json.merge<User>("u", "$", { home: { town: "Köln" } });

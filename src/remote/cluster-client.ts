@@ -1,6 +1,7 @@
 import { formatAddress } from "../base/address.ts";
 import { KvClient } from "../client/api/client.ts";
 import { type ConnectionError, KvClientError } from "../client/errors.ts";
+import { originalOf } from "../client/operations/failed-call.ts";
 import type { ReadPolicy } from "../client/options/options.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
@@ -84,8 +85,9 @@ export function callCluster(client: KvClient, words: readonly RequestArgument[])
 
 /** Converts an error that came from the server back into an error reply. Rethrows any other error. */
 export function toErrorReply(error: unknown): ReplyError {
-  if (error instanceof KvClientError && isServerError(error)) return new ReplyError(error.message);
-  throw error;
+  const original = error instanceof KvClientError ? originalOf(error) : undefined;
+  if (original !== undefined && isServerError(original)) return new ReplyError(original.message);
+  throw original ?? error;
 }
 
 /** Whether the error is a server reply. Only those have a message that starts with the error code. */

@@ -263,7 +263,7 @@ test("connect-redis options are rejected, and the error lists the valid options"
   ])
     assert.throws(
       () => new KvorumStore(options as never),
-      /no option `\w+`; there are `keys` .* `ttl` \(in milliseconds/,
+      /no option `\w+`; the options are `keys` .* `ttl` \(in milliseconds/,
     );
   for (const options of [undefined, {}, { ttl: 1 }, { keys: "redis://127.0.0.1:6379" }])
     assert.throws(() => new KvorumStore(options as never), /needs the option `keys`: a KvClient, or/);

@@ -166,7 +166,7 @@ test("@keyv/redis options are rejected, and the error names their replacements",
     { get: () => null },
     { keys: client },
   ])
-    assert.throws(() => new KvorumKeyv(keys as never), /takes a KvClient, or a part of its keys/);
+    assert.throws(() => new KvorumKeyv(keys as never), /takes a KvClient, or a prefixed view/);
   for (const options of [{ namespace: "users" }, { keyPrefixSeparator: ":" }])
     assert.throws(() => new KvorumKeyv(client, options as never), /`namespace`.* are options of Keyv/);
 });
@@ -192,7 +192,7 @@ test("a ttl of 0 means no expiry, a numeric string is accepted, and a non-number
 test("a value that Keyv does not serialize is refused with the reason", async () => {
   const keyv = new Keyv({ store: store(), throwOnErrors: true });
   keyv.serialize = undefined;
-  await assert.rejects(keyv.set("a", 1), /Keyv needs `serialize`/);
+  await assert.rejects(keyv.set("a", 1), /set `serialize`/);
 });
 
 test("keys with a ttl expire in the cluster, and keys without one do not", async () => {

@@ -125,7 +125,7 @@ test("a value that would not round-trip is rejected as a raw item", async () => 
   ] as const)
     await assert.rejects(
       storage.setItemRaw("raw", value),
-      new RegExp(`a raw item is text.* and not ${type}$`),
+      new RegExp(`a raw item must be a string.* got ${type}$`),
     );
   assert.equal(await storage.hasItem("raw"), false);
 });
@@ -244,7 +244,7 @@ test("options of the Redis driver are rejected, and the error lists the valid op
   ])
     assert.throws(
       () => kvorumDriver(options as never),
-      /no option `\w+`; there are `keys` .* `ttl` \(in seconds/,
+      /no option `\w+`; the options are `keys` .* `ttl` \(in seconds/,
     );
   for (const options of [undefined, {}, { keys: { get: () => null } }])
     assert.throws(() => kvorumDriver(options as never), /needs the option `keys`: a KvClient, or/);

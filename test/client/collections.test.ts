@@ -277,7 +277,7 @@ test("invalid arguments from untyped code are rejected, and no element is lost",
   await assert.rejects(list.push!({ a: 1 }), { code: "ERR", applied: "no" });
   assert.equal(await client.has("strict"), false);
   const hash = client.hash("strict") as unknown as typeof list;
-  assert.throws(() => hash.set!("name", 5), { code: "ERR", message: /got name/ });
+  assert.throws(() => hash.set!("name", 5), { code: "ERR", message: /got string/ });
   assert.equal(await client.has("strict"), false);
   await hash.set!(new Map([["name", "Ada"]]));
   assert.deepEqual(await hash.getAll!(), { name: "Ada" });

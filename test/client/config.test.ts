@@ -106,7 +106,7 @@ test("set stores a string as it is if the schema reads it back", async () => {
 
 test("set round-trips every value, with any schema or none", async () => {
   const strings = [...texts, '"quoted"', '""', "\ud800", "12345678901234567890"];
-  const others = [10115, 0.5, 1e21, true, null, [1, "2"], {}, { a: { "b/c": "1" } }];
+  const others = [10115, 0.5, 1e21, 2 ** 60, [2 ** 60], true, null, [1, "2"], {}, { a: { "b/c": "1" } }];
   for (const [schema, values] of [
     [undefined, [...strings, ...others]],
     [z.object({ v: z.string().optional() }), strings],
@@ -143,10 +143,8 @@ test("set changes several fields atomically, and stores nothing that the schema 
     [/name: .*expected string/, "name", null],
     [/min: .*expected number/, "min", "5"],
     [/mni: the schema has no such field/, "mni", 1],
-    [/NaN cannot be stored/, "min", Number.NaN],
-    [/undefined cannot be stored/, "name"],
-    [/a Date cannot be stored/, "name", { at: new Date() }],
-    [/beyond 2\^53/, "name", [2 ** 60]],
+    [/min: .*received null/, "min", Number.NaN],
+    [/^name: .*cannot hold undefined/, "name"],
     [/expected a path/, "", 1],
     [/part of name/, { name: {}, "name/a": 1 }],
     [/expected a path and a value/, new Map([["min", 1]])],

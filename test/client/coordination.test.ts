@@ -230,7 +230,7 @@ test("a lock is lost when its key is deleted, and announce does not recreate the
 
   const lock = await client.lock("broken");
   await Promise.all([once(lock.signal, "abort"), other.delete(lock.key)]);
-  assert.match(lock.signal.reason.message, /lost its key broken\//);
+  assert.match(lock.signal.reason.message, /its key broken\/\w+ was deleted/);
 });
 
 test("a lock overwrites no key under its name", async () => {

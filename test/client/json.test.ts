@@ -62,19 +62,130 @@ test("64-bit integers survive a read-modify-write", async () => {
   assert.equal(await client.json.increment<bigint>("d", "$.id", 2n), 9007199254740995n);
 });
 
+test("set, merge and push accept what JSON.stringify accepts", async () => {
+  const { json } = client;
+  const user = { phone: undefined, created: new Date(0), list: [undefined, Number.NaN], slash: "\\ud800" };
+  const expected = JSON.parse(JSON.stringify(user));
+  await json.set("u", "$", { set: user, merged: { phone: "1" }, pushed: [] });
+  await json.merge<{ phone?: string; created: Date }>("u", "$.merged", user);
+  await json.push("u", "$.pushed", user);
+  assert.deepEqual(await json.get("u"), {
+    set: expected,
+    merged: { ...expected, phone: "1" },
+    pushed: [expected],
+  });
+  await json.set("u", "$", { "\udc00": "\ud83d😀" });
+  assert.deepEqual(await json.get("u"), { "\ufffd": "\ufffd😀" });
+});
+
+test("every way to read a document returns 64-bit integers exactly", async () => {
+  const max = 2n ** 64n - 1n;
+  await client.json.set("d", "$", { n: max - 1n, list: [max] });
+  const { json } = client;
+  assert.equal(await json.increment<bigint>("d", "$.n"), max);
+  assert.deepEqual([await json.getAll("d", "$.n"), await json.getMany(["d"], "$.n")], [[max], [max]]);
+  assert.equal((await json.getWithRevision("d", "$.n"))!.value, max);
+  const transaction = client.transaction().json.pop("d", "$.list").json.increment<bigint>("d", "$.n", -1n);
+  assert.deepEqual(await transaction.commit(), [max, max - 1n]);
+});
+
+test("ttl is set together with a document, and only if the write is applied", async () => {
+  const app = client.prefix("app:");
+  const minutes = async (): Promise<number> => Math.round((await app.ttl("d"))! / 60_000);
+  assert.equal(await app.json.set("d", "$", { n: 1 }, { ttl: 60_000, ifAbsent: true }), true);
+  assert.equal(await app.json.set("d", "$", { n: 2 }, { ttl: 600_000, ifAbsent: true }), false);
+  assert.equal(await app.json.set("d", "$.no.parent", 1, { ttl: 600_000 }), false);
+  assert.equal(await app.json.merge("d", "$", { n: 3 }, { ttl: 600_000, ifRevision: 0 }), null);
+  await app.json.set("d", "$", { n: 4 });
+  await app.json.set("d", "$", { n: 5 }, { keepTtl: true });
+  assert.equal(await minutes(), 1);
+  await using watch = app.watch("d");
+  await watch.ready;
+  assert.equal(await app.json.merge("d", "$", { n: 6 }, { ttl: 120_000 }), true);
+  assert.equal(await minutes(), 2);
+  await app.json.set("d", "$.n", 7, { ttl: 20 });
+  for (const expected of ['{"n":6}', '{"n":7}', null])
+    assert.equal((await watch.next()).value!.value, expected);
+  assert.equal(await client.call("JSON.SET", "past", "$", "1", "PXAT", 1, "IFREV", 0), 0);
+  assert.equal(await client.has("past"), false);
+});
+
+test("the history has a large document as it was before a write that added a TTL", async () => {
+  const text = "x".repeat(100_000);
+  await using watch = client.watch("d");
+  await watch.ready;
+  const at = (await client.json.set("d", "$", { n: 1, text }, { ifRevision: 0 }))!;
+  await client.json.set("d", "$.n", "longer", { ttl: 60_000 });
+  await client.transaction().persist("d").json.merge("d", "$", { n: null }, { ttl: 60_000 }).commit();
+  const earlier = async (revision: number): Promise<unknown> =>
+    JSON.parse((await client.range("d", { at: revision }).toArray())[0]!.value);
+  assert.deepEqual(
+    [await earlier(at), await earlier(at + 1)],
+    [
+      { n: 1, text },
+      { n: "longer", text },
+    ],
+  );
+});
+
+test("ifRevision makes set, merge and delete a compare-and-set", async () => {
+  const { json } = client.prefix("app:");
+  assert.equal(await json.getWithRevision("d"), null);
+  const created = (await json.set("d", "$", { n: 0 }, { ifRevision: 0, ttl: 60_000 }))!;
+  assert.deepEqual(await json.getWithRevision("d"), { value: { n: 0 }, revision: created });
+  assert.deepEqual(await json.getWithRevision("d", "$.absent"), { value: null, revision: created });
+  assert.equal(await json.set("d", "$", { n: 9 }, { ifRevision: 0 }), null);
+  const add = async (): Promise<void> => {
+    const { value, revision } = (await json.getWithRevision<{ n: number }>("d"))!;
+    if ((await json.set("d", "$.n", value.n + 1, { ifRevision: revision })) === null) await add();
+  };
+  await Promise.all(Array.from({ length: 10 }, add));
+  const { value, revision } = (await json.getWithRevision("d", "$.n"))!;
+  assert.equal(value, 10);
+  assert.equal(await json.merge("d", "$", { m: 1 }, { ifRevision: created }), null);
+  const merged = (await json.merge("d", "$", { m: 1 }, { ifRevision: revision }))!;
+  assert.equal(await json.delete("d", "$", { ifRevision: revision }), 0);
+  assert.equal(await json.delete("d", "$.n", { ifRevision: merged }), 1);
+  assert.deepEqual(await json.get("d"), { m: 1 });
+  await client.set("app:text", "1");
+  await assert.rejects(json.getWithRevision("text"), { code: "WRONGTYPE" });
+  await assert.rejects(json.set("text", "$", 1, { ifRevision: 0 }), { code: "WRONGTYPE" });
+});
+
+test("the condition of a document applies only to its own command, also in a branch", async () => {
+  const app = client.prefix("app:");
+  const decide = (revision: number) =>
+    app
+      .transaction()
+      .if("d", "revision", "=", revision)
+      .do((tx) =>
+        tx.json
+          .set("d", "$", { n: 9 }, { ifRevision: 1e9, ttl: 1 })
+          .json.set("d", "$", { n: 1 }, { ifRevision: 0, ttl: 60_000 })
+          .increment("writes"),
+      )
+      .else((tx) => tx.json.getWithRevision<{ n: number }>("d"))
+      .commit();
+  const first = await decide(0);
+  const { revision } = (await app.getWithRevision("writes"))!;
+  assert.deepEqual(first, { held: true, results: [null, revision, 1] });
+  assert.deepEqual(await decide(0), { held: false, results: [{ value: { n: 1 }, revision }] });
+});
+
 test("an invalid path, value or option rejects and changes nothing", async () => {
   const { json } = client;
   await json.set("d", "$", { a: 1 });
   const refusal = (message: RegExp): object => ({ code: "ERR", applied: "no", message });
-  await assert.rejects(json.merge("d", "$", { a: undefined }), refusal(/cannot hold undefined/));
-  await assert.rejects(json.increment("d", "$.a", Number.NaN), refusal(/cannot hold NaN/));
+  await assert.rejects(json.merge("d", "$", undefined), refusal(/cannot hold undefined/));
+  await assert.rejects(json.increment("d", "$.a", Number.NaN), refusal(/number/));
   await assert.rejects(json.get("d", ".a" as never), refusal(/^path: expected "\$"/));
-  await assert.rejects(json.set("d", { a: 2 } as never, undefined), refusal(/^path: .* got an object/));
-  await assert.rejects(json.set("d", "$", 1, { ttl: 5 } as never), refusal(/^ttl: there is no such option/));
-  assert.throws(
-    () => client.transaction().add(({ json }) => json.set("d", "$", [undefined])),
-    refusal(/undefined/),
-  );
+  await assert.rejects(json.set("d", { a: 2 } as never, 1), refusal(/^path: expected "\$"/));
+  await assert.rejects(json.set("d", "$", 1, { tll: 5 } as never), refusal(/^tll: there is no such option/));
+  await assert.rejects(json.set("d", "$", 1, { ttl: 0 }), refusal(/invalid expire time/));
+  await assert.rejects(json.merge("d", "$", 1, { ttl: 1.5 }), refusal(/not an integer/));
+  await assert.rejects(json.set("d", "$", 1, { ttl: 5, keepTtl: true }), refusal(/syntax error/));
+  await assert.rejects(json.set("d", "$", 1, { ifRevision: 0, ifAbsent: true }), refusal(/syntax error/));
+  assert.throws(() => client.transaction().json.set("d", "$", undefined), refusal(/undefined/));
   assert.deepEqual(await json.get("d"), { a: 1 });
 });
 

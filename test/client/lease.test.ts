@@ -126,7 +126,7 @@ test("a caller that stops waiting for a connection gets an error, and the late c
   const client = new KvClient({ addresses: [node], connectTimeout: 60_000, pool: { maxOpen: 1 } });
   await assert.rejects(client.acquire({ node, timeout: 20 }), {
     ...{ code: "TIMEOUT", applied: "no" },
-    message: "no connection came within 20 ms",
+    message: /^timed out after 20 ms waiting for a connection/,
   });
   const controller = new AbortController();
   const waiting = client.acquire({ node, signal: controller.signal });
@@ -206,6 +206,6 @@ test("a node that was recently unreachable reports the reason", async () => {
   await using client = new KvClient({ addresses: [node], lazyConnect: true });
   const nothing = `nothing listens on ${node}`;
   await assert.rejects(client.acquire({ node }), { code: "UNREACHABLE", message: nothing });
-  const later = `${node} could not be reached a moment ago: ${nothing}`;
+  const later = `${node} was unreachable at the last attempt: ${nothing}`;
   await assert.rejects(client.acquire({ node }), { code: "UNREACHABLE", message: later });
 });

@@ -197,7 +197,7 @@ test("a refused write that then reaches no member times out as not applied", asy
   await assert.rejects(client.increment("n"), {
     code: "TIMEOUT",
     applied: "no",
-    message: /^INCR was not over in time; last: /,
+    message: /^the operation timed out: .*; last error: .* \(INCR "n"\)$/,
   });
 });
 
@@ -389,7 +389,7 @@ test("a session that is slow to open fails no write before the write's own timeo
     async (client) => {
       const patient = client.increment("n", 1, { timeout: 60_000 });
       while (client.stats.retries === 0) await new Promise(setImmediate);
-      const late = { code: "TIMEOUT", applied: "no", message: /last: CLUSTERDOWN no leader/ };
+      const late = { code: "TIMEOUT", applied: "no", message: /last error: CLUSTERDOWN no leader/ };
       await assert.rejects(client.increment("n"), late);
       // By now, opening the session would have failed if it used the default write timeout.
       await assert.rejects(client.increment("n"), late);
@@ -422,7 +422,7 @@ test("destroy() fails all pending operations and reports which may have been app
     while (numbersOf(server).length === 0) await new Promise(setImmediate);
     const read = client.get("a");
     client.destroy("enough");
-    await assert.rejects(sent, { code: "CLOSED", applied: "maybe", message: "enough" });
+    await assert.rejects(sent, { code: "CLOSED", applied: "maybe", message: /^enough \(/ });
     await assert.rejects(read, { code: "CLOSED", applied: "no" });
     await assert.rejects(client.get("a"), { code: "CLOSED" });
     assert.equal(client.stats.pending, 0);

@@ -101,5 +101,5 @@ test("the calling conventions of other clients and unknown options are explained
   assert.throws(() => client.eval("return 1", { keys: [] } as never), /as arrays/);
   assert.throws(() => new Script("return 1", { readonly: true } as object), /did you mean readOnly/);
   assert.throws(() => new Script(Buffer.from("return 1") as never), /as a string/);
-  await assert.rejects(client.eval("return 1", [], [{} as never]), /neither text, bytes nor a number/);
+  await assert.rejects(client.eval("return 1", [], [{} as never]), /has an unsupported type/);
 });

@@ -57,7 +57,10 @@ test("two members that name each other as the leader cause no redirect loop", as
   await using first: BadServer = await BadServer.start(moved(() => second));
   await using second: BadServer = await BadServer.start(moved(() => first));
   await using client = new KvClient([first.address, second.address]);
-  await assert.rejects(client.get("k", { timeout: 1_000 }), { code: "TIMEOUT", message: /last: MOVED 7/ });
+  await assert.rejects(client.get("k", { timeout: 1_000 }), {
+    code: "TIMEOUT",
+    message: /last error: MOVED 7/,
+  });
   const tries = [...first.commands, ...second.commands].filter(([name]) => name === "GET").length;
   assert.ok(tries > 3 && tries < 40, `${tries} tries`);
 });

@@ -86,7 +86,7 @@ for (const redirect of ["forward", "moved"]) {
     assert.equal(await observer.get(high), "1");
   });
 
-  test(`redirect ${redirect}: JSON.MGET is divided by its keys, and every part gets the path`, async () => {
+  test(`redirect ${redirect}: documents are read and written in the shards of their keys`, async () => {
     await using cluster = await ShardedCluster.start(1, { redirect });
     await using stale = await unaware(cluster);
     for (const key of [low, high, high2]) await stale.json.set(key, "$", { key });
@@ -95,6 +95,9 @@ for (const redirect of ["forward", "moved"]) {
     for (const { json } of [stale, client]) {
       assert.deepEqual(await json.getMany([high, low, low2, high2], "$.key"), [high, low, null, high2]);
       assert.deepEqual(await json.getMany([high]), [{ key: high }]);
+      const ifRevision = (await json.getWithRevision(high2))!.revision;
+      assert.ok((await json.merge(high2, "$", { n: 1 }, { ifRevision, ttl: 60_000 }))! > ifRevision);
+      assert.equal(await json.set(high2, "$", {}, { ifRevision }), null);
     }
   });
 

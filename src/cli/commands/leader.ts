@@ -1,6 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { KvClient } from "../../client/api/client.ts";
 import { KvClientError } from "../../client/errors.ts";
+import { originalOf } from "../../client/operations/failed-call.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { retry } from "../../platform/retry.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
@@ -33,7 +34,7 @@ export async function callLeader(
     if ((status?.sharding?.own ?? homeShard) === homeShard) await client.send(words);
     else await sendToShard(client, target, words, waitMs);
   } catch (error) {
-    throw error instanceof KvClientError ? refusal(error) : error;
+    throw error instanceof KvClientError ? refusal(originalOf(error)) : error;
   } finally {
     await client.close();
   }

@@ -1,12 +1,10 @@
-import { isUint8Array } from "node:util/types";
-import type { Command as Row } from "../../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
-import { commandNamed } from "../../protocol/commands/table.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { KvClientError } from "../errors.ts";
-import type { OperationKind } from "../operations/operation.ts";
+import type { OperationKind } from "../operations/definitions.ts";
+import { definitionOf, lower } from "../operations/definitions.ts";
 import { type Command, numberOr0, revisionSeen } from "./commands.ts";
 
 /**
@@ -14,15 +12,12 @@ import { type Command, numberOr0, revisionSeen } from "./commands.ts";
  * that needs a dedicated connection.
  */
 export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm): Command<Reply> {
-  if (words.length === 0) throw new KvClientError("ERR", "a command has at least its name");
-  if (changesConnection(words)) {
-    const name = String(words[0]).toUpperCase();
-    throw new KvClientError("ERR", `${name} changes its connection, which others share: see acquire()`);
-  }
-  if (blocks(words)) {
-    const name = String(words[0]).toUpperCase();
-    throw new KvClientError("ERR", `${name} blocks its connection, which others share: see acquire()`);
-  }
+  if (words.length === 0)
+    throw new KvClientError("ERR", "the command is empty: pass its name as the first argument");
+  if (changesConnection(words))
+    throw new KvClientError("ERR", "this command changes its connection, which is shared: see acquire()");
+  if (blocks(words))
+    throw new KvClientError("ERR", "this command blocks its connection, which is shared: see acquire()");
   const revisionIn = revisionReaders.get(lower(words[0]));
   return {
     kind: kindOf(words),
@@ -35,12 +30,15 @@ export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm
 }
 
 /**
- * Functions that extract the revision from a reply, by command name. SET returns a revision only with IFREV,
- * and that is its only numeric reply.
+ * Functions that extract the revision from a reply, by command name. The writes return a revision only with IFREV,
+ * and that is their only numeric reply.
  */
 const revisionReaders: ReadonlyMap<string, (reply: Reply) => number> = new Map([
   ["getrev", revisionSeen],
   ["set", numberOr0],
+  ["json.getrev", revisionSeen],
+  ["json.set", numberOr0],
+  ["json.merge", numberOr0],
 ]);
 
 /** Whether a command only reads or writes keys, so that any node can execute it. */
@@ -79,17 +77,6 @@ export function blocks(words: readonly RequestArgument[]): boolean {
   return false;
 }
 
-/** Returns the definition of the command or subcommand in `words`; undefined if it is unknown. */
-export function definitionOf(words: readonly RequestArgument[]): Row | undefined {
-  const top = commandNamed(lower(words[0]));
-  if (top === undefined || top.children.length === 0) return top;
-  return commandNamed(`${top.name}|${lower(words[1])}`) ?? top;
-}
-
 export function changesConnection(words: readonly RequestArgument[]): boolean {
   return definitionOf(words)?.changesConnection === true || redisOnly.includes(lower(words[0]));
-}
-
-export function lower(word: RequestArgument | undefined): string {
-  return isUint8Array(word) ? Buffer.from(word).toString().toLowerCase() : String(word).toLowerCase();
 }

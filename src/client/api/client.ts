@@ -3,14 +3,15 @@ import { systemDialer } from "../../platform/net/net-connect.ts";
 import { systemRandom } from "../../platform/random.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import { forCommand } from "../operations/failed-call.ts";
 import type { KvClientStats } from "../operations/telemetry.ts";
 import { type KvClientOptions, settingsOf } from "../options/options.ts";
 import { anyCommand } from "./call.ts";
 import { ClientCore } from "./core.ts";
 import type { KvClientEvent, Listener } from "./events.ts";
-import type { AcquireOptions, Lease } from "./lease.ts";
+import type { Lease } from "./lease.ts";
 import { Namespace } from "./namespace.ts";
-import type { ReadOptions } from "./runner.ts";
+import type { AcquireOptions, ReadOptions } from "./runner.ts";
 
 type Addresses = NonNullable<KvClientOptions["addresses"]>;
 
@@ -62,7 +63,8 @@ export class KvClient extends Namespace {
 
   /** Sends any command like `call`, with options. */
   async send(words: readonly RequestArgument[], options?: ReadOptions): Promise<Reply> {
-    return this.#core.run(anyCommand(words, options?.as ?? "text"), options);
+    const command = forCommand(words, () => anyCommand(words, options?.as ?? "text"));
+    return this.#core.run(command, options);
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { KvClientError } from "../errors.ts";
+import { commandError } from "../operations/failed-call.ts";
 import { optionsOfElements, optionsOfKind } from "../options/operation-options.ts";
 import type { OptionNames } from "../options/option-names.ts";
 import { type Command, type Key, list, whole } from "./commands.ts";
@@ -73,6 +74,14 @@ export abstract class Collection {
     return this.run("write", name, elements, whole, options);
   }
 
+  /** Returns the name-value pairs of an object, a Map or a list of pairs. An error names the command `name`. */
+  protected entriesFor(name: string, given: object): readonly (readonly RequestArgument[])[] {
+    if (typeof given === "object" && given !== null)
+      return Symbol.iterator in given ? [...(given as Iterable<RequestArgument[]>)] : Object.entries(given);
+    const message = `expected an object such as { name: value }, got ${given === null ? "null" : typeof given}`;
+    throw commandError(new KvClientError("ERR", message), [name, this.#key]);
+  }
+
   /** Iterates over the elements with HSCAN or SSCAN. */
   protected scanBy<T>(name: string, options: ScanOptions, convert: (reply: Reply) => unknown): Pages<T> {
     const convertPage = convert as (reply: Reply) => readonly T[];
@@ -82,13 +91,6 @@ export abstract class Collection {
 
 export function severalOf<T extends RequestArgument>(given: T | readonly T[]): readonly T[] {
   return Array.isArray(given) ? given : [given as T];
-}
-
-/** Returns the name-value pairs of an object, a Map or a list of pairs. */
-export function entriesOf(given: object): readonly (readonly RequestArgument[])[] {
-  if (typeof given !== "object" || given === null)
-    throw new KvClientError("ERR", `expected an object such as { name: value }, got ${String(given)}`);
-  return Symbol.iterator in given ? [...(given as Iterable<RequestArgument[]>)] : Object.entries(given);
 }
 
 /** Returns the elements of an array reply or a set reply. */

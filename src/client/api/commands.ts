@@ -2,7 +2,8 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { answeredError, KvClientError } from "../errors.ts";
-import type { OperationKind } from "../operations/operation.ts";
+import type { OperationKind } from "../operations/definitions.ts";
+import { commandError, withoutValues } from "../operations/failed-call.ts";
 import { optionsOfDelete, optionsOfEval, optionsOfSet } from "../options/operation-options.ts";
 import type { OptionNames } from "../options/option-names.ts";
 import { appendOptions, deleteWords, type RedisSetOptions, setWords } from "../options/set-options.ts";
@@ -147,13 +148,26 @@ export function results(reply: Reply, commands: readonly Command<unknown>[]): un
   const values = list(reply);
   const at = values.findIndex((value) => value instanceof ReplyError);
   if (at >= 0) {
-    const error = values[at] as ReplyError;
+    const { words } = commands[at]!;
+    const error = new ReplyError(withoutValues((values[at] as ReplyError).message, words));
     const text = `command ${at + 1} of the transaction failed, the others were executed: ${error.message}`;
-    throw new KvClientError(error.code, text, "yes", { cause: answeredError(error, false) });
+    throw commandError(
+      new KvClientError(error.code, text, "yes", { cause: answeredError(error, false) }),
+      words,
+    );
   }
-  return commands.map(({ convert, bulkForm }, i) =>
-    convert(bulkForm === "bytes" ? values[i]! : inText(values[i]!)),
+  return commands.map((command, i) =>
+    resultOf(command, command.bulkForm === "bytes" ? values[i]! : inText(values[i]!)),
   );
+}
+
+/** Converts the reply to one command of a transaction. An error names that command. */
+export function resultOf<T>(command: Command<T>, reply: Reply): T {
+  try {
+    return command.convert(reply);
+  } catch (error) {
+    throw commandError(error, command.words);
+  }
 }
 
 /**
@@ -178,7 +192,7 @@ export function bulk<T extends Bulk>(reply: Reply): T | null {
   throw unexpected(reply);
 }
 
-function revised<T extends Bulk>(reply: Reply): Revised<T> | null {
+export function revised<T extends Bulk>(reply: Reply): Revised<T> | null {
   if (reply === null) return null;
   const [value, revision] = list(reply);
   return { value: value as T, revision: whole(revision!) };
@@ -209,10 +223,14 @@ export function whole(reply: Reply): number {
  */
 export function counted(reply: Reply): number {
   if (typeof reply !== "bigint") return whole(reply);
-  throw new KvClientError("ERR", `the counter is ${reply}, which exceeds the safe integer range`, "yes");
+  throw new KvClientError(
+    "ERR",
+    "the counter was changed, but exceeds the safe integer range: read it with get",
+    "yes",
+  );
 }
 
-function revisionOrNull(reply: Reply): number | null {
+export function revisionOrNull(reply: Reply): number | null {
   return reply === null ? null : whole(reply);
 }
 
@@ -233,5 +251,9 @@ export function remaining(reply: Reply): number | null {
 }
 
 function unexpected(reply: Reply): KvClientError {
-  return new KvClientError("BROKEN", `unexpected reply from the server: ${String(reply)}`, "maybe");
+  return new KvClientError(
+    "BROKEN",
+    `unexpected reply of type ${Array.isArray(reply) ? "array" : typeof reply}: check that the address belongs to kvorum or Redis`,
+    "maybe",
+  );
 }

@@ -1,7 +1,7 @@
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { KvClientError } from "../errors.ts";
-import { type Command, isSome, type Key, type Value } from "./commands.ts";
+import { type Command, isSome, type Key, resultOf, type Value } from "./commands.ts";
 import type { OperationOptions, Runner } from "./runner.ts";
 import type { Transaction } from "./transaction.ts";
 
@@ -136,5 +136,5 @@ export class ConditionalTransaction<
  * converter accepts, so `commit` converts only the executed branch.
  */
 function convertedLater(command: Command<unknown>): Command<() => unknown> {
-  return { ...command, convert: (reply: Reply) => () => command.convert(reply) };
+  return { ...command, convert: (reply: Reply) => () => resultOf(command, reply) };
 }

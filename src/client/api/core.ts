@@ -1,6 +1,7 @@
 import { stayAwake } from "../../platform/awake.ts";
 import { finishesWithin } from "../../platform/retry.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { LeaseRoute } from "../cluster/lease-route.ts";
 import type { ClientNode } from "../cluster/node.ts";
 import { type ClientShard, ClientShards } from "../cluster/shards.ts";
 import { homeSlot, slotOfCommand } from "../cluster/slots.ts";
@@ -16,8 +17,10 @@ import {
 } from "../errors.ts";
 import { aborts } from "../operations/aborts.ts";
 import { ask } from "../operations/ask.ts";
+import type { OperationKind } from "../operations/definitions.ts";
 import { Dispatcher } from "../operations/dispatcher.ts";
-import { Operation, type OperationKind, TransactionOperation } from "../operations/operation.ts";
+import { commandError, forCommand, transactionError } from "../operations/failed-call.ts";
+import { Operation, TransactionOperation } from "../operations/operation.ts";
 import { type Opening, sessionTtlMs } from "../operations/session.ts";
 import { type KvClientStats, Telemetry } from "../operations/telemetry.ts";
 import { aborted, withTimeout } from "../operations/timeout.ts";
@@ -34,10 +37,9 @@ import type { Listener, Listening } from "../pubsub/listening.ts";
 import { ReadCache } from "../pubsub/read-cache.ts";
 import { type Command, lastRevision, results } from "./commands.ts";
 import { Events } from "./events.ts";
-import { type AcquireOptions, Lease } from "./lease.ts";
-import { LeaseRoute } from "./lease-route.ts";
+import { Lease } from "./lease.ts";
 import type { Prefix } from "./prefix.ts";
-import type { OperationOptions } from "./runner.ts";
+import type { AcquireOptions, OperationOptions } from "./runner.ts";
 
 /** How long `close` waits for the server to confirm the end of the session. */
 const closeSessionMs = 500;
@@ -109,9 +111,13 @@ export class ClientCore implements Coordinator, Listening {
     options: OperationOptions | undefined,
   ): Promise<T> {
     if (command.kind === "read") {
-      if (options !== undefined) (command.takes ?? optionsOfKind.read).check(options);
-      const reply = await cache.read(command, options);
-      return reply === undefined ? this.#run(command, options) : command.convert(reply);
+      try {
+        if (options !== undefined) (command.takes ?? optionsOfKind.read).check(options);
+        const reply = await cache.read(command, options);
+        return reply === undefined ? this.#run(command, options) : command.convert(reply);
+      } catch (error) {
+        throw commandError(error, command.words);
+      }
     }
     try {
       return await this.#run(command, options);
@@ -122,10 +128,14 @@ export class ClientCore implements Coordinator, Listening {
 
   #run<T>(command: Command<T>, options: OperationOptions | undefined): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      if (options !== undefined) (command.takes ?? optionsOfKind[command.kind]).check(options);
-      const consistency = this.#consistencyOf(command.kind, options);
-      const done = resolve as (value: unknown) => void;
-      this.#start(new Operation(this.#dispatcher, command, consistency, done, reject), options);
+      try {
+        if (options !== undefined) (command.takes ?? optionsOfKind[command.kind]).check(options);
+        const consistency = this.#consistencyOf(command.kind, options);
+        const done = resolve as (value: unknown) => void;
+        this.#start(new Operation(this.#dispatcher, command, consistency, done, reject), options);
+      } catch (error) {
+        reject(commandError(error, command.words));
+      }
     });
   }
 
@@ -151,18 +161,22 @@ export class ClientCore implements Coordinator, Listening {
       revisionIn: (reply) => lastRevision(reply, list),
     };
     return new Promise((resolve, reject) => {
-      optionsOfKind.write.check(options);
-      const consistency = this.#consistencyOf("write", options);
-      const done = resolve as (value: unknown) => void;
-      this.#start(
-        new TransactionOperation(this.#dispatcher, all, consistency, done, reject, commands),
-        options,
-      );
+      try {
+        optionsOfKind.write.check(options);
+        const consistency = this.#consistencyOf("write", options);
+        const done = resolve as (value: unknown) => void;
+        this.#start(
+          new TransactionOperation(this.#dispatcher, all, consistency, done, reject, commands),
+          options,
+        );
+      } catch (error) {
+        reject(transactionError(error, commands));
+      }
     });
   }
 
   async ping(options: OperationOptions | undefined): Promise<string> {
-    this.#refuseIfClosed();
+    forCommand(["PING"], () => this.#refuseIfClosed());
     // PING is not a read: its reply does not show that the node has applied this client's writes.
     return this.#run({ kind: "harmless", words: ["PING"], convert: String }, options);
   }
@@ -363,6 +377,7 @@ export class ClientCore implements Coordinator, Listening {
     const id = new Promise<unknown>((resolve, reject) => {
       operation = new Operation(this.#dispatcher, command, this.#writeConsistency, resolve, reject);
       operation.slot = shard.first;
+      operation.isInternal = true;
       this.#dispatcher.start(operation, 0, undefined);
     });
     return {

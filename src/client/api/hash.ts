@@ -4,7 +4,6 @@ import { optionsOfFields } from "../options/operation-options.ts";
 import { appendOptions, fieldWords } from "../options/set-options.ts";
 import {
   Collection,
-  entriesOf,
   type Form,
   type FormOptions,
   type MatchOptions,
@@ -80,7 +79,7 @@ export class Hash<T> extends Collection {
    * did not hold.
    */
   set(fields: Readonly<Partial<T>>, options: OperationOptions & FieldConditions = {}): Promise<boolean> {
-    const given = entriesOf(fields).flat();
+    const given = this.entriesFor("HSET", fields).flat();
     if (given.length === 0) return Promise.resolve(true);
     const words: RequestArgument[] = [];
     appendOptions(words, options, fieldWords);

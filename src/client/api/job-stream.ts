@@ -1,3 +1,4 @@
+import { commandError } from "../operations/failed-call.ts";
 import { optionsOfJob } from "../options/operation-options.ts";
 import { wrongOption } from "../options/option-names.ts";
 import { Collection } from "./collection.ts";
@@ -45,8 +46,9 @@ export class JobStream<T> extends Collection {
     try {
       fields = ["payload", stringifyJson(payload), ...delayField(options.delay ?? 0)];
     } catch (error) {
-      if (this.#runner.isQueuing) throw error;
-      return Promise.reject(error);
+      const named = commandError(error, ["XADD", this.#key]);
+      if (this.#runner.isQueuing) throw named;
+      return Promise.reject(named);
     }
     return this.run("write", "XADD", ["*", ...fields], String, options, optionsOfJob);
   }

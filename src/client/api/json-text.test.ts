@@ -21,20 +21,44 @@ test("a value is parsed as it was serialized", () => {
   assert.deepEqual(parseJson(stringifyJson(value)), value);
 });
 
+test("a value is serialized as by JSON.stringify", () => {
+  class Account {
+    readonly name = "Ada";
+    get hidden(): number {
+      return 1;
+    }
+  }
+  const keyed = { toJSON: (key: unknown) => [typeof key, key] };
+  const omitted = [undefined, () => 1, Symbol("a"), { toJSON() {} }];
+  const shared = { n: 1 };
+  const values: readonly unknown[] = [
+    ...[Number.NaN, Number.NEGATIVE_INFINITY, -0, "\ud800 \udc00\u2028", new Date(0), new Date(Number.NaN)],
+    ...[Object(1), Object("text"), Object(false), Object(Symbol("a")), new Map([[1, 2]]), new Set([1]), /a/],
+    ...[new Account(), new Error("a"), Buffer.from("a"), new Uint8Array(2), new URL("http://localhost/")],
+    ...[
+      keyed,
+      { toJSON: () => keyed },
+      { toJSON: 1 },
+      Object.assign(() => 1, keyed),
+      new Array(2),
+      [shared, shared],
+    ],
+    ...[omitted, { ...omitted }, { [Symbol("a")]: 1 }, Object.create(shared), new Proxy([1], {})],
+  ];
+  for (const value of values)
+    for (const placed of [value, [0, value], { name: value }])
+      assert.equal(stringifyJson(placed), JSON.stringify(placed));
+  assert.equal(stringifyJson([Object(2n ** 60n), { toJSON: () => 1n }]), "[1152921504606846976,1]");
+});
+
 test("a value that JSON cannot hold is rejected with its position", () => {
   const circular: unknown[] = [];
-  circular.push(circular);
+  circular.push(circular, circular);
   const cases: readonly (readonly [unknown, RegExp])[] = [
     [undefined, /^value: JSON cannot hold undefined/],
-    [{ a: [1, { b: undefined }] }, /^value\["a"\]\[1\]\["b"\]: JSON cannot hold undefined/],
-    [new Array(1), /^value\[0\]: JSON cannot hold undefined/],
-    [[Number.NaN], /NaN/],
-    [Number.NEGATIVE_INFINITY, /-Infinity/],
-    [{ at: new Date(0) }, /an instance of Date/],
-    [new Map(), /an instance of Map/],
     [() => 1, /a function/],
     [Symbol("a"), /a symbol/],
-    [2n ** 64n, /does not fit in 64 bits/],
+    [{ a: [1, { b: 2n ** 64n }] }, /^value\["a"\]\[1\]\["b"\]: the bigint does not fit in 64 bits/],
     [-(2n ** 63n) - 1n, /does not fit in 64 bits/],
     [circular, /circular/],
   ];

@@ -1,3 +1,4 @@
+import { isBigIntObject, isBoxedPrimitive, isStringObject, isSymbolObject } from "node:util/types";
 import { limits } from "../../base/limits.ts";
 import { KvClientError } from "../errors.ts";
 
@@ -30,49 +31,69 @@ export function isUnsafeInteger(text: string): boolean {
 }
 
 /**
- * Like `JSON.stringify`, but accepts bigints, and throws `KvClientError` ERR for a value that would be dropped
- * or read back as something else.
+ * Like `JSON.stringify`, but also accepts bigints of up to 64 bits. Throws `KvClientError` ERR where that returns
+ * undefined, and for a value that is circular or nested too deeply for a document.
  */
 export function stringifyJson(value: unknown): string {
-  return textOf(value, []);
+  const text = textOf(value, []);
+  if (text !== undefined) return text;
+  throw unstorable([], "JSON cannot hold undefined, a function or a symbol; pass null instead");
 }
 
-/** `path` has the names and indexes that lead to `value`. */
-function textOf(value: unknown, path: (string | number)[]): string {
+/** `path` has the names and indexes that lead to `given`. Returns undefined for a value that JSON omits. */
+function textOf(given: unknown, path: (string | number)[]): string | undefined {
+  const value = converted(given, path.at(-1) ?? "");
   if (typeof value === "bigint") {
     if (value >= -(2n ** 63n) && value < 2n ** 64n) return String(value);
-    throw unstorable(path, `${value} does not fit in 64 bits; pass a string instead`);
-  }
-  if (!isJson(value)) {
-    const what = typeof value === "object" ? `an instance of ${value!.constructor?.name}` : described(value);
-    throw unstorable(path, `JSON cannot hold ${what}; convert it, or leave it out`);
+    throw unstorable(path, "the bigint does not fit in 64 bits; pass a string instead");
   }
   // An exponent keeps a large number a double. As plain digits, it would be read back as a bigint.
-  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) return value.toExponential();
-  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  if (isUnsafeNumber(value)) return value.toExponential();
+  if (typeof value === "function") return undefined;
+  if (typeof value !== "object" || value === null || isRawJson?.(value)) return JSON.stringify(value);
   if (path.length >= limits.jsonDepthMax)
     throw unstorable([], `it is circular or has more than ${limits.jsonDepthMax} levels; flatten it`);
-  const childText = (child: unknown, step: string | number): string => {
+  const childText = (step: string | number): string | undefined => {
     path.push(step);
-    const text = textOf(child, path);
+    const text = textOf((value as Record<string, unknown>)[step], path);
     path.pop();
     return text;
   };
-  if (Array.isArray(value)) return `[${Array.from(value, childText).join()}]`;
-  const members = Object.entries(value).map(
-    ([name, child]) => `${JSON.stringify(name)}:${childText(child, name)}`,
-  );
+  if (Array.isArray(value))
+    return `[${Array.from({ length: value.length }, (_, i) => childText(i) ?? "null").join()}]`;
+  const members: string[] = [];
+  for (const name of Object.keys(value)) {
+    const text = childText(name);
+    if (text !== undefined) members.push(`${JSON.stringify(name)}:${text}`);
+  }
   return `{${members.join()}}`;
 }
 
-/** Whether JSON has a notation for a value. The contents of arrays and objects are not checked. */
-export function isJson(value: unknown): boolean {
-  if (typeof value !== "object")
-    return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
-  if (value === null || Array.isArray(value)) return true;
-  // A plain object from another realm, as in Jest, has a different `Object.prototype`.
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
+/** Whether a value is a finite number beyond the safe integers. */
+function isUnsafeNumber(value: unknown): value is number {
+  return Number.isInteger(value) && !Number.isSafeInteger(value);
+}
+
+/** Recognizes the result of `JSON.rawJSON`. Node.js 20 has neither function. */
+const isRawJson = (JSON as { isRawJSON?: (value: unknown) => boolean }).isRawJSON;
+
+/**
+ * Applies `toJSON` and unwraps a boxed primitive. `BigInt.prototype.toJSON`, which applications define to work around
+ * `JSON.stringify`, is ignored, so that the value stays an integer.
+ */
+function converted(given: unknown, key: string | number): unknown {
+  if ((typeof given !== "object" && typeof given !== "function") || given === null) return given;
+  const { toJSON } = given as { toJSON?: unknown };
+  const value: unknown =
+    typeof toJSON === "function" && !isBigIntObject(given) ? toJSON.call(given, String(key)) : given;
+  if (!isBoxedPrimitive(value) || isSymbolObject(value)) return value;
+  return isStringObject(value) ? String(value) : (value as object).valueOf();
+}
+
+/** Replaces the lone surrogates in a result of `stringifyJson` with U+FFFD, as encoding a string in UTF-8 does. */
+export function wellFormed(json: string): string {
+  if (!json.includes("\\ud")) return json;
+  return json.replace(/\\\\|\\ud[89a-f]../g, (sequence) => (sequence.length === 2 ? sequence : "\ufffd"));
 }
 
 /** Formats member names and array indexes as JSONPath selectors, such as `["hosts"][0]`. */
@@ -81,10 +102,6 @@ export function selectorsOf(path: readonly (string | number)[]): string {
   return path
     .map((step) => (typeof step === "number" ? `[${step}]` : `["${step.replace(/["\\]/g, "\\$&")}"]`))
     .join("");
-}
-
-function described(value: unknown): string {
-  return typeof value === "function" || typeof value === "symbol" ? `a ${typeof value}` : String(value);
 }
 
 function unstorable(path: readonly (string | number)[], reason: string): KvClientError {

@@ -216,7 +216,7 @@ export class Keyspace {
     if (none.length > 0)
       throw new KvClientError(
         "ERR",
-        "transaction() takes no commands: add them by its methods, such as set()",
+        "transaction() takes no commands: add them with its methods, such as set()",
       );
     const inside = (runner: Runner): Keyspace => new Keyspace(runner, this.#prefix);
     return new Transaction(this.#runner, (key) => this.#key(key), inside);

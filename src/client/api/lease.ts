@@ -1,30 +1,15 @@
 import { type Clock, sleep } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import type { LeaseRoute } from "../cluster/lease-route.ts";
 import type { ClientNode } from "../cluster/node.ts";
 import type { Connection } from "../connection/connection.ts";
 import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
+import { commandError } from "../operations/failed-call.ts";
 import { aborted, withTimeout } from "../operations/timeout.ts";
 import { optionsOfLease } from "../options/operation-options.ts";
 import { changesConnection, isRead } from "./call.ts";
-import type { LeaseRoute } from "./lease-route.ts";
 import type { ReadOptions } from "./runner.ts";
-
-export interface AcquireOptions {
-  /**
-   * The "HOST:PORT" of the node to connect to, as seen from this client. Defaults to the leader, or any node
-   * while no leader can be reached. If a node is given, `acquire` rejects immediately with UNREACHABLE if a recent
-   * attempt to reach it failed.
-   */
-  readonly node?: string;
-  /**
-   * The timeout in milliseconds for getting the connection. With the default of 0, only `connectTimeout` and
-   * `pool.acquireTimeout` apply.
-   */
-  readonly timeout?: number;
-  /** Aborts the wait for the connection. It does not abort calls on the connection. */
-  readonly signal?: AbortSignal;
-}
 
 interface LeaseParts {
   /** The default timeout for calls, or 0 for none. */
@@ -85,6 +70,14 @@ export class Lease {
 
   /** Sends one command like `call`, with options. The default `timeout` is the client's. */
   async send(words: readonly RequestArgument[], options: SendOptions = {}): Promise<Reply> {
+    try {
+      return await this.#send(words, options);
+    } catch (error) {
+      throw commandError(error, words);
+    }
+  }
+
+  async #send(words: readonly RequestArgument[], options: SendOptions): Promise<Reply> {
     optionsOfLease.check(options);
     const { route, clock } = this.#parts;
     for (let retries = 0; ; retries++) {

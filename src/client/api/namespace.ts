@@ -233,17 +233,17 @@ export class Namespace extends Keyspace {
   }
 
   /**
-   * Loads the configuration stored under a key prefix and keeps it up to date:
+   * Loads the configuration in the JSON document `name` and in the keys under that prefix, and keeps it up to date:
    *
-   *     const config = await client.config("app/", { schema });
+   *     const config = await client.config("app", { schema });
    *     config.current.limits.burst;
    *     await config.set("limits/burst", 50);
    */
   config<T = Record<string, unknown>, Input = unknown>(
-    prefix: string,
+    name: string,
     options: ConfigOptions<T, Input> = {},
   ): Promise<LiveConfig<T, Input>> {
     optionsOfConfig.check(options);
-    return LiveConfig.open(this.#coordinator, prefix, options);
+    return LiveConfig.open(this.#coordinator, name, options);
   }
 }

@@ -30,6 +30,22 @@ export interface ScanOptions extends ReadOptions {
   readonly COUNT?: number;
 }
 
+export interface AcquireOptions {
+  /**
+   * The "HOST:PORT" of the node to connect to, as seen from this client. Defaults to the leader, or any node
+   * while no leader can be reached. If a node is given, `acquire` rejects immediately with UNREACHABLE if a recent
+   * attempt to reach it failed.
+   */
+  readonly node?: string;
+  /**
+   * The timeout in milliseconds for getting the connection. With the default of 0, only `connectTimeout` and
+   * `pool.acquireTimeout` apply.
+   */
+  readonly timeout?: number;
+  /** Aborts the wait for the connection. It does not abort calls on the connection. */
+  readonly signal?: AbortSignal;
+}
+
 /** Executes the commands of a `Keyspace` or a `Transaction`. */
 export interface Runner {
   /** Set if commands are only queued. Nobody awaits them, so an invalid argument must throw instead of rejecting. */

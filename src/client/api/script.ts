@@ -67,7 +67,8 @@ export class Script<
     try {
       return this.#parse(reply);
     } catch (cause) {
-      const message = `the script was executed, but its parse function rejected the reply: ${String(cause)}`;
+      const message =
+        "the script was executed, but its parse function rejected the reply: see the error's cause";
       throw new KvClientError("ERR", message, this.readOnly ? "no" : "yes", { cause });
     }
   }

@@ -2,7 +2,7 @@ import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { optionsOfRange, optionsOfScores } from "../options/operation-options.ts";
 import { appendOptions, scoreWords } from "../options/set-options.ts";
-import { Collection, entriesOf, type Form, type FormOptions, pairs, type Stored } from "./collection.ts";
+import { Collection, type Form, type FormOptions, pairs, type Stored } from "./collection.ts";
 import { type Key, list, type Value, whole } from "./commands.ts";
 import { Pages, pageSize } from "./pages.ts";
 import { prefixed } from "./prefix.ts";
@@ -49,7 +49,7 @@ export class SortedSet<T extends Value> extends Collection {
     scores: { readonly [M in Extract<T, string>]?: number } | Iterable<readonly [member: T, score: number]>,
     options: OperationOptions & ScoreConditions = {},
   ): Promise<number> {
-    const entries = entriesOf(scores);
+    const entries = this.entriesFor("ZADD", scores);
     if (entries.length === 0) return Promise.resolve(0);
     const words: RequestArgument[] = [];
     appendOptions(words, options, scoreWords);

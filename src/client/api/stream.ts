@@ -1,6 +1,6 @@
 import type { Reply } from "../../protocol/reply.ts";
 import { optionsOfStream, optionsOfStreamRange } from "../options/operation-options.ts";
-import { Collection, entriesOf, type Form, type FormOptions, pairs } from "./collection.ts";
+import { Collection, type Form, type FormOptions, pairs } from "./collection.ts";
 import { list, type Value, whole } from "./commands.ts";
 import type { FieldsOf } from "./hash.ts";
 import { Pages, pageSize } from "./pages.ts";
@@ -34,7 +34,7 @@ export class Stream<T> extends Collection {
   add(fields: Readonly<T>, options: AddOptions = {}): Promise<string> {
     const { maxLength } = options;
     const bound = maxLength === undefined ? [] : ["MAXLEN", "~", maxLength];
-    const words = [...bound, "*", ...entriesOf(fields as object).flat()];
+    const words = [...bound, "*", ...this.entriesFor("XADD", fields as object).flat()];
     return this.run("write", "XADD", words, String, options, optionsOfStream);
   }
 

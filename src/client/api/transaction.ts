@@ -1,9 +1,11 @@
 import { KvClientError } from "../errors.ts";
+import { forCommand } from "../operations/failed-call.ts";
 import { optionsOfKind } from "../options/operation-options.ts";
 import { type RedisSetWord, setOptionsIn } from "../options/set-options.ts";
 import type { Bulk, Command, Conditions, Key, Revised, SetConditions, Value } from "./commands.ts";
 import * as commands from "./commands.ts";
 import { type Comparison, IfConditions, type KeyFact } from "./conditional.ts";
+import { documentsIn, type TransactionDocuments } from "./json-transaction.ts";
 import type { AsBytes, Keyspace, Unrevised } from "./keyspace.ts";
 import type { As, OperationOptions, Runner } from "./runner.ts";
 
@@ -128,8 +130,13 @@ export class Transaction<R extends readonly unknown[] = []> {
     return this.#add(commands.persist(this.#name(key)), none[0]);
   }
 
+  /** The operations on JSON documents: `client.transaction().json.increment("user:1", "$.visits").commit()`. */
+  get json(): TransactionDocuments<R> {
+    return documentsIn(this);
+  }
+
   /**
-   * Adds one operation that this class has no method for, such as those of hashes, lists and documents:
+   * Adds one operation that this class has no method for, such as those of hashes and lists:
    *
    *     client.transaction().add((keys) => keys.hash("user:1").increment("visits")).commit()
    */
@@ -166,7 +173,7 @@ export class Transaction<R extends readonly unknown[] = []> {
    * some.
    */
   #add<T>(command: Command<T>, options: object = {}): Transaction<[...R, T]> {
-    (command.takes ?? optionsOfKind[command.kind]).check(options);
+    forCommand(command.words, () => (command.takes ?? optionsOfKind[command.kind]).check(options));
     if ((options as OperationOptions).w !== undefined)
       throw new KvClientError(
         "ERR",

@@ -214,7 +214,7 @@ export class ClientNode {
     const reason = cause === undefined ? "" : `: ${cause.message}`;
     return new ConnectionError(
       "UNREACHABLE",
-      `${this.name} could not be reached a moment ago${reason}`,
+      `${this.name} was unreachable at the last attempt${reason}`,
       "no",
       { cause },
     );

@@ -1,7 +1,7 @@
 import { isUint8Array } from "node:util/types";
 import { keySlot } from "../../protocol/key-slot.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import { definitionOf, lower } from "../api/call.ts";
+import { definitionOf, firstKeyAt } from "../operations/definitions.ts";
 
 /** The slot by which commands without keys are routed. The home shard always owns it. */
 export const homeSlot = 0;
@@ -25,19 +25,9 @@ export function slotOfKey(key: RequestArgument): number {
 export function slotOfCommand(words: readonly RequestArgument[], database: number): number | undefined {
   const definition = definitionOf(words);
   if (definition === undefined) return undefined;
-  const { firstKey, keyCount, keysAfter, wrappedCommandAt, publishes } = definition;
+  const { wrappedCommandAt, publishes } = definition;
   if (wrappedCommandAt !== undefined) return slotOfCommand(words.slice(wrappedCommandAt), database);
-  let at = firstKey;
-  if (keysAfter !== undefined)
-    at =
-      1 + words.findIndex((word, i) => i >= keysAfter.from && lower(word) === keysAfter.word.toLowerCase());
-  else if (
-    definition.hasKeysOption &&
-    words.slice(6).some((word) => lower(word) === "keys") &&
-    lower(words[at]) === ""
-  )
-    at = words.length - 1;
-  else if (at === 0 && keyCount !== undefined && Number(lower(words[keyCount])) > 0) at = keyCount + 1;
+  const at = firstKeyAt(definition, words);
   const key = at === 0 ? undefined : words[at];
   if (key === undefined) return undefined;
   return database === 0 || publishes === "shard" ? slotOfKey(key) : homeSlot;

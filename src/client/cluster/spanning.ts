@@ -13,9 +13,9 @@ import {
 import { slotCount } from "../../protocol/key-slot.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import { definitionOf, lower } from "../api/call.ts";
 import { list, whole } from "../api/commands.ts";
 import { KvClientError } from "../errors.ts";
+import { definitionOf, lower } from "../operations/definitions.ts";
 import type { Operation } from "../operations/operation.ts";
 import type { ClientNode } from "./node.ts";
 import type { ClientShard, ClientShards } from "./shards.ts";

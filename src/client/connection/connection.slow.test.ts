@@ -216,7 +216,7 @@ test("the error names a server that closes immediately or is not running", async
 test("the error names a host that does not exist", async () => {
   await assert.rejects(open(1, { host: "no-such-host.invalid" }), {
     code: "UNREACHABLE",
-    message: /^the host of no-such-host\.invalid:1 (is not known|cannot be looked up at present)$/,
+    message: /^the (host name of|DNS lookup for) no-such-host\.invalid:1 (was not found|failed temporarily)/,
   });
 });
 

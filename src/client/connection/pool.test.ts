@@ -73,7 +73,10 @@ test("the wait queue is limited in length and in time", async () => {
   const pool = poolOf({ maxOpen: 1, maxWaiting: 2, acquireTimeout: 60 });
   const held = await pool.acquire();
   const waiting = [pool.acquire(), pool.acquire()];
-  await assert.rejects(pool.acquire(), { code: "BUSY", message: "2 callers wait for a connection already" });
+  await assert.rejects(pool.acquire(), {
+    code: "BUSY",
+    message: /^2 callers are already waiting for a connection/,
+  });
   for (const one of waiting) await assert.rejects(one, { code: "BUSY", message: /in use for 60 ms/ });
   // The wait queue is empty again.
   const next = pool.acquire();

@@ -196,7 +196,10 @@ export class ConnectionPool {
   #wait(): Promise<Connection> {
     const { maxWaiting, acquireTimeout, maxOpen } = this.#options;
     if (this.#waiting >= maxWaiting) {
-      throw new KvClientError("BUSY", `${maxWaiting} callers wait for a connection already`);
+      throw new KvClientError(
+        "BUSY",
+        `${maxWaiting} callers are already waiting for a connection: release connections sooner, or increase pool.maxWaiting`,
+      );
     }
     return new Promise((resolve, reject) => {
       const waiter: PoolWaiter = { resolve, reject, timer: undefined, isOver: false };
@@ -204,7 +207,12 @@ export class ConnectionPool {
         this.#settled(waiter);
         // All callers have the same timeout, so those that have timed out are at the front of the queue.
         while (this.#waiters.peek()?.isOver) this.#waiters.shift();
-        reject(new KvClientError("BUSY", `all ${maxOpen} connections were in use for ${acquireTimeout} ms`));
+        reject(
+          new KvClientError(
+            "BUSY",
+            `all ${maxOpen} connections were in use for ${acquireTimeout} ms: release them sooner, or increase pool.maxOpen`,
+          ),
+        );
       });
       this.#waiters.push(waiter);
       this.#waiting++;

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { isJson } from "../api/json-text.ts";
+import { parseJson, stringifyJson } from "../api/json-text.ts";
 import { KvClientError } from "../errors.ts";
 import { type DocumentWrite, documentAt, writesInto } from "./config-documents.ts";
 import {
@@ -15,7 +15,7 @@ import { configValue } from "./config-value.ts";
 /** The paths of the fields of `T`, such as "limits/burst". Paths deeper than five levels are not checked. */
 export type ConfigPath<T, Depth extends readonly unknown[] = []> = unknown extends T
   ? string
-  : T extends readonly unknown[]
+  : T extends readonly unknown[] | { toJSON(key: string): unknown }
     ? never
     : T extends object
       ? Depth["length"] extends 5
@@ -58,7 +58,8 @@ export async function writesFor(
   const deleted = stored
     .map(({ path }) => path)
     .filter((old) => !changes.has(old) && paths.some((path) => isWithin(old, path)));
-  const texts = new Map(paths.map((path) => [path, jsonOf(path, changes.get(path))]));
+  const jsons = paths.map((path) => jsonOf(path, changes.get(path)));
+  const texts = new Map(paths.map((path, i) => [path, jsons[i]!]));
   // These settings have no alternative, so that the schema judges the values as they were given.
   const exact = paths.map((path) => ({ path, value: configValue(texts.get(path)!) }));
   const output = validValue(prefix, await validate(schema, [...kept, ...exact]));
@@ -77,7 +78,7 @@ export async function writesFor(
       ? []
       : writesInto(
           document,
-          exact.filter((_, i) => owners[i] === document),
+          paths.flatMap((path, i) => (owners[i] === document ? [{ path, value: parseJson(jsons[i]!) }] : [])),
         ),
   );
   return { texts, documents, deleted };
@@ -125,20 +126,13 @@ function checkPath(path: string, all: readonly string[]): void {
     throw new KvClientError("ERR", `${path}: it is part of ${parent}, so set only one of the two`);
 }
 
-/** Serializes a value. Throws `KvClientError` ERR if it would be read back as a different value. */
+/** Serializes a value. Throws `KvClientError` ERR if JSON has no notation for it. */
 function jsonOf(path: string, value: unknown): string {
-  const unstorable = (what: string): KvClientError =>
-    new KvClientError("ERR", `${path}: ${what} cannot be stored as JSON; pass a string instead`);
-  const json = JSON.stringify(value, function (this: Record<string, unknown>, name: string): unknown {
-    // Read the original, because `toJSON` has already turned a Date into a string.
-    const part = this[name];
-    if (isJson(part) || (part === undefined && name !== "" && !Array.isArray(this))) return part;
-    throw unstorable(
-      typeof part === "object" ? `a ${part?.constructor.name}` : `${typeof part} ${String(part)}`,
-    );
-  });
-  if (JSON.stringify(configValue(json)) !== json) throw unstorable("an integer beyond 2^53");
-  return json;
+  try {
+    return stringifyJson(value);
+  } catch (error) {
+    throw error instanceof KvClientError ? new KvClientError("ERR", `${path}: ${error.message}`) : error;
+  }
 }
 
 /**

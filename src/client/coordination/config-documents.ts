@@ -1,4 +1,4 @@
-import { type JsonValue, parseJson, selectorsOf, stringifyJson } from "../api/json-text.ts";
+import { type JsonValue, parseJson, selectorsOf, stringifyJson, wellFormed } from "../api/json-text.ts";
 import { KvClientError } from "../errors.ts";
 import { isWithin, type Setting } from "./config-schema.ts";
 
@@ -26,7 +26,7 @@ export function writesInto(document: Setting, changes: readonly Setting[]): Docu
   for (const change of changes) {
     let value: JsonValue | undefined = root;
     let jsonPath = "$";
-    for (const name of change.path.split("/").slice(document.path.split("/").length)) {
+    for (const name of change.path.slice(document.path.length).split("/").filter(Boolean)) {
       if (typeof value !== "object" || value === null) {
         texts.set(jsonPath, "{}");
         value = {};
@@ -37,7 +37,7 @@ export function writesInto(document: Setting, changes: readonly Setting[]): Docu
       jsonPath += selectorsOf([Array.isArray(value) ? Number(name) : name]);
       value = exists ? (value as Record<string, JsonValue>)[name] : undefined;
     }
-    texts.set(jsonPath, stringifyJson(withIntegers(change.value, value, integersOf(value))));
+    texts.set(jsonPath, wellFormed(stringifyJson(withIntegers(change.value, value, integersOf(value)))));
   }
   return Array.from(texts, ([jsonPath, json]) => ({ path: document.path, jsonPath, json }));
 }

@@ -23,7 +23,7 @@ type SchemaResult<Output> =
       }[];
     };
 
-/** One key of a configuration. `path` is the key without the configuration's prefix. */
+/** One key of a configuration. `path` is the key without the configuration's prefix, or empty for its own document. */
 export interface Setting {
   readonly path: string;
   readonly value: unknown;
@@ -189,7 +189,8 @@ function fieldsOf(settings: readonly Setting[], switched: ReadonlySet<Setting>):
   for (const setting of settings) {
     const value = switched.has(setting) ? setting.alternative : setting.value;
     // Copy objects, because nested keys are merged into them.
-    put(root, setting.path.split("/"), copyJson(value));
+    if (setting.path === "") Object.assign(root, copyJson(value));
+    else put(root, setting.path.split("/"), copyJson(value));
   }
   return root;
 }

@@ -1,4 +1,4 @@
-import { isUnsafeInteger, parseJson } from "../api/json-text.ts";
+import { isUnsafeInteger, parseJson, stringifyJson } from "../api/json-text.ts";
 
 /**
  * Parses a configuration value as JSON, falling back to the raw string. A number that would not round-trip
@@ -6,7 +6,8 @@ import { isUnsafeInteger, parseJson } from "../api/json-text.ts";
  */
 export function configValue(text: string): unknown {
   const value = parsed(text);
-  if (typeof value === "number") return String(value) === text.trim() ? value : text;
+  if (typeof value === "number")
+    return [String(value), stringifyJson(value)].includes(text.trim()) ? value : text;
   return typeof value === "object" && /\d{16}/.test(text) ? parseJson(text, String) : value;
 }
 

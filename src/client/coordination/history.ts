@@ -1,15 +1,18 @@
 import type { Key } from "../api/commands.ts";
-import { prefixed } from "../api/prefix.ts";
 import { isTransientError } from "../errors.ts";
-import { type Coordinator, either, pauseAfter } from "./keys.ts";
+import { type Bounds, type Coordinator, either, pauseAfter, rangeWords } from "./keys.ts";
 
 /**
  * Makes the database start recording its change history, which it does from its first watch onward. Call this
  * before a read whose revision will be used to resume a watch. Resolves with a revision after which all
  * changes are recorded.
  */
-export async function beginHistory(client: Coordinator, prefix: Key, signal: AbortSignal): Promise<number> {
-  using feed = await client.watches.open(prefixed(client.prefix, prefix), undefined, signal);
+export async function beginHistory(
+  client: Coordinator,
+  keys: Key | Bounds,
+  signal: AbortSignal,
+): Promise<number> {
+  using feed = await client.watches.open(rangeWords(client.prefix, keys), undefined, signal);
   return feed.begunAt;
 }
 

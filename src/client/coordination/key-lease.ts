@@ -97,7 +97,9 @@ export class KeyLease implements AsyncDisposable {
   async #guard(): Promise<void> {
     while (!this.signal.aborted) {
       if (this.#client.monotonicMs() >= this.#safeUntilMs)
-        this.#lose(`the lease of ${this.ttl} ms could not be renewed in time, so its keys may be deleted`);
+        this.#lose(
+          `the lease of ${this.ttl} ms could not be renewed before it expired, so its keys may be deleted`,
+        );
       else await this.#client.until(this.#safeUntilMs, this.signal);
     }
   }
@@ -120,10 +122,7 @@ function guaranteedMs(ttl: number): number {
 export async function grantLease(client: Coordinator, options: LeaseOptions = {}): Promise<KeyLease> {
   const { ttl = ttlByDefault } = options;
   if (!Number.isInteger(ttl) || ttl < ttlMin)
-    throw new KvClientError(
-      "ERR",
-      `ttl: expected a whole number of ms from ${ttlMin} on, got ${String(ttl)}`,
-    );
+    throw new KvClientError("ERR", `ttl: expected an integer of at least ${ttlMin} ms, got ${String(ttl)}`);
   const sentMs = client.monotonicMs();
   const words = ["LEASE", "GRANT", ttl];
   const id = await client.run({ kind: "write", words, convert: Number }, undefined);

@@ -3,9 +3,9 @@ import { prefixEnd } from "../../base/prefix-end.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Bulk, Key } from "../api/commands.ts";
-import type { AcquireOptions, Lease } from "../api/lease.ts";
+import type { Lease } from "../api/lease.ts";
 import { type Prefix, prefixed, unprefixed } from "../api/prefix.ts";
-import type { ReadOptions, Runner } from "../api/runner.ts";
+import type { AcquireOptions, ReadOptions, Runner } from "../api/runner.ts";
 import type { SharedWatches } from "./shared-watches.ts";
 
 /** The part of the client that locks, leases, watches and the other coordination classes depend on. */
@@ -110,7 +110,14 @@ export function readKeys<V extends Bulk>(
   return client.run({ kind: "read", words, bulkForm: "bytes", convert }, options);
 }
 
-function rangeWords(prefix: Prefix, keys: Key | Bounds): RequestArgument[] {
+/** Returns the range that contains only `key`. */
+export function onlyKey(key: Key): Bounds {
+  const from = Buffer.from(key);
+  return { from, to: Buffer.concat([from, Buffer.alloc(1)]) };
+}
+
+/** Returns the arguments of RANGE or WATCHKEYS that select the keys of a view. */
+export function rangeWords(prefix: Prefix, keys: Key | Bounds): RequestArgument[] {
   if (!isBounds(keys)) return ["PREFIX", prefixed(prefix, keys)];
   const from = prefixed(prefix, keys.from);
   const to = keys.to === undefined ? prefixEnd(Buffer.from(prefix)) : prefixed(prefix, keys.to);

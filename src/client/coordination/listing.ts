@@ -175,7 +175,7 @@ async function laterPage<V extends Bulk>(
     return { ...now, revision: at };
   throw new KvClientError(
     "COMPACTED",
-    `keys have changed during the listing, and revision ${at} is not kept: list with { history: true }, or with { at: "latest" } to take each page as it is`,
+    `keys have changed during the listing, and revision ${at} is no longer available: use { history: true }, or { at: "latest" } to read each page at the current revision`,
   );
 }
 

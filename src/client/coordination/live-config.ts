@@ -6,6 +6,7 @@ import { KvClientError } from "../errors.ts";
 import { optionsOfKind } from "../options/operation-options.ts";
 import { type ConfigField, type ConfigPath, validValue, writesFor } from "./config-changes.ts";
 import type { DocumentWrite } from "./config-documents.ts";
+import { ConfigKeys, type ConfigState, type StoredKey } from "./config-keys.ts";
 import {
   documentSettingOf,
   type Setting,
@@ -13,10 +14,8 @@ import {
   settingOf,
   validate,
 } from "./config-schema.ts";
-import { awaitHistory } from "./history.ts";
-import { type Coordinator, either, identityOf, type KeyEntry, type Reading, readingOf } from "./keys.ts";
-import { readAllKeys } from "./listing.ts";
-import { KeyWatch, type WatchOptions } from "./watch.ts";
+import { type Coordinator, either, type KeyEntry, onlyKey, rangeWords, readingOf } from "./keys.ts";
+import type { WatchOptions } from "./watch.ts";
 
 export interface ConfigOptions<T, Input = unknown> extends Pick<WatchOptions, "onInterrupted"> {
   /** Validates and converts the configuration. Without a schema, values are used as parsed. */
@@ -32,13 +31,14 @@ export interface ConfigOptions<T, Input = unknown> extends Pick<WatchOptions, "o
  * A configuration object that tracks the keys under a prefix. See `KvClient.config`. With the prefix "app/",
  * the key "app/limits/burst" becomes the field `limits.burst`. Values are parsed as JSON. A value stays a
  * string if it is not JSON, if it is a number that would lose digits, or if the schema expects a string.
- * A JSON document supplies the field at its key and everything nested in it.
+ * A JSON document supplies the field at its key and everything nested in it, and the document "app" supplies all
+ * fields. A more deeply nested key takes precedence.
  */
 export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
   /** The current configuration. Each write or transaction produces a new object. */
   current: T;
   readonly #client: Coordinator;
-  readonly #prefix: string;
+  readonly #keys: ConfigKeys;
   readonly #schema: StandardSchema<T, Input> | undefined;
   readonly #end = new AbortController();
   readonly #waiting = new Set<() => void>();
@@ -52,10 +52,15 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
   /** The error that stopped the watch, if any. */
   #failure: Error | undefined;
 
-  private constructor(client: Coordinator, prefix: string, first: Read<T>, options: ConfigOptions<T, Input>) {
+  private constructor(
+    client: Coordinator,
+    keys: ConfigKeys,
+    first: Read<T>,
+    options: ConfigOptions<T, Input>,
+  ) {
     this.current = first.value;
     this.#client = client;
-    this.#prefix = prefix;
+    this.#keys = keys;
     this.#schema = options.schema;
     this.#revision = first.reading.revision;
     this.#currentRevision = first.reading.revision;
@@ -74,12 +79,10 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
     name: string,
     options: ConfigOptions<T, Input>,
   ): Promise<LiveConfig<T, Input>> {
-    // Append "/" so that "app" does not also match "apple". A name like "app:" already ends in a separator.
-    const prefix = /[\p{L}\p{N}]$/u.test(String(prefixed(client.prefix, name))) ? `${name}/` : name;
-    await awaitHistory(client, prefix);
-    const reading = await readAllKeys<string>(client, prefix);
-    const value = validValue(prefix, await validate(options.schema, settingsOf(prefix, reading.entries)));
-    return new LiveConfig(client, prefix, { reading, value }, options);
+    const keys = new ConfigKeys(client, name);
+    const reading = await keys.open();
+    const value = await configurationOf(keys.prefix, options.schema, reading);
+    return new LiveConfig(client, keys, { reading, value }, options);
   }
 
   /**
@@ -144,12 +147,12 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
 
   /** Validates and writes the changes, and resolves with their revision. Starts again after a conflict. */
   async #store(changes: ReadonlyMap<string, unknown>, options: OperationOptions): Promise<number> {
-    const [client, prefix] = [this.#client, this.#prefix];
+    const [client, prefix] = [this.#client, this.#keys.prefix];
     const untilMs = client.monotonicMs() + waitMsOf(options);
-    const keyOf = (path: string): commands.Key => prefixed(client.prefix, prefix + path);
     do {
-      const read = { ...options, consistency: "linearizable" } as const;
-      const { entries } = await readAllKeys<string>(client, prefix, read);
+      const { entries } = await this.#keys.read({ ...options, consistency: "linearizable" });
+      const keyOf = (path: string): commands.Key =>
+        prefixed(client.prefix, path === "" ? rootOf(prefix, entries)!.key : prefix + path);
       const stored = settingsOf(prefix, entries);
       const { texts, documents, deleted } = await writesFor(prefix, this.#schema, stored, changes);
       // The schema has accepted the changes only in combination with the other keys, and the writes to a
@@ -175,7 +178,7 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
     } while (client.monotonicMs() < untilMs);
     throw new KvClientError(
       "TIMEOUT",
-      `the change is not stored, because other keys below ${prefix} keep changing`,
+      `the change was not stored, because other keys of the configuration ${prefix} keep changing: try again`,
     );
   }
 
@@ -194,34 +197,28 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
     if (this.#revision >= revision)
       throw new KvClientError(
         "ERR",
-        "the change is stored, but a concurrent one made the configuration invalid",
+        `the change was stored, but a concurrent one made the configuration ${this.#keys.prefix} invalid: correct that one`,
         "yes",
       );
     const code = this.#isOver ? "CLOSED" : signal?.aborted === true ? "ABORTED" : "TIMEOUT";
-    throw new KvClientError(code, "the change is stored, but the watch has not delivered it", "yes");
+    throw new KvClientError(
+      code,
+      `the change was stored, but the configuration ${this.#keys.prefix} does not reflect it yet`,
+      "yes",
+    );
   }
 
-  async #follow(begin: Reading<string>, { onRefused, onInterrupted }: ConfigOptions<T>): Promise<void> {
-    const prefix = this.#prefix;
-    const options = { initial: true, signal: this.#end.signal, onInterrupted };
-    const keys = new Map<string, StoredKey>(begin.entries.map((entry) => [identityOf(entry), entry]));
-    for await (const change of new KeyWatch(this.#client, prefix, options, begin)) {
-      const { value, bookmark } = change;
-      if (value === null) keys.delete(identityOf(change));
-      else keys.set(identityOf(change), { ...change, value });
-      if (bookmark === undefined) continue;
+  #follow(begin: ConfigState<KeyEntry>, { onRefused, onInterrupted }: ConfigOptions<T>): Promise<void> {
+    return this.#keys.follow(begin, { signal: this.#end.signal, onInterrupted }, async (state) => {
       try {
-        this.current = validValue(
-          prefix,
-          await validate(this.#schema, settingsOf(prefix, [...keys.values()])),
-        );
-        this.#currentRevision = bookmark;
+        this.current = await configurationOf(this.#keys.prefix, this.#schema, state);
+        this.#currentRevision = state.revision;
       } catch (error) {
         onRefused?.(error as KvClientError);
       }
-      this.#revision = bookmark;
+      this.#revision = state.revision;
       this.#wake();
-    }
+    });
   }
 
   get #isOver(): boolean {
@@ -245,23 +242,42 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
 }
 
 interface Read<T> {
-  readonly reading: Reading<string>;
+  readonly reading: ConfigState<KeyEntry>;
   readonly value: T;
 }
 
 /** The type that `set` accepts: the schema's input type if it is known, and otherwise the configuration's. */
 type Accepted<Output, Input> = unknown extends Input ? Output : Input;
 
-type StoredKey = Pick<KeyEntry, "key" | "value" | "collection" | "isDocument">;
-
 type Revision = Pick<KeyEntry, "revision">;
 
+/** Returns the configuration object. Rejects with `KvClientError` ERR if it is invalid. */
+async function configurationOf<T>(
+  prefix: string,
+  schema: StandardSchema<T> | undefined,
+  { entries }: ConfigState,
+): Promise<T> {
+  return validValue(prefix, await validate(schema, settingsOf(prefix, entries)));
+}
+
+/** Interprets the keys of a configuration. Throws `KvClientError` ERR if its own document has no fields. */
 function settingsOf(prefix: string, keys: readonly StoredKey[]): Setting[] {
+  const root = rootOf(prefix, keys);
+  if (root !== undefined && !root.value.startsWith("{"))
+    throw new KvClientError(
+      "ERR",
+      `the document ${root.key} is not an object: store an object, or give the configuration another name`,
+    );
   return keys
-    .filter(({ key, collection }) => key !== prefix && collection === undefined)
+    .filter((entry) => entry.key.length > prefix.length || entry === root)
     .map(({ key, value, isDocument }) =>
       (isDocument ? documentSettingOf : settingOf)(key.slice(prefix.length), value),
     );
+}
+
+/** Returns the document that supplies all fields. If both "app/" and "app" exist, it is the former. */
+function rootOf(prefix: string, keys: readonly StoredKey[]): StoredKey | undefined {
+  return keys.find(({ key }) => key === prefix) ?? keys.find(({ key }) => key.length < prefix.length);
 }
 
 /** Builds the condition under which the rest of a transaction is executed: none of these keys has changed. */
@@ -276,11 +292,16 @@ function setInDocument(key: commands.Key, { jsonPath, json }: DocumentWrite): co
   return { kind: "write", words: ["JSON.SET", key, jsonPath, json], convert: commands.isDone };
 }
 
-/** Builds the command that reads the revision of an existing document. GETREV accepts only strings. */
+/** Builds the command that reads the revision of an existing document. Unlike JSON.GETREV, it also works with release 0.3.0. */
 function documentRevision(key: commands.Key): commands.Command<Revision | null> {
   const convert = (reply: Reply): Revision | null =>
     reply === null ? null : readingOf("", reply, "bytes").entries[0]!;
-  return { kind: "read", words: ["RANGE", "PREFIX", key, "FULL", "LIMIT", 1], bulkForm: "bytes", convert };
+  return {
+    kind: "read",
+    words: ["RANGE", ...rangeWords("", onlyKey(key)), "FULL"],
+    bulkForm: "bytes",
+    convert,
+  };
 }
 
 /** Returns how long `set` retries after conflicts, and how long it waits for its change to arrive. */

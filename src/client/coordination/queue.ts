@@ -4,7 +4,7 @@ import { prefixed } from "../api/prefix.ts";
 import type { ReadOptions } from "../api/runner.ts";
 import { KvClientError } from "../errors.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "./key-lease.ts";
-import { type Coordinator, either, type Reading, readKeys } from "./keys.ts";
+import { type Coordinator, either, type KeyEntry, type Reading, readKeys } from "./keys.ts";
 import { KeyWatch } from "./watch.ts";
 
 export interface QueueOptions extends LeaseOptions {
@@ -125,7 +125,7 @@ export class Turn implements AsyncDisposable {
   }
 
   #lose(): void {
-    const message = `the lease has ended or lost its key ${this.key}, so the next waiter takes over`;
+    const message = `the lease has ended or its key ${this.key} was deleted: stop the work that depends on it`;
     this.#end.abort(new KvClientError("NOLEASE", message));
     this.release().catch(() => {});
   }
@@ -159,7 +159,7 @@ export async function takeTurn(
     // The lease expired while this process was paused or partitioned, so it has lost its position.
     if (lease.signal.aborted) throw lease.signal.reason;
     if (isFirst) return new Turn(client, lease, key, token);
-    if (signal?.aborted === true) throw new KvClientError("ABORTED", `the wait for ${name} was ended`);
+    if (signal?.aborted === true) throw new KvClientError("ABORTED", `the wait for ${name} was aborted`);
   } catch (error) {
     await lease.release().catch(() => {});
     throw error;
@@ -175,9 +175,15 @@ export async function takeTurn(
 export async function readQueue(client: Coordinator, prefix: string): Promise<Reading<string>> {
   const reading = await readKeys<string>(client, prefix);
   const entries = reading.entries
-    .filter(({ key, lease }) => lease !== undefined && key === prefix + lease.toString(16))
+    .filter((entry) => queueOf(entry) === prefix)
     .sort((a, b) => a.created - b.created);
   return { ...reading, entries };
+}
+
+/** Returns the prefix of the queue in which a key is a contender, or undefined for any other key. */
+export function queueOf({ key, lease }: KeyEntry): string | undefined {
+  const prefix = key.slice(0, key.lastIndexOf("/") + 1);
+  return lease !== undefined && key === prefix + lease.toString(16) ? prefix : undefined;
 }
 
 /**
@@ -193,7 +199,11 @@ async function comesFirst(
   while (!signal.aborted) {
     const { entries, revision } = await readQueue(client, prefix);
     const position = entries.findIndex((entry) => entry.key === key);
-    if (position < 0) throw new KvClientError("NOLEASE", "the lease ended while it waited for its turn");
+    if (position < 0)
+      throw new KvClientError(
+        "NOLEASE",
+        `the lease expired or was revoked during the wait for ${prefix.slice(0, -1)}: try again`,
+      );
     if (position === 0) return true;
     const leftMs = untilMs - client.monotonicMs();
     if (leftMs <= 0) return false;

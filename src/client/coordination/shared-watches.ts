@@ -2,10 +2,10 @@ import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import type { Prefix } from "../api/prefix.ts";
 import type { Connection } from "../connection/connection.ts";
 import { answeredError, ConnectionError, isTransientError, KvClientError } from "../errors.ts";
 import { aborts } from "../operations/aborts.ts";
+import { commandError } from "../operations/failed-call.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
 import type { Listener, Listening } from "../pubsub/listening.ts";
 import type { Coordinator, KeyRecord } from "./keys.ts";
@@ -35,18 +35,25 @@ export class SharedWatches {
   }
 
   /**
-   * Starts a watch for the changes after revision `since`, or from now if that is undefined. Once it
+   * Starts a watch on the keys that `range` selects (see `rangeWords`), for the changes after revision `since`, or from now if that is undefined. Once it
    * resolves, the database is recording history. Rejects if the member rejects the watch or fails, or if the
    * signal aborts.
    */
-  async open(prefix: Prefix, since: number | undefined, signal: AbortSignal): Promise<ChangeFeed> {
+  async open(
+    range: readonly RequestArgument[],
+    since: number | undefined,
+    signal: AbortSignal,
+  ): Promise<ChangeFeed> {
     if (this.#line === undefined || this.#line.isClosed) this.#line = new WatchLine(this.#client);
-    const feed = new ChangeFeed(this.#line, signal);
-    this.#line.add(feed, ["WATCHKEYS", "PREFIX", prefix, ...(since === undefined ? [] : ["SINCE", since])]);
+    const words = ["WATCHKEYS", ...range, ...(since === undefined ? [] : ["SINCE", since])];
+    const feed = new ChangeFeed(this.#line, words, signal);
+    this.#line.add(feed, words);
     // The first batch has no changes, only the revision at which the watch begins.
     const begin = await feed.next();
-    if (this.#client.signal.aborted) throw new KvClientError("CLOSED", "the client is closed");
-    if (begin === undefined) throw new KvClientError("ABORTED", "the watch was ended before it began");
+    if (this.#client.signal.aborted)
+      throw commandError(new KvClientError("CLOSED", "the client is closed"), words);
+    if (begin === undefined)
+      throw commandError(new KvClientError("ABORTED", "the watch was aborted before it started"), words);
     feed.begunAt = begin.revision;
     return feed;
   }
@@ -59,6 +66,7 @@ class ChangeFeed implements Disposable {
   /** The revision after which the member sends changes. */
   begunAt = 0;
   readonly #line: WatchLine;
+  readonly #words: readonly RequestArgument[];
   readonly #signal: AbortSignal;
   readonly #unread = new Fifo<PushedChanges>();
   #unreadBytes = 0;
@@ -66,7 +74,8 @@ class ChangeFeed implements Disposable {
   #failure: Error | undefined;
   #wake: () => void = () => {};
 
-  constructor(line: WatchLine, signal: AbortSignal) {
+  constructor(line: WatchLine, words: readonly RequestArgument[], signal: AbortSignal) {
+    this.#words = words;
     this.#line = line;
     this.#signal = signal;
     if (signal.aborted) this.#isOver = true;
@@ -88,7 +97,7 @@ class ChangeFeed implements Disposable {
       });
     const batch = this.#unread.shift();
     if (batch !== undefined) this.#unreadBytes -= bytesOf(batch);
-    else if (this.#failure !== undefined) throw this.#failure;
+    else if (this.#failure !== undefined) throw commandError(this.#failure, this.#words);
     return batch;
   }
 

@@ -1,10 +1,11 @@
 import { limits } from "../../base/limits.ts";
 import type { Bulk, Key } from "../api/commands.ts";
-import { type Prefix, prefixed, unprefixed } from "../api/prefix.ts";
+import { type Prefix, unprefixed } from "../api/prefix.ts";
 import type { As } from "../api/runner.ts";
 import { isTransientError, type KvClientError } from "../errors.ts";
 import { beginHistory } from "./history.ts";
 import {
+  type Bounds,
   type CollectionType,
   type Coordinator,
   either,
@@ -15,6 +16,7 @@ import {
   namedKey,
   pauseAfter,
   type Reading,
+  rangeWords,
   readKeys,
   valueIn,
 } from "./keys.ts";
@@ -62,10 +64,13 @@ export interface KeyChange<V = string> extends NamedKey {
   readonly bookmark?: number;
 }
 
-/**
- * An async iterator over key changes. See `KvClient.watch`. It starts when constructed. `begin` is a set of
- * keys that the caller has already read; the watch continues from its revision.
- */
+/** Keys that the caller has already read. A watch continues from their revision. */
+export interface WatchStart<V> extends Reading<V> {
+  /** Selects the keys that the caller follows. The watch reports any other as deleted. */
+  readonly includes?: (entry: KeyEntry<V>) => boolean;
+}
+
+/** An async iterator over key changes. See `KvClient.watch`. It starts when constructed. */
 export class KeyWatch<V extends Bulk = string> implements AsyncIterableIterator<KeyChange<V>, void> {
   /**
    * Resolves when the watch is active, so that all later changes are delivered. Rejects if the server rejects
@@ -75,9 +80,9 @@ export class KeyWatch<V extends Bulk = string> implements AsyncIterableIterator<
   readonly #end = new AbortController();
   readonly #changes: AsyncGenerator<KeyChange<V>, void, undefined>;
 
-  constructor(client: Coordinator, prefix: Key, options: WatchOptions, begin?: Reading<V>) {
+  constructor(client: Coordinator, keys: Key | Bounds, options: WatchOptions, begin?: WatchStart<V>) {
     const signal = either(client.signal, options.signal, this.#end.signal);
-    const batches = batchesOf(client, prefix, options, signal, begin);
+    const batches = batchesOf(client, keys, options, signal, begin);
     const first = batches.next();
     this.ready = first.then(() => {});
     // Avoid an unhandled rejection: a caller that ignores `ready` gets the error when iterating over changes.
@@ -122,10 +127,10 @@ async function* oneByOne<V>(
  */
 async function* batchesOf<V extends Bulk>(
   client: Coordinator,
-  prefix: Key,
+  keys: Key | Bounds,
   options: WatchOptions,
   signal: AbortSignal,
-  begin: Reading<V> | undefined,
+  begin: WatchStart<V> | undefined,
 ): Batches<V> {
   const { as = "text", initial = false, onInterrupted } = options;
   const isOver = (): boolean => signal.aborted;
@@ -133,25 +138,29 @@ async function* batchesOf<V extends Bulk>(
   const known = new Map(begin?.entries.map((entry) => [identityOf(entry), entry]));
   let since = begin?.revision ?? options.since;
   let failures = 0;
+  const includes = begin?.includes ?? ((): boolean => true);
   while (!isOver()) {
     let openedMs = Number.POSITIVE_INFINITY;
     try {
       if (since === undefined) {
-        const keptSince = await beginHistory(client, prefix, signal);
+        const keptSince = await beginHistory(client, keys, signal);
         const reading = await (initial
-          ? readAllKeys<V>(client, prefix, { as, signal })
-          : readKeys<V>(client, prefix, { as, signal }, { limit: 1 }));
+          ? readAllKeys<V>(client, keys, { as, signal })
+          : readKeys<V>(client, keys, { as, signal }, { limit: 1 }));
         // A stale read may return a revision from before the start of the history.
         since = initial ? reading.revision : Math.max(reading.revision, keptSince);
-        if (initial) yield endingAt(since, [...differences(known, reading)]);
+        if (initial)
+          yield endingAt(since, [
+            ...differences(known, { ...reading, entries: reading.entries.filter(includes) }),
+          ]);
       }
-      using feed = await client.watches.open(prefixed(client.prefix, prefix), since, signal);
+      using feed = await client.watches.open(rangeWords(client.prefix, keys), since, signal);
       openedMs = client.monotonicMs();
       yield [];
       // Reading `signal.aborted` is slow, so check it only after the feed has ended. An abort always ends the
       // feed.
       for (let batch = await feed.next(); batch && !(feed.isOver && isOver()); batch = await feed.next()) {
-        const changes = batch.changes.map((change) => changeOf<V>(client.prefix, change, as));
+        const changes = batch.changes.map((change) => changeOf<V>(client.prefix, change, as, includes));
         failures = 0;
         if (initial) remember(known, changes);
         yield withBookmarks(changes);
@@ -179,11 +188,13 @@ function changeOf<V extends Bulk>(
   prefix: Prefix,
   [revision, fullKey, state, before]: RawChange,
   as: "text" | "bytes",
+  includes: (entry: KeyEntry<V>) => boolean,
 ): DecodedChange<V> {
   const key = unprefixed(prefix, fullKey);
   const previous = before === null ? null : valueIn<V>(before, as);
-  if (state === null) return { event: deletionOf(namedKey(key), previous, revision), entry: undefined };
-  const entry = entryOf<V>(key, state, as);
+  const entry = state === null ? undefined : entryOf<V>(key, state, as);
+  if (entry === undefined || !includes(entry))
+    return { event: deletionOf(namedKey(key), previous, revision), entry: undefined };
   return { event: settingOf(entry, previous, revision), entry };
 }
 

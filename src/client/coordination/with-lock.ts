@@ -14,7 +14,10 @@ export async function withLock<T>(
 ): Promise<T> {
   const lock = await takeTurn(client, name, "", options);
   if (lock === null)
-    throw new KvClientError("TIMEOUT", `the lock ${name} was not free within ${options.wait} ms`);
+    throw new KvClientError(
+      "TIMEOUT",
+      `timed out after ${options.wait} ms waiting for the lock ${name}: try again, or increase wait`,
+    );
   const { token, key, signal } = lock;
   try {
     let result: T;

@@ -173,10 +173,16 @@ export class Dispatcher implements Owner {
   expired(operation: Operation): void {
     const [waiting = operation] = operation.parts ?? [];
     const lastError = waiting.isQueued ? this.#sessions.lastErrorFor(waiting) : waiting.lastError;
-    const reason = lastError === undefined ? "" : `; last: ${lastError.message}`;
-    const message = `${operation.name} was not over in time${reason}`;
-    if (appliedTo(operation) === "maybe") this.#unknown(operation, message);
-    else operation.fail(new KvClientError("TIMEOUT", message, "no", { cause: lastError }));
+    const reason = lastError === undefined ? "" : `; last error: ${lastError.message}`;
+    if (appliedTo(operation) === "maybe")
+      this.#unknown(
+        operation,
+        `the write timed out and may have been applied: check before you repeat it${reason}`,
+      );
+    else {
+      const message = `the operation timed out: check that the cluster is available, or increase the timeout${reason}`;
+      operation.fail(new KvClientError("TIMEOUT", message, "no", { cause: lastError }));
+    }
   }
 
   over(operation: Operation): void {
@@ -196,7 +202,11 @@ export class Dispatcher implements Owner {
     bytes: number,
     signal: AbortSignal | undefined,
   ): KvClientError | undefined {
-    if (bytes < 0) return new KvClientError("ERR", "an argument is neither text, bytes nor a number");
+    if (bytes < 0)
+      return new KvClientError(
+        "ERR",
+        "an argument has an unsupported type: pass a string, bytes or a number other than NaN",
+      );
     // While closing, pending operations may still need their parts, and SESSION OPEN (kind "harmless").
     if (this.#isClosing && kind !== "harmless" && !isPart)
       return new KvClientError("CLOSED", "the client is closed");
@@ -287,7 +297,7 @@ export class Dispatcher implements Owner {
     operation.attempts++;
     operation.sentUnder = consistency;
     if (node === undefined) {
-      operation.lastError ??= new KvClientError("UNREACHABLE", "no node can be reached at the moment");
+      operation.lastError ??= new KvClientError("UNREACHABLE", "no node is reachable");
       this.#retry(operation);
       return;
     }
@@ -390,7 +400,10 @@ export class Dispatcher implements Owner {
    */
   #newNumber(operation: Operation): void {
     if (operation.number === undefined || operation.isInDoubt) {
-      this.#unknown(operation, "the session of the write has expired, and it was sent more than once");
+      this.#unknown(
+        operation,
+        "the session expired while the write was retried, so it may have been applied: check before you repeat it",
+      );
       return;
     }
     this.#sessions.lost(operation);

@@ -8,17 +8,10 @@ import { slotOfCommand } from "../cluster/slots.ts";
 import { type ConnectionError, KvClientError } from "../errors.ts";
 import type { Consistency } from "../options/consistency.ts";
 import { Expirable } from "./deadlines.ts";
+import type { OperationKind } from "./definitions.ts";
+import { commandError, rejectAtCaller, transactionError } from "./failed-call.ts";
 import type { PendingRequest } from "./pending-request.ts";
 import type { NumberedWrite, WriteNumber } from "./session.ts";
-
-/**
- * Determines where an operation is sent and whether it can be retried:
- * - "read": to any node.
- * - "write": to the leader, with a session sequence number that makes retries safe.
- * - "plain": to the leader, without a sequence number.
- * - "harmless": like "plain", but safe to send any number of times.
- */
-export type OperationKind = "read" | "write" | "plain" | "harmless";
 
 /** The dispatcher of an operation, which is notified of its replies, failures, timeout and completion. */
 export interface Owner {
@@ -47,6 +40,8 @@ export class Operation extends Expirable implements PendingRequest, NumberedWrit
   /** For an operation that spans shards, its unfinished parts. */
   parts: Set<Operation> | undefined;
   isPart = false;
+  /** Whether the client itself started the operation. Its error is passed on to other operations, so it names no command. */
+  isInternal = false;
   /** The node of the most recent attempt. */
   node: ClientNode | undefined;
   /**
@@ -198,11 +193,19 @@ export class Operation extends Expirable implements PendingRequest, NumberedWrit
 
   fail(error: KvClientError): void {
     if (this.isOver) return;
-    this.#end(error);
     const isHarmless = this.changesNothing && error.applied === "maybe";
-    this.#reject(
-      isHarmless ? new KvClientError(error.code, error.message, "no", { cause: error.cause }) : error,
-    );
+    const unnamed = isHarmless
+      ? new KvClientError(error.code, error.message, "no", { cause: error.cause })
+      : error;
+    const reported = this.isInternal ? unnamed : this.named(unnamed);
+    this.#end(reported);
+    if (this.isInternal) this.#reject(reported);
+    else this.#resolve(rejectAtCaller(reported));
+  }
+
+  /** Returns a copy of an error that names the command and its keys. */
+  protected named(error: KvClientError): KvClientError {
+    return commandError(error, this.#command.words);
   }
 
   /**
@@ -234,6 +237,8 @@ export class TransactionOperation extends Operation {
    * include the reason.
    */
   #refusal: ReplyError | undefined;
+  /** The command that got `#refusal`. */
+  #refused: readonly RequestArgument[] | undefined;
 
   constructor(
     owner: Owner,
@@ -265,6 +270,7 @@ export class TransactionOperation extends Operation {
     writer.text("EXEC");
     this.isSent = true;
     this.#refusal = undefined;
+    this.#refused = undefined;
     this.#missing = this.#commands.length + 2;
     return this.#missing;
   }
@@ -272,7 +278,15 @@ export class TransactionOperation extends Operation {
   override answered(reply: Reply): void {
     this.#missing--;
     if (this.#missing === 0) super.answered(this.#verdict(reply));
-    else if (reply instanceof ReplyError) this.#refusal ??= reply;
+    else if (reply instanceof ReplyError && this.#refusal === undefined) {
+      this.#refusal = reply;
+      this.#refused = this.#commands[this.#commands.length - this.#missing];
+    }
+  }
+
+  protected override named(error: KvClientError): KvClientError {
+    const isRefused = this.#refused !== undefined && error.code === this.#refusal?.code;
+    return isRefused ? commandError(error, this.#refused!) : transactionError(error, this.#commands);
   }
 
   #verdict(reply: Reply): Reply {

@@ -107,6 +107,7 @@ export class Spanner {
       const command = { kind: whole.kind, words, bulkForm: whole.bulkForm, convert: (reply: Reply) => reply };
       const part: Operation = new Operation(this.#parts.owner, command, whole.consistency, succeeded, failed);
       part.isPart = true;
+      part.isInternal = true;
       part.slot = slot;
       whole.parts!.add(part);
       this.#parts.start(part);

@@ -33,7 +33,12 @@ export function withTimeout<T>(
       timeoutMs === 0 || timeoutMs > longestMs
         ? undefined
         : clock.after(timeoutMs, () =>
-            giveUp(new KvClientError("TIMEOUT", `no connection came within ${timeoutMs} ms`)),
+            giveUp(
+              new KvClientError(
+                "TIMEOUT",
+                `timed out after ${timeoutMs} ms waiting for a connection: release connections sooner, or increase the timeout`,
+              ),
+            ),
           );
     const end = (): void => {
       isOver = true;

@@ -1,12 +1,11 @@
 import type { Conditions, SetConditions } from "../api/commands.ts";
 import type { FieldConditions } from "../api/hash.ts";
 import type { AddJobOptions } from "../api/job-stream.ts";
-import type { PathConditions } from "../api/json.ts";
-import type { AcquireOptions } from "../api/lease.ts";
-import type { As, OperationOptions, ScanOptions } from "../api/runner.ts";
+import type { DocumentCondition, DocumentConditions, MergeConditions } from "../api/json.ts";
+import type { AcquireOptions, As, OperationOptions, ScanOptions } from "../api/runner.ts";
 import type { RangeOptions, ScoreConditions } from "../api/sorted-set.ts";
 import type { AddOptions, StreamRangeOptions } from "../api/stream.ts";
-import type { OperationKind } from "../operations/operation.ts";
+import type { OperationKind } from "../operations/definitions.ts";
 import { OptionNames } from "./option-names.ts";
 import { deleteWords, type RedisSetOptions, setWords } from "./set-options.ts";
 
@@ -36,7 +35,9 @@ const ofScan: NamesOf<Omit<ScanOptions, keyof OperationOptions | "as" | "MATCH" 
   count: 0,
 };
 const ofFields: NamesOf<FieldConditions> = { ifAbsent: 0, ifPresent: 0, ttl: 0, keepTtl: 0 };
-const ofPath: NamesOf<PathConditions> = { ifAbsent: 0, ifPresent: 0 };
+const ofPathDelete: NamesOf<DocumentCondition> = { ifRevision: 0 };
+const ofMerge: NamesOf<MergeConditions> = { ...ofPathDelete, ttl: 0, keepTtl: 0 };
+const ofDocument: NamesOf<DocumentConditions> = { ...ofMerge, ifAbsent: 0, ifPresent: 0 };
 const ofScores: NamesOf<ScoreConditions> = { ifAbsent: 0, ifPresent: 0, ifGreater: 0, ifLess: 0 };
 const ofRange: NamesOf<RangeOptions<unknown>> = { min: 0, max: 0, reverse: 0, offset: 0, limit: 0 };
 const ofStream: NamesOf<Omit<AddOptions, keyof OperationOptions>> = { maxLength: 0 };
@@ -86,7 +87,9 @@ export const optionsOfEval: OptionNames = options(common);
 export const optionsOfScan: OptionNames = options({ ...ofRead, ...ofScan }, ["MATCH", "COUNT", ...setNames]);
 export const optionsOfElements: OptionNames = ofCollection({});
 export const optionsOfFields: OptionNames = ofCollection(ofFields);
-export const optionsOfDocument: OptionNames = ofCollection(ofPath);
+export const optionsOfDocument: OptionNames = ofCollection(ofDocument);
+export const optionsOfMerge: OptionNames = ofCollection(ofMerge);
+export const optionsOfPathDelete: OptionNames = ofCollection(ofPathDelete);
 export const optionsOfScores: OptionNames = ofCollection(ofScores);
 export const optionsOfStream: OptionNames = ofCollection(ofStream);
 export const optionsOfJob: OptionNames = ofCollection(ofJob);

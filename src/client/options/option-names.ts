@@ -48,7 +48,8 @@ export class OptionNames {
   unknown(name: string): KvClientError {
     const isNumber = /^\d/.test(name);
     const meant = isNumber ? "{ ttl: MILLISECONDS }" : (instead[name] ?? nearestName(name, this.#documented));
-    const hint = meant === undefined ? `there are ${this.#documented.join(", ")}` : `did you mean ${meant}?`;
+    const hint =
+      meant === undefined ? `the options are ${this.#documented.join(", ")}` : `did you mean ${meant}?`;
     return new KvClientError("ERR", `${name}: there is no such option here; ${hint}`);
   }
 
@@ -63,13 +64,14 @@ export class OptionNames {
    * Describes an invalid options argument, with a hint about what a user of another client may have intended.
    */
   #meant(given: unknown): string {
-    const text = String(given);
+    // The argument may be a value that the caller has put in the wrong place, so only its type is shown.
+    const type = Array.isArray(given) ? "an array" : `a ${typeof given}`;
     if (typeof given === "function") return "a callback: the call returns a promise";
     if (given === null) return "null; leave the options out";
-    if (this.has("match")) return `${text}; a pattern is an option: { match: "user:*" }`;
-    if (/^(?:NX|XX|GT|LT)$/i.test(text))
-      return `${text}; call() takes Redis arguments: call("PEXPIRE", key, 60000, "${text}")`;
-    return `${text}; several keys or elements go into one array: getMany([a, b]), deleteMany([a, b]), push([a, b])`;
+    if (this.has("match")) return `${type}; a pattern is an option: { match: "user:*" }`;
+    if (typeof given === "string" && /^(?:NX|XX|GT|LT)$/i.test(given))
+      return `${given}; call() takes Redis arguments: call("PEXPIRE", key, 60000, "${given}")`;
+    return `${type}; several keys or elements go into one array: getMany([a, b]), deleteMany([a, b]), push([a, b])`;
   }
 }
 

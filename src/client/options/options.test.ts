@@ -78,13 +78,13 @@ test("options may follow addresses, and may be inherited from the object's class
 test("an unknown option is reported with the likely intended name", () => {
   const cases: readonly (readonly [given: readonly unknown[], message: RegExp])[] = [
     [[{ tiemout: 1 }], /^tiemout: .* did you mean timeout\?/],
-    [[{ colour: "red" }], /^colour: .* there are addresses, username, /],
+    [[{ colour: "red" }], /^colour: .* the options are addresses, username, /],
     [[{ keyPrefix: "app:" }], /^keyPrefix: .* client\.prefix/],
     [[{ maxRetriesPerRequest: null }], /^maxRetriesPerRequest: .* did you mean timeout\?/],
     [[{ socket: { host: "db", reconnectStrategy: () => 1 } }], /^reconnectStrategy: /],
     [[{ socket: { host: "db", ca: "…" } }], /^ca: .* tls: \{ ca \}/],
     [["db:1", { hots: "db" }], /^hots: /],
-    [[{ pool: { maximum: 1 } }], /^maximum: .* there are min, max, /],
+    [[{ pool: { maximum: 1 } }], /^maximum: .* the options are min, max, /],
     [[{ host: "a", addresses: ["b:1"] }], /^addresses: two different values/],
     [[{ url: "redis://db/1", database: 2 }], /^database: two different values/],
     [[{ url: "rediss://db", tls: false }], /^tls: two different values/],

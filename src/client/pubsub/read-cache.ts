@@ -3,11 +3,11 @@ import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import { definitionOf } from "../api/call.ts";
 import type { Command } from "../api/commands.ts";
 import type { OperationOptions } from "../api/runner.ts";
 import type { Connection } from "../connection/connection.ts";
 import { ConnectionError } from "../errors.ts";
+import { definitionOf } from "../operations/definitions.ts";
 import { keepListening, type Listening } from "./listening.ts";
 
 /** The cached replies for one key, indexed by command name and remaining arguments. */

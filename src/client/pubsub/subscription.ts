@@ -7,6 +7,7 @@ import { type Prefix, patternUnder, prefixed, unprefixed } from "../api/prefix.t
 import type { As } from "../api/runner.ts";
 import { either } from "../coordination/keys.ts";
 import { KvClientError } from "../errors.ts";
+import { commandError } from "../operations/failed-call.ts";
 import { keepListening, type Listening, subscribe } from "./listening.ts";
 
 export interface SubscribeOptions extends As {
@@ -68,8 +69,8 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
     this.#signal = either(client.signal, signal, this.#end.signal);
     this.ready = new Promise((resolve, reject) => {
       this.#run(resolve).then(resolve, (error: Error) => {
-        this.#error = error;
-        reject(error);
+        this.#error = commandError(error, this.#words);
+        reject(this.#error);
         this.#settle();
       });
     });
@@ -120,7 +121,13 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
       this.#waitingBytes > limits.messageOutputBytesMax ||
       this.#waiting.size > limits.clientOperationsMax
     ) {
-      this.#error = new KvClientError("BUSY", "messages arrive faster than the loop consumes them");
+      this.#error = commandError(
+        new KvClientError(
+          "BUSY",
+          "messages arrive faster than the loop consumes them: do less work per message, or use a stream",
+        ),
+        this.#words,
+      );
       this.#end.abort();
     }
     this.#settle();

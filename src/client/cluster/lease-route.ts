@@ -1,12 +1,13 @@
 import { ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import type { ClientCluster } from "../cluster/cluster.ts";
-import type { ClientNode } from "../cluster/node.ts";
-import type { ClientShards } from "../cluster/shards.ts";
-import { slotOfCommand } from "../cluster/slots.ts";
+import { changesConnection } from "../api/call.ts";
 import { KvClientError } from "../errors.ts";
+import { lower } from "../operations/definitions.ts";
 import { outcomeOf } from "../operations/outcome.ts";
-import { changesConnection, lower } from "./call.ts";
+import type { ClientCluster } from "./cluster.ts";
+import type { ClientNode } from "./node.ts";
+import type { ClientShards } from "./shards.ts";
+import { slotOfCommand } from "./slots.ts";
 
 /**
  * Decides when an acquired connection moves to another shard. It can move while the server holds no state for it,
