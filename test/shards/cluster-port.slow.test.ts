@@ -151,7 +151,7 @@ test("the port has the TLS settings of the client port", async (t) => {
 
   const address = addressOf(cluster, "n1.1");
   const certified = open({ ...address, tls });
-  await assert.rejects(certified.get(low), /MOVED \d+ \S+:12555 \(GET /);
+  await assert.rejects(certified.get(low), /MOVED \d+ \S+:12555$/);
   await assert.rejects(open(address).ping());
   await assert.rejects(open({ ...address, tls: anonymous }).ping());
   await certified.config("SET", "tls-auth-clients", "optional");
