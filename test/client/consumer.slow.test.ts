@@ -6,7 +6,7 @@ import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { until } from "../support/until.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 
-/** The claims of a `consume` loop on its entries: their renewal, and their return when the loop stops. */
+/** The claims of a `consume` loop on its entries: their expiry, and their return when the loop stops. */
 let node: SpawnedNode;
 let client: KvClient;
 
@@ -88,27 +88,22 @@ test("entries whose reply was lost are delivered without waiting for takeOver", 
   assert.equal(await taking, "0");
 });
 
-test("the current and the prefetched entries are renewed, and an abandoned one is not", async () => {
-  await fill("renewed", 4);
-  const tasks = client.consume("renewed", "g", { takeOver: 900 });
+test("the entries of a loop that hangs go to another consumer after takeOver", async () => {
+  await fill("hung", 3);
+  const tasks = client.consume("hung", "g", { takeOver: 600 });
   await tasks.next();
-  const current = (await tasks.next()).value!;
-  const taking = take("renewed", 3, { takeOver: 900 });
-  await sleep(2_500);
-  await current.done();
+  assert.equal(await take("hung", 3, { takeOver: 600 }), "012");
   await tasks.return();
-  assert.equal(await taking, "023");
 });
 
-test("a prefetched entry that another consumer has taken over is skipped", async () => {
-  await fill("taken", 3);
-  const tasks = client.consume("taken", "g", { takeOver: 900 });
+test("a returned entry keeps its idle time, so XAUTOCLAIM finds it no later", async () => {
+  await fill("idle", 2);
+  const tasks = client.consume("idle", "g");
   await tasks.next();
-  const [, second] = await client.stream("taken").range().toArray();
-  await client.call("XCLAIM", "taken", "g", "other", 0, second!.id);
-  await sleep(700);
-  assert.deepEqual((await tasks.next()).value?.fields, { number: "2" });
+  await sleep(500);
   await tasks.return();
+  const [, ids] = (await client.call("XAUTOCLAIM", "idle", "g", "other", 450, 0, "JUSTID")) as string[][];
+  assert.equal(ids!.length, 2);
 });
 
 test("a user who may not execute scripts can consume", async () => {

@@ -1,24 +1,17 @@
 import { KvClientError } from "../errors.ts";
 import type { Coordinator } from "./keys.ts";
 
-/** A consumer's claim on one stream entry. */
+/** A consumer's claim on a stream entry that the application has received. */
 export class Claim {
   readonly id: string;
-  /** Whether the application has received the entry. Until then, it can be returned to the group. */
-  isStarted = false;
   /** When the cluster last confirmed the claim, in monotonic milliseconds. */
   confirmedMs: number;
   /** Creates its signal only when that is read, so most entries do not pay for one. */
   readonly #loss = new AbortController();
-  #isLost = false;
 
   constructor(id: string, nowMs: number) {
     this.id = id;
     this.confirmedMs = nowMs;
-  }
-
-  get isLost(): boolean {
-    return this.#isLost;
   }
 
   get signal(): AbortSignal {
@@ -26,7 +19,6 @@ export class Claim {
   }
 
   lose(reason: string): void {
-    this.#isLost = true;
     this.#loss.abort(new KvClientError("ABORTED", `${reason}; stop working on the job`));
   }
 }
@@ -34,11 +26,11 @@ export class Claim {
 /** Renews the claims on entries, and resolves with the IDs that the consumer no longer holds. */
 type Renew = (ids: readonly string[], timeoutMs: number) => Promise<readonly string[]>;
 
-/** The claims of one consumer, which it renews until their entries are finished or abandoned. */
+/** The claims of one consumer. A worker renews them until their entries are finished or abandoned. */
 export class Claims {
   readonly #client: Coordinator;
   readonly #takeOverMs: number;
-  readonly #renewed = new Set<Claim>();
+  readonly #held = new Set<Claim>();
   /** When each entry was abandoned, by ID and oldest first. The application may still be working on it. */
   readonly #abandoned = new Map<string, number>();
 
@@ -49,7 +41,7 @@ export class Claims {
 
   /** The IDs of the entries that the application has received, and neither finished nor abandoned. */
   get running(): string[] {
-    return [...this.#renewed].filter(({ isStarted }) => isStarted).map(({ id }) => id);
+    return [...this.#held].map(({ id }) => id);
   }
 
   /** The IDs of the entries that must not be returned, because the application may be working on them. */
@@ -59,19 +51,20 @@ export class Claims {
 
   hold(id: string): Claim {
     const claim = new Claim(id, this.#client.monotonicMs());
+    this.#forgetAbandoned(claim.confirmedMs - 2 * this.#takeOverMs);
     this.#abandoned.delete(id);
-    this.#renewed.add(claim);
+    this.#held.add(claim);
     return claim;
   }
 
   finish(claim: Claim): void {
-    this.#renewed.delete(claim);
+    this.#held.delete(claim);
     this.#abandoned.delete(claim.id);
   }
 
   /** Stops renewing a claim, so that its entry is delivered again unless it has been finished. */
   abandon(claim: Claim): void {
-    if (this.#renewed.delete(claim)) this.#abandoned.set(claim.id, this.#client.monotonicMs());
+    if (this.#held.delete(claim)) this.#abandoned.set(claim.id, this.#client.monotonicMs());
   }
 
   /** Renews the claims three times per `takeOver`, until `end` is aborted. */
@@ -81,25 +74,23 @@ export class Claims {
       await this.#client.until(startMs + intervalMs, end);
       if (end.aborted) break;
       startMs = this.#client.monotonicMs();
-      this.#forgetAbandoned(startMs - 2 * this.#takeOverMs);
-      if (this.#renewed.size > 0) await this.#renew(renew, startMs, Math.max(intervalMs, timeoutMsMin));
+      if (this.#held.size > 0) await this.#renew(renew, startMs, Math.max(intervalMs, timeoutMsMin));
     }
-    for (const claim of this.#renewed) claim.lose("the client was closed");
+    for (const claim of this.#held) claim.lose("the client was closed");
   }
 
   async #renew(renew: Renew, startMs: number, timeoutMs: number): Promise<void> {
-    const claims = [...this.#renewed];
+    const claims = [...this.#held];
     const ids = claims.map(({ id }) => id);
     const lost = await renew(ids, timeoutMs).then(
       (found) => new Set(found),
       () => undefined,
     );
     const expiredMs = this.#client.monotonicMs() - this.#takeOverMs;
-    for (const claim of claims.filter((one) => this.#renewed.has(one))) {
+    for (const claim of claims.filter((one) => this.#held.has(one))) {
       if (lost?.has(claim.id)) claim.lose("the job was taken over by another worker, or deleted");
       else if (lost !== undefined) claim.confirmedMs = startMs;
-      // An entry that has not started stays usable: a user without the permission for scripts never renews.
-      else if (claim.isStarted && claim.confirmedMs < expiredMs) claim.lose("the claim could not be renewed");
+      else if (claim.confirmedMs < expiredMs) claim.lose("the claim could not be renewed");
     }
   }
 

@@ -8,6 +8,12 @@ import type { Coordinator } from "./keys.ts";
 
 export interface ConsumeOptions extends MemberOptions {
   /**
+   * The milliseconds after which an unacknowledged entry is reassigned to another consumer in the group,
+   * because its consumer may have died or hung. Defaults to 60_000. Set it higher than the time needed to
+   * process `count` entries.
+   */
+  readonly takeOver?: number;
+  /**
    * The number of entries fetched at a time. Defaults to 10. Other consumers cannot receive fetched entries
    * until this one stops.
    */
@@ -17,13 +23,16 @@ export interface ConsumeOptions extends MemberOptions {
 /** A stream entry that has been delivered to this consumer for processing. */
 export interface Task<T> extends StreamEntry<T> {
   /**
-   * Acknowledges the entry. If the loop continues or ends without this call, the entry is delivered again
-   * within `takeOver` milliseconds.
+   * Acknowledges the entry. If that does not happen within `takeOver` milliseconds, it is reassigned to
+   * another consumer.
    */
   done(): Promise<void>;
 }
 
-/** Iterates over the entries that a consumer group assigns to one consumer. See `KvClient.consume`. */
+/**
+ * Iterates over the entries that a consumer group assigns to one consumer. See `KvClient.consume`. It does not
+ * renew its claims, so `takeOver` also reassigns the entries of a loop that hangs.
+ */
 export class Consumer<T> {
   readonly #client: Coordinator;
   readonly #member: GroupMember;
@@ -46,20 +55,13 @@ export class Consumer<T> {
     const member = this.#member;
     member.join();
     try {
-      while (!member.isStopped) {
-        const entries = await member.fetch(() => this.#nextEntries());
-        const claims = entries.map(({ id }) => member.claims.hold(id));
-        for (const [i, claim] of claims.entries()) {
+      while (!member.isStopped)
+        for (const entry of await member.fetch(() => this.#nextEntries())) {
           if (member.isStopped) return;
-          if (claim.isLost) {
-            member.claims.finish(claim);
-            continue;
-          }
-          claim.isStarted = true;
-          yield { ...entries[i]!, done: () => this.#acknowledge(claim) };
+          const claim = member.claims.hold(entry.id);
+          yield { ...entry, done: () => this.#acknowledge(claim) };
           member.claims.abandon(claim);
         }
-      }
     } finally {
       await member.leave();
     }

@@ -9,16 +9,11 @@ import type { Script } from "../api/script.ts";
 import { readEntries, type StreamEntry } from "../api/stream.ts";
 import { isTransientError, type KvClientError } from "../errors.ts";
 import { Claims } from "./claims.ts";
-import { release, renew } from "./group-scripts.ts";
+import { release } from "./group-scripts.ts";
 import { type Coordinator, either, pauseAfter } from "./keys.ts";
 
 /** The options that both forms of `consume` have. */
 export interface MemberOptions {
-  /**
-   * The milliseconds after which the entries of a consumer that has died are reassigned to another one.
-   * Defaults to 60_000. A live consumer renews its claims, so processing may take longer. Use the same value
-   * in the whole group.
-   */
   readonly takeOver?: number;
   /** Aborting this signal stops the consumer without an error. */
   readonly signal?: AbortSignal;
@@ -30,8 +25,8 @@ export const pollMs = 1_000;
 const graceMs = 5_000;
 
 /**
- * One consumer's membership in a consumer group. Between `join` and `leave` it renews the consumer's claims. It
- * returns the entries that were assigned to the consumer but have not reached the application.
+ * One consumer's membership in a consumer group. When the consumer stops, it returns the entries that were
+ * assigned to the consumer but have not reached the application.
  */
 export class GroupMember {
   /** The stream's key, including the prefix. */
@@ -42,7 +37,6 @@ export class GroupMember {
   readonly claims: Claims;
   readonly #client: Coordinator;
   readonly #stop: AbortSignal;
-  readonly #left = new AbortController();
   /** Whether the group may still have to be created. */
   #lacksGroup = true;
   /** Whether a failed request may have assigned entries to this consumer. */
@@ -63,14 +57,10 @@ export class GroupMember {
 
   join(): void {
     this.#stop.addEventListener("abort", this.#onStop);
-    void this.claims.renewUntil(either(this.#client.signal, this.#left.signal), (ids, timeout) =>
-      this.evaluate(renew, [], ids, { timeout }),
-    );
   }
 
   async leave(): Promise<void> {
     this.#stop.removeEventListener("abort", this.#onStop);
-    this.#left.abort();
     await this.release().catch(() => {});
   }
 

@@ -14,8 +14,8 @@ local function deliveriesOf(owner, id)
   local pending = redis.call('XPENDING', stream, group, id, id, 1, owner)[1]
   return pending and pending[4]
 end
-local function assign(owner, id, deliveries)
-  return redis.call('XCLAIM', stream, group, owner, 0, id, 'RETRYCOUNT', deliveries)[1]
+local function assign(owner, id, deliveries, idle)
+  return redis.call('XCLAIM', stream, group, owner, 0, id, 'RETRYCOUNT', deliveries, 'IDLE', idle or 0)[1]
 end
 local function removeIfEmpty(owner)
   if #pendingOf(owner, 1) == 0 then redis.call('XGROUP', 'DELCONSUMER', stream, group, owner) end
@@ -41,7 +41,8 @@ return lost`);
 
 /**
  * Returns the consumer's entries to the group, except for the given ones and those that are overdue anyway.
- * Their delivery does not count. A consumer without entries is removed.
+ * Their delivery does not count. They keep their idle time, for consumers that only use XAUTOCLAIM. A consumer
+ * without entries is removed.
  */
 export const release: Script<unknown> = new Script(`${member}
 local started = argumentSet(4)
@@ -49,7 +50,7 @@ local page = pendingOf(me, 100)
 while #page > 0 do
   for _, pending in ipairs(page) do
     local id, idle, deliveries = pending[1], pending[3], pending[4]
-    if not started[id] and idle < takeOver then assign(returned, id, math.max(deliveries - 1, 0)) end
+    if not started[id] and idle < takeOver then assign(returned, id, math.max(deliveries - 1, 0), idle) end
   end
   page = redis.call('XPENDING', stream, group, '(' .. page[#page][1], '+', 100, me)
 end

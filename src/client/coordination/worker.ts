@@ -8,7 +8,7 @@ import type { KvClientError } from "../errors.ts";
 import { wrongOption } from "../options/option-names.ts";
 import type { Claim } from "./claims.ts";
 import { GroupMember, type MemberOptions, pollMs } from "./group-member.ts";
-import { claimJobs, type Delivery, failJob } from "./group-scripts.ts";
+import { claimJobs, type Delivery, failJob, renew } from "./group-scripts.ts";
 import { type Job, JobFinisher } from "./job.ts";
 import { type Coordinator, either } from "./keys.ts";
 
@@ -16,6 +16,11 @@ import { type Coordinator, either } from "./keys.ts";
 export type JobHandler<T> = (job: Job<T>) => unknown;
 
 export interface WorkerOptions<T = unknown> extends MemberOptions {
+  /**
+   * The milliseconds after which the jobs of a worker that has died are retried. Defaults to 60_000. A live
+   * worker renews its claims, so a job may take longer. Use the same value in the whole group.
+   */
+  readonly takeOver?: number;
   /** The number of jobs that run at the same time. Defaults to 1. */
   readonly concurrency?: number;
   /**
@@ -80,7 +85,11 @@ export class Worker<T> {
   /** Processes jobs until the worker is stopped, and then waits for the running ones. */
   async run(): Promise<void> {
     const member = this.#member;
+    const ended = new AbortController();
     member.join();
+    void member.claims.renewUntil(either(this.#client.signal, ended.signal), (ids, timeout) =>
+      member.evaluate(renew, [], ids, { timeout }),
+    );
     try {
       while (!member.isStopped) {
         for (const delivery of await member.fetch(() => this.#nextJobs()))
@@ -92,6 +101,7 @@ export class Worker<T> {
       }
     } finally {
       await Promise.all(this.#attempts);
+      ended.abort();
       await member.leave();
     }
     this.#failure.signal.throwIfAborted();
@@ -129,7 +139,6 @@ export class Worker<T> {
   #start(delivery: Delivery): void {
     const { claims } = this.#member;
     const claim = claims.hold(delivery[0]);
-    claim.isStarted = true;
     this.#running.add(delivery);
     const attempt: Promise<void> = this.#attempt(delivery, claim)
       .catch((error: unknown) => {
