@@ -109,6 +109,26 @@ test("a job that runs longer than takeOver keeps its claim", async () => {
   assert.deepEqual(seen, [[1, false]]);
 });
 
+test("a claim is still renewed after its finishing transaction was rejected", async () => {
+  await using node = await SpawnedNode.start();
+  await using client = new KvClient(`127.0.0.1:${node.port}`);
+  await client.jobs("rejected").add(1);
+  const attempts: number[] = [];
+  await using _ = startWorker(
+    client,
+    "rejected",
+    async (job) => {
+      attempts.push(job.attempt);
+      await assert.rejects(job.done((tx) => tx.set("a", 1, { x: 1 } as object)));
+      await sleep(2_500);
+      await job.done();
+    },
+    { takeOver: 900, concurrency: 2 },
+  );
+  await until(async () => (await client.jobs("rejected").size()) === 0);
+  assert.deepEqual(attempts, [1]);
+});
+
 test("a worker that is cut off learns that its claim expired, and a resent finish keeps its result", async () => {
   await using node = await SpawnedNode.start();
   await using proxy = await FaultProxy.before(node.port);

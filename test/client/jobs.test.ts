@@ -175,6 +175,57 @@ test("a job whose writes were rejected is retried, even if the handler ignores t
   assert.equal(await client.get("attempt"), "2");
 });
 
+test("a job becomes a dead letter if one command of its finishing transaction fails", async () => {
+  await client.set("text", "not a number");
+  const jobs = client.jobs("partial");
+  const id = await jobs.add({ to: "ada" });
+  {
+    await using _ = startWorker(
+      client,
+      "partial",
+      (job) => job.done((tx) => tx.increment("text").increment("applied")),
+      { backoff: [0] },
+    );
+    await drained("partial");
+  }
+  const letters = await jobs.deadLetters.range().toArray();
+  assert.deepEqual(
+    letters.map(({ fields }) => [fields.job, fields.payload, fields.attempts]),
+    [[id, '{"to":"ada"}', "1"]],
+  );
+  assert.match(String(letters[0]!.fields.error), /not an integer/);
+  assert.equal(await client.get("applied"), "1");
+});
+
+test("a job is not finished without its writes if the user may not execute SET", async () => {
+  await client.call("ACL", "SETUSER", "hashes", "on", ">secret", "~*", "+@all", "-@string");
+  await using own = new KvClient(`127.0.0.1:${node.port}`, { username: "hashes", password: "secret" });
+  const jobs = client.jobs("denied");
+  await jobs.add(1);
+  await using _ = startWorker(
+    own,
+    "denied",
+    (job) => job.done((tx) => tx.add((keys) => keys.hash("counts").increment("denied"))),
+    { backoff: [0] },
+  );
+  await drained("denied");
+  const [letter, ...others] = await jobs.deadLetters.range().toArray();
+  assert.deepEqual([letter?.fields.attempts, others], ["2", []]);
+  assert.match(String(letter!.fields.error), /permission for SET/);
+});
+
+test("one call schedules only a few megabytes of delayed jobs", async () => {
+  const jobs = client.jobs("large");
+  for (let i = 0; i < 12; i++) await jobs.add("x".repeat(1_000_000), { delay: 3_600_000 });
+  await jobs.add("ready");
+  await using own = new KvClient(`127.0.0.1:${node.port}`);
+  let operations = 0;
+  await using _ = startWorker(own, "large", () => (operations = own.stats.operations));
+  await until(() => operations > 0);
+  assert.ok(operations >= 4, `${operations} operations`);
+  await client.delete("large");
+});
+
 test("a worker runs `concurrency` jobs, and when stopped, finishes them and takes no more", async () => {
   for (let i = 0; i < 5; i++) await client.jobs("limited").add(i);
   let [started, mayEnd] = [0, false];

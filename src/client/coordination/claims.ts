@@ -4,6 +4,8 @@ import type { Coordinator } from "./keys.ts";
 /** A consumer's claim on a stream entry that the application has received. */
 export class Claim {
   readonly id: string;
+  /** Whether the entry is being acknowledged, after which a renewal would report the claim as lost. */
+  isFinishing = false;
   /** When the cluster last confirmed the claim, in monotonic milliseconds. */
   confirmedMs: number;
   /** Creates its signal only when that is read, so most entries do not pay for one. */
@@ -87,7 +89,7 @@ export class Claims {
       () => undefined,
     );
     const expiredMs = this.#client.monotonicMs() - this.#takeOverMs;
-    for (const claim of claims.filter((one) => this.#held.has(one))) {
+    for (const claim of claims.filter((one) => this.#held.has(one) && !one.isFinishing)) {
       if (lost?.has(claim.id)) claim.lose("the job was taken over by another worker, or deleted");
       else if (lost !== undefined) claim.confirmedMs = startMs;
       else if (claim.confirmedMs < expiredMs) claim.lose("the claim could not be renewed");

@@ -76,11 +76,14 @@ end
 local function postpone(id, attempts, due)
   if assign(delayed, id, attempts) then redis.call('ZADD', schedule, due, id) end
 end
+local function addDeadLetter(id, payload, attempts, message)
+  redis.call('XADD', deadLetters, '*', 'job', id, 'group', group,
+    'payload', payload, 'attempts', attempts, 'error', message)
+end
 local function deadLetter(id, attempts, message)
   local entry = assign(me, id, attempts)
   if not entry then return end
-  redis.call('XADD', deadLetters, '*', 'job', id, 'group', group,
-    'payload', field(entry, 'payload') or cjson.encode(entry[2]), 'attempts', attempts, 'error', message)
+  addDeadLetter(id, field(entry, 'payload') or cjson.encode(entry[2]), attempts, message)
   redis.call('XACKDEL', stream, group, 'ACKED', 'IDS', 1, id)
 end`;
 
@@ -89,8 +92,8 @@ export type Delivery = readonly [id: string, attempt: number, payload: string | 
 
 /**
  * Claims jobs in this order: overdue, returned, due and new ones. It moves new jobs with a delay to the
- * schedule, and examines a bounded number of entries. The result is the jobs, the milliseconds until it
- * should be executed again, and whether more jobs may be overdue.
+ * schedule, and examines a bounded number of entries, fewer if they are large. The result is the jobs, the
+ * milliseconds until it should be executed again, and whether more jobs may be overdue.
  *
  * The arguments are the number of jobs wanted, the number of attempts allowed, whether to look for overdue jobs,
  * whether the worker accepts the last attempt of one, and the IDs of the worker's running jobs.
@@ -99,18 +102,21 @@ export const claimJobs: Script<[jobs: Delivery[], waitMs: number, hasOverdue: 0 
 local wanted, attemptsMax = tonumber(ARGV[4]), tonumber(ARGV[5])
 local seeksOverdue, acceptsLast, running = ARGV[6] == '1', ARGV[7] == '1', argumentSet(8)
 local jobs, budget, hasOverdue = {}, 1000, false
-local function room() return math.min(wanted - #jobs, budget) end
+local function room() return math.max(math.min(wanted - #jobs, budget), 0) end
 local function deliver(entry, attempt)
   budget = budget - 1
   if not entry then return end
   local delay = string.match(field(entry, 'delay') or '', '^%d+$')
   local due = delay and string.match(entry[1], '^%d+') + delay
-  if due and due > now then return postpone(entry[1], 0, due) end
+  if due and due > now then
+    budget = budget - math.floor(#(field(entry, 'payload') or '') / 4096)
+    return postpone(entry[1], 0, due)
+  end
   jobs[#jobs + 1] = { entry[1], attempt, field(entry, 'payload') or false }
 end
 local function claim(id, attempts) deliver(assign(me, id, attempts + 1), attempts + 1) end
 local function takeOverFrom(owner)
-  for _, pending in ipairs(redis.call('XPENDING', stream, group, 'IDLE', takeOver, '-', '+', budget, owner)) do
+  for _, pending in ipairs(redis.call('XPENDING', stream, group, 'IDLE', takeOver, '-', '+', math.max(budget, 0), owner)) do
     local id, attempts = pending[1], pending[4]
     local isLast = attempts + 1 == attemptsMax
     if room() == 0 or running[id] or (isLast and not acceptsLast) then hasOverdue = true
@@ -156,8 +162,19 @@ if deliveriesOf(me, id) ~= attempt then return end
 if backoff < 0 then deadLetter(id, attempt, ARGV[7]) else postpone(id, attempt, now + backoff) end`);
 
 /**
+ * Adds a dead letter for a job whose finishing transaction was executed with an error, unless the job is still
+ * pending. The arguments are the job's ID, its payload, the attempt and the error.
+ */
+export const reportFailedWrite: Script<unknown> = new Script(`#!lua flags=allow-oom${worker}
+local id = ARGV[4]
+if #redis.call('XPENDING', stream, group, id, id, 1) == 0 then addDeadLetter(id, ARGV[5], ARGV[6], ARGV[7]) end`);
+
+/**
  * Acknowledges the job ARGV[2] in the group ARGV[1], and sets KEYS[2] if it was still pending. IF can test that
- * key, but not a reply.
+ * key, but not a reply. If SET failed after the acknowledgment, the job would be finished without its writes.
  */
 export const acknowledgeJob: Script<unknown> = new Script(`
+if not redis.acl_check_cmd('SET', KEYS[2], '1') then
+  return redis.error_reply('NOPERM finishing a job in a transaction needs the permission for SET')
+end
 if redis.call('XACKDEL', KEYS[1], ARGV[1], 'ACKED', 'IDS', 1, ARGV[2])[1] > 0 then redis.call('SET', KEYS[2], 1) end`);

@@ -26,7 +26,8 @@ export interface Job<T> {
    *     const { held } = await job.done((tx) => tx.increment("sent"));
    *
    * Only the first worker that finishes a job executes its writes. For any other, `held` is false and nothing
-   * is applied. Rejects with `KvClientError` like `Transaction.commit`.
+   * is applied. Rejects with `KvClientError` like `Transaction.commit`. If one command fails and the others
+   * are executed, the job cannot be retried, and becomes a dead letter.
    */
   done<R extends readonly unknown[] = []>(writes?: JobWrites<R>): Promise<Decision<R, readonly []>>;
 }

@@ -1,15 +1,16 @@
 import { inspect } from "node:util";
 import { isNativeError } from "node:util/types";
 import type { Key } from "../api/commands.ts";
+import type { Decision } from "../api/conditional.ts";
 import { deadLetterKey } from "../api/job-stream.ts";
 import { parseJson } from "../api/json-text.ts";
 import { siblingKey } from "../api/sibling-key.ts";
-import type { KvClientError } from "../errors.ts";
+import { KvClientError } from "../errors.ts";
 import { wrongOption } from "../options/option-names.ts";
 import type { Claim } from "./claims.ts";
 import { GroupMember, type MemberOptions, pollMs } from "./group-member.ts";
-import { claimJobs, type Delivery, failJob, renew } from "./group-scripts.ts";
-import { type Job, JobFinisher } from "./job.ts";
+import { claimJobs, type Delivery, failJob, renew, reportFailedWrite } from "./group-scripts.ts";
+import { type Job, JobFinisher, type JobWrites } from "./job.ts";
 import { type Coordinator, either } from "./keys.ts";
 
 /** Processes one job. Returning finishes the job, and throwing fails the attempt. */
@@ -141,11 +142,7 @@ export class Worker<T> {
     const claim = claims.hold(delivery[0]);
     this.#running.add(delivery);
     const attempt: Promise<void> = this.#attempt(delivery, claim)
-      .catch((error: unknown) => {
-        // The job is delivered again after `takeOver`. Without its group, it no longer exists.
-        const isExpected = this.#client.signal.aborted || (error as KvClientError)?.code === "NOGROUP";
-        if (!isExpected) this.#failure.abort(error);
-      })
+      .catch(this.#onStoreError)
       .finally(() => {
         claims.abandon(claim);
         this.#vacate(delivery);
@@ -153,6 +150,13 @@ export class Worker<T> {
       });
     this.#attempts.add(attempt);
   }
+
+  /** Stops the worker if it cannot store an outcome. An unfinished job is delivered again after `takeOver`. */
+  readonly #onStoreError = (error: unknown): void => {
+    // Without its group, the job no longer exists.
+    const isExpected = this.#client.signal.aborted || (error as KvClientError)?.code === "NOGROUP";
+    if (!isExpected) this.#failure.abort(error);
+  };
 
   #vacate(delivery: Delivery): void {
     if (this.#running.delete(delivery)) this.#onVacancy?.();
@@ -172,21 +176,16 @@ export class Worker<T> {
         return claim.signal;
       },
       done: (writes) => {
-        // A renewal that follows the acknowledgment would report the claim as lost.
-        this.#member.claims.abandon(claim);
-        const decision = this.#finisher.finish(id, writes);
+        const decision = this.#finish(delivery, claim, writes);
         finishing = decision;
         // An error is handled after the handler, which need not await the result.
-        decision.then(
-          () => this.#member.claims.finish(claim),
-          () => {},
-        );
+        decision.catch(() => {});
         return decision;
       },
     };
     try {
       await this.#handler(job);
-      // A job whose writes have failed is not finished, even if the handler has ignored the error.
+      // An error of `done` fails the attempt, even if the handler has ignored the error.
       if (finishing !== undefined) return void (await finishing);
     } catch (error) {
       const failing = this.#fail(claim, attempt, this.#backoff[attempt - 1], describe(error));
@@ -195,6 +194,29 @@ export class Worker<T> {
     // The next job is fetched while this one is acknowledged.
     this.#vacate(delivery);
     await this.#member.retry(() => job.done());
+  }
+
+  /** See `Job.done`. */
+  async #finish<R extends readonly unknown[]>(
+    [id, attempt, text]: Delivery,
+    claim: Claim,
+    writes: JobWrites<R> | undefined,
+  ): Promise<Decision<R, readonly []>> {
+    const member = this.#member;
+    claim.isFinishing = true;
+    try {
+      const decision = await this.#finisher.finish(id, writes);
+      member.claims.finish(claim);
+      return decision;
+    } catch (error) {
+      claim.isFinishing = false;
+      // A transaction has no rollback, so a retry would apply its other commands twice.
+      if (isFailedCommand(error))
+        await member
+          .retry(() => member.evaluate(reportFailedWrite, this.#keys, [id, text!, attempt, describe(error)]))
+          .catch(this.#onStoreError);
+      throw error;
+    }
   }
 
   /** Schedules the next attempt after `backoffMs`. Without it, moves the job to the dead-letter stream. */
@@ -218,6 +240,12 @@ function payloadOf(text: string | null): unknown {
   } catch {
     return undefined;
   }
+}
+
+/** Whether a transaction was executed, and the server replied to one of its commands with an error. */
+function isFailedCommand(error: unknown): boolean {
+  if (!(error instanceof KvClientError)) return false;
+  return error.applied === "yes" && error.code !== "REPLY_NOT_KEPT" && error.cause !== undefined;
 }
 
 function describe(error: unknown): string {
