@@ -36,6 +36,7 @@ function versionsFrom(c: EngineClient, revision: number): string[] {
 
 const smallChanges: Record<string, (c: EngineClient) => unknown> = {
   "a command": (c) => c.run(...append),
+  "a command with an expiry option": (c) => c.run("JSON.SET", "doc", "$.n", 1, "EX", 3_600),
   "a transaction": (c) => c.transaction(append, expire),
   "a transaction that begins with EXPIRE": (c) => c.transaction(expire, append, append),
   "a script": (c) => c.run("EVAL", "redis.call(unpack(ARGV)) redis.call(unpack(ARGV))", 0, ...append),
@@ -106,6 +107,19 @@ test("a watch gets every version of a large document, also after its replacement
     '{"list":["hi"]}',
     "deleted",
   ]);
+});
+
+test("a write with an expiry option keeps the earlier versions, also if it deletes the document", () => {
+  for (const name of ["JSON.SET", "JSON.MERGE"]) {
+    const c = withDocument(100_000);
+    const from = c.engine.revision + 1;
+    c.run("PERSIST", "doc");
+    c.run(name, "doc", "$.n", 1, "EX", 100);
+    c.run(name, "doc", "$.n", 22, "EX", 200);
+    assert.equal(c.run(name, "doc", "$.missing.n", 3, "PXAT", 1), "nil");
+    assert.equal(c.run(name, "doc", "$.n", 333, "PXAT", 1), "OK");
+    assert.deepEqual(versionsFrom(c, from), [...[0, 1, 22].map((n) => `{"n":${n},"list":[]}`), "deleted"]);
+  }
 });
 
 test("versions whose deltas depend on a compacted value are reported as omitted", () => {

@@ -23,6 +23,8 @@ export class Workspace {
   /** What a write returns for each match. */
   readonly results: IntList = new IntList();
   readonly text: Printer = new Printer();
+  /** Whether the command deletes its key if the write is applied, because its expiry time has passed. */
+  isExpiring = false;
   /** The size of the reply so far. The writer's own count depends on whether this member sends it. */
   #replyBytes = 0;
 
@@ -33,6 +35,7 @@ export class Workspace {
     this.edit.open();
     this.results.clear();
     this.text.reset(meter);
+    this.isExpiring = false;
     this.#replyBytes = 0;
   }
 

@@ -41,7 +41,11 @@ export function commitEdit(
   handle: number,
   size: number = w.edit.prepare(),
 ): void {
-  if (!w.edit.isEmpty) patchDocument(x, handle, w.edit.patches, size, editedTextBytes(w));
+  if (w.edit.isEmpty) return;
+  const textBytes = editedTextBytes(w);
+  // Outside a transaction, the history would keep only a delta, which is useless once the edited document is deleted.
+  if (w.isExpiring) x.changed = true;
+  else patchDocument(x, handle, w.edit.patches, size, textBytes);
 }
 
 /** The size of the compact text after the prepared edit. A document that is above a lowered limit may still shrink. */

@@ -5,7 +5,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { modifiedOf } from "../../storage/memory/record.ts";
 import { introducedIn } from "../../version.ts";
 import { findKey } from "../shared/lookup.ts";
-import { setDeadline } from "../shared/ttl.ts";
+import { hasPassed, setDeadline } from "../shared/ttl.ts";
 import { revisionIs } from "../string/compare.ts";
 import { deadlineFromOptions, IFREV, options, parseOptions } from "../string/options.ts";
 import type { Workspace } from "./execute.ts";
@@ -46,6 +46,7 @@ function runWithOptions(x: Execution, w: Workspace, { first, allowed, run, uncha
   const { flags, time, comparison } = options;
   const deadline = time === 0 ? 0 : deadlineFromOptions(x);
   if (time !== 0 && deadline === 0) return;
+  w.isExpiring = deadline !== 0 && hasPassed(x, deadline);
   const hasRevision = (flags & IFREV) !== 0;
   const result = hasRevision && !revisionIs(x, openDocument(x, w), comparison) ? unchanged : run(x, w, flags);
   if (result === true && deadline !== 0) {
