@@ -100,6 +100,7 @@ test("arguments that the server quotes are removed", async () => {
       await expectNamed(() => sender.call("CLIENT", value), "CLIENT");
       await expectNamed(() => sender.call("JSON.SET", "k", "$", value), "JSON.SET", "k");
     }
+  await expectNamed(() => client.call("ACL", "SETUSER", "ada", "(+get", `>${secret})`), "ACL SETUSER");
   await expectNamed(() => client.call(`SETT k ${secret}`), "SETT");
   await expectNamed(() => client.call(`SET k ${secret}`), "SET");
   await expectNamed(

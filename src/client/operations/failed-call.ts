@@ -84,7 +84,9 @@ export function withoutValues(message: string, words: Words): string {
     const ascii = /^[ -~]*/.exec(start)![0];
     if (!text.includes(ascii)) continue;
     const literal = ascii.replace(/[^\w ]/g, "\\$&");
-    const rest = ascii === argument ? "" : ascii === start ? ".*" : "[^ -~].*";
+    // ACL SETUSER joins the arguments of a selector before it quotes them.
+    const isJoined = name[0] === "acl" && argument.startsWith("(");
+    const rest = isJoined ? ".*" : ascii === argument ? "" : ascii === start ? ".*" : "[^ -~].*";
     const echo = new RegExp(`(?<= )'${literal}${rest}'|(?<=: |option )${literal}${rest}$`, "s");
     text = text.replace(echo, `<argument ${i}>`);
   }
