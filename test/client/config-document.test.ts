@@ -95,14 +95,15 @@ test("locks, elections and other keys of that name are not fields, and cause no 
   await nested.verify();
 });
 
-test("a document that is not an object is rejected", async () => {
-  const refusals: string[] = [];
-  await client.json.set("flags", "$", { on: false });
-  await using config = await client.config("flags", { onRefused: ({ message }) => refusals.push(message) });
-  await client.json.set("flags", "$", [1]);
-  await until(() => refusals.length === 1);
-  assert.deepEqual({ ...config.current }, { on: false });
-  await assert.rejects(client.config("flags"), { code: "ERR", message: /document flags is not an object/ });
+test("a document of that name is ignored while it is not an object", async () => {
+  await client.json.set("flags", "$", ["unrelated"]);
+  await using config = await client.config("flags");
+  await config.set("b", 2);
+  assert.deepEqual([{ ...config.current }, await client.json.get("flags")], [{ b: 2 }, ["unrelated"]]);
+  await client.json.set("flags", "$", { a: 1 });
+  await shows(config, { a: 1, b: 2 });
+  await client.json.set("flags", "$", 7);
+  await shows(config, { b: 2 });
 });
 
 test("a restricted user needs only the keys of the configuration", async () => {

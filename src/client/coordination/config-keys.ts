@@ -153,9 +153,9 @@ export class ConfigKeys {
     return revision > 0 ? entries.filter(this.#includes) : [];
   }
 
-  /** Whether a key supplies fields. Collections and the keys of locks and elections do not. */
+  /** Whether a key supplies fields. Collections, locks and elections do not, and the key of the name must be an object document. */
   readonly #includes = (entry: KeyEntry): boolean =>
     entry.key.length <= this.prefix.length
-      ? entry.isDocument === true
+      ? entry.isDocument === true && entry.value.startsWith("{")
       : entry.collection === undefined && queueOf(entry) === undefined;
 }

@@ -260,14 +260,8 @@ async function configurationOf<T>(
   return validValue(prefix, await validate(schema, settingsOf(prefix, entries)));
 }
 
-/** Interprets the keys of a configuration. Throws `KvClientError` ERR if its own document has no fields. */
 function settingsOf(prefix: string, keys: readonly StoredKey[]): Setting[] {
   const root = rootOf(prefix, keys);
-  if (root !== undefined && !root.value.startsWith("{"))
-    throw new KvClientError(
-      "ERR",
-      `the document ${root.key} is not an object: store an object, or give the configuration another name`,
-    );
   return keys
     .filter((entry) => entry.key.length > prefix.length || entry === root)
     .map(({ key, value, isDocument }) =>
