@@ -15,7 +15,7 @@ const quickDivisor = 10;
 export const jobs: Row = {
   name: "jobs",
   work: "jobs that 50 callers add and one worker processes, 50 at a time, with BullMQ and with consume; three nodes, each write synced on a majority before the reply",
-  peer: "Redis with appendfsync always, one node",
+  peer: "Redis with appendfsync always, one node; for consume, BullMQ on the same cluster",
   writesData: true,
   isCluster: true,
   supportsBaseline: true,
@@ -58,7 +58,7 @@ async function measure(bench: Bench): Promise<Findings> {
   return { ...findings, figures: [...findings.figures, memberCpu, ...ofConsume] };
 }
 
-/** Alternates between `consume` and BullMQ on the same cluster. The row's peer has no part in these figures. */
+/** Alternates between `consume` and BullMQ on the same cluster. Here the peer is BullMQ, not Redis. */
 async function compareLibraries(bench: Bench, cluster: Cluster, count: number): Promise<Figure[]> {
   const [consume, bullMq] = [jobsOf("consume", count), jobsOf("bullmq", count)];
   const run = async (load: QueueLoad): Promise<number> =>
@@ -70,9 +70,5 @@ async function compareLibraries(bench: Bench, cluster: Cluster, count: number): 
     () => run(consume),
     () => run(bullMq),
   );
-  const ratios = ours.map((rate, i) => rate / peer[i]!);
-  return [
-    { name: "consume throughput", unit: "op/s", better: "higher", ours, peer: [] },
-    { name: "consume throughput relative to BullMQ", unit: "x", better: "higher", ours: ratios, peer: [] },
-  ];
+  return [{ name: "consume, BullMQ throughput", unit: "op/s", better: "higher", ours, peer }];
 }
