@@ -51,6 +51,10 @@ export async function runLocalCluster(options: Omit<LocalOptions, "environment" 
     print(`${id} in ${directory} joined the cluster later: start it with kvorum start`);
   void cluster.untilReady().then((serving) => {
     if (serving === undefined) return;
+    if (plan.shards > 1 && serving.leader !== "" && serving.shards.length < plan.shards)
+      print(
+        `the cluster has fewer than ${plan.shards} shards, because a split has failed: see the messages above`,
+      );
     const greeting = {
       ...serving,
       program: ownCommand(),
