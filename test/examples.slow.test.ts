@@ -95,7 +95,7 @@ const serviceChecks: Readonly<Record<string, () => Promise<void>>> = {
     await cluster.call("n1", "SET", "shop/limits/burst", "50");
     await shop.sees(/Shop continues with a burst of 50/);
     await cluster.call("n1", "SET", "shop/limits/burst", "many");
-    await shop.sees(/the configuration below shop\/ is refused: limits\/burst/);
+    await shop.sees(/invalid configuration shop\/: limits\/burst/);
     await cluster.call("n1", "MSET", "shop/title", "Lamps", "shop/limits/burst", "7");
     await shop.sees(/Lamps continues with a burst of 7/);
   },
@@ -118,7 +118,7 @@ const serviceChecks: Readonly<Record<string, () => Promise<void>>> = {
     servers.push(start("flag-document"));
     await allSee(/ada: \[darkMode, newCheckout\] bob: \[darkMode\]/);
     await cluster.call("n1", "JSON.SET", "web/flags", "$.darkMode.enabled", '"yes"');
-    await allSee(/is refused: flags\/darkMode\/enabled/);
+    await allSee(/web\/: flags\/darkMode\/enabled/);
   },
   "service-registry": async () => {
     const [first, second] = [start("service-registry"), start("service-registry")];

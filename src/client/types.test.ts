@@ -98,7 +98,7 @@ export async function typesOf(client: KvClient): Promise<void> {
 
   // @ts-expect-error a value cannot be an object
   await client.set("a", { b: 1 });
-  // @ts-expect-error there is no such option
+  // @ts-expect-error unknown option
   await client.set("a", 1, { tll: 60 });
   // @ts-expect-error a key cannot be a number
   await client.get(1);
@@ -164,7 +164,7 @@ export async function typesOfCollections(client: KvClient): Promise<void> {
   await client.setOf<"a">("set").add("b");
   // @ts-expect-error a score is a number
   await client.sortedSet("scores").add({ Ada: "90" });
-  // @ts-expect-error there is no such option
+  // @ts-expect-error unknown option
   client.sortedSet("scores").range({ from: 1 });
   // @ts-expect-error pages are several operations
   client.transaction().add((keys) => keys.sortedSet("scores").range());

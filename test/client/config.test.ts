@@ -83,7 +83,7 @@ test("strings are found in enums, records and unions of objects", async () => {
 test("an error names only the invalid key, with the reason for each interpretation", async () => {
   const schema = z.object({ zip: z.string(), burst: z.number().positive() });
   await assert.rejects(load(schema, { zip: "10115", burst: "-5" }), {
-    message: /refused: burst: Too small[^;]* \(as a string: [^;]*\)$/,
+    message: /c\/: burst: Too small[^;]* \(as a string: [^;]*\)$/,
   });
 });
 

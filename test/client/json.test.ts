@@ -179,8 +179,8 @@ test("an invalid path, value or option rejects and changes nothing", async () =>
   await assert.rejects(json.merge("d", "$", undefined), refusal(/cannot hold undefined/));
   await assert.rejects(json.increment("d", "$.a", Number.NaN), refusal(/number/));
   await assert.rejects(json.get("d", ".a" as never), refusal(/^path: expected "\$"/));
-  await assert.rejects(json.set("d", { a: 2 } as never, 1), refusal(/^path: expected "\$"/));
-  await assert.rejects(json.set("d", "$", 1, { tll: 5 } as never), refusal(/^tll: there is no such option/));
+  await assert.rejects(json.set("d", { a: 2 } as never, undefined), refusal(/^path: expected "\$"/));
+  await assert.rejects(json.set("d", "$", 1, { tll: 5 } as never), refusal(/^tll: unknown option/));
   await assert.rejects(json.set("d", "$", 1, { ttl: 0 }), refusal(/invalid expire time/));
   await assert.rejects(json.merge("d", "$", 1, { ttl: 1.5 }), refusal(/not an integer/));
   await assert.rejects(json.set("d", "$", 1, { ttl: 5, keepTtl: true }), refusal(/syntax error/));
@@ -252,7 +252,7 @@ test("a configuration follows documents, whose types are exact", async () => {
   const changed = config.changes().next();
   await client.json.merge("c/pool", "$", { max: 9, id: null });
   assert.deepEqual((await changed).value!.pool, { max: 9 });
-  await assert.rejects(client.config("c", { schema: z.object({ load: z.string() }) }), /refused: load/);
+  await assert.rejects(client.config("c", { schema: z.object({ load: z.string() }) }), /c\/: load/);
 });
 
 test("a configuration that rewrites a document keeps its 64-bit integers", async () => {

@@ -269,11 +269,8 @@ export class JsonDocuments {
     options: OperationOptions | undefined,
   ): Promise<T> {
     try {
-      const texts = values.map((value) => wellFormed(stringifyJson(value)));
-      return this.#runner.run(
-        { ...tail, words: [...head, checked(path), ...texts, ...(tail.words ?? [])] },
-        options,
-      );
+      const words = [...head, checked(path), ...values.map((value) => wellFormed(stringifyJson(value)))];
+      return this.#runner.run({ ...tail, words: [...words, ...(tail.words ?? [])] }, options);
     } catch (error) {
       const named = commandError(error, [...head, "$"]);
       if (this.#runner.isQueuing) throw named;

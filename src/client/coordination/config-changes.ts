@@ -115,7 +115,7 @@ async function plainTexts(
 export function validValue<T>(prefix: string, { value, issues }: Validation<T>): T {
   if (issues.length === 0) return value as T;
   const list = issues.map(({ path, message }) => (path === "" ? message : `${path}: ${message}`));
-  throw new KvClientError("ERR", `the configuration below ${prefix} is refused: ${list.join("; ")}`);
+  throw new KvClientError("ERR", `invalid configuration ${prefix}: ${list.join("; ")}`);
 }
 
 function checkPath(path: string, all: readonly string[]): void {

@@ -50,7 +50,7 @@ export class OptionNames {
     const meant = isNumber ? "{ ttl: MILLISECONDS }" : (instead[name] ?? nearestName(name, this.#documented));
     const hint =
       meant === undefined ? `the options are ${this.#documented.join(", ")}` : `did you mean ${meant}?`;
-    return new KvClientError("ERR", `${name}: there is no such option here; ${hint}`);
+    return new KvClientError("ERR", `${name}: unknown option; ${hint}`);
   }
 
   #noOptions(given: unknown): KvClientError {

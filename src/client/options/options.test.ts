@@ -120,6 +120,6 @@ test("the documented option names match the types, and the types accept the othe
     caFromTomorrow: 1,
     host: "db",
   });
-  // @ts-expect-error there is no such option
+  // @ts-expect-error unknown option
   assert.throws(() => settingsOf({ retryStrategy: () => 1 }));
 });
