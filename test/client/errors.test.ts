@@ -160,7 +160,14 @@ test("a message shows a key on one line, and its property has all of it", async 
 test("the stack lists the functions that await the call", async () => {
   await using cached = new KvClient(`127.0.0.1:${node.port}`, { cache: true });
   using connection = await client.acquire();
+  const validate = (value: unknown): { value: unknown } | { issues: { message: string }[] } =>
+    Object.keys(value as object).length === 0 ? { value } : { issues: [{ message: "is not allowed" }] };
+  await using config = await client.config("app", {
+    schema: { "~standard": { version: 1, vendor: "test", validate } },
+  });
   for (const call of [
+    () => config.set({ field: 1 } as never),
+    () => client.watch("h", { since: -1 }).ready,
     () => client.get("h"),
     () => cached.get("h"),
     () => client.call("GET", "h"),

@@ -23,7 +23,7 @@ import { commandError, forCommand, transactionError } from "../operations/failed
 import { Operation, TransactionOperation } from "../operations/operation.ts";
 import { type Opening, sessionTtlMs } from "../operations/session.ts";
 import { type KvClientStats, Telemetry } from "../operations/telemetry.ts";
-import { aborted, withTimeout } from "../operations/timeout.ts";
+import { aborted, waitAwake, withTimeout } from "../operations/timeout.ts";
 import {
   asConfigured,
   type Consistency,
@@ -183,7 +183,7 @@ export class ClientCore implements Coordinator, Listening {
 
   async connect(): Promise<void> {
     this.#refuseIfClosed();
-    await this.#discover();
+    await this.#discoverAwake();
     const healthy = this.#shards.all.flatMap(({ cluster }) => cluster.healthy);
     const { leader } = this.#shards.home.cluster;
     const node = healthy.find((one) => one === leader) ?? healthy[0] ?? leader;
@@ -237,7 +237,7 @@ export class ClientCore implements Coordinator, Listening {
 
   async #leaderOrOther(): Promise<ClientNode> {
     const { home } = this.#shards;
-    if (home.cluster.isLeaderless || home.cluster.isLeaderUntested) await this.#discover();
+    if (home.cluster.isLeaderless || home.cluster.isLeaderUntested) await this.#discoverAwake();
     const node = this.#shards.forwarderTo(home) ?? home.cluster.preferred;
     if (node === undefined) throw this.#unreachableError();
     return node;
@@ -256,6 +256,12 @@ export class ClientCore implements Coordinator, Listening {
     const waitMs = Math.min(discoveryMsMax, Math.max(discoveryMsMin, 4 * tookMs));
     const discovered = Promise.all(this.#shards.all.map(({ cluster }) => cluster.discovered()));
     await finishesWithin(clock, waitMs, discovered);
+    this.#refuseIfClosed();
+  }
+
+  /** Like `#discover`, for a call that the application awaits. */
+  async #discoverAwake(): Promise<void> {
+    await waitAwake(this.#discover(), this.signal);
     this.#refuseIfClosed();
   }
 
@@ -324,7 +330,9 @@ export class ClientCore implements Coordinator, Listening {
     this.#refuseIfClosed();
     if (error !== undefined && isPermanentRefusal(error)) throw refusedError(error, false);
     if (error !== undefined) throw this.#unreachableError(error);
-    const reply = await ask(lane, ["PING"]).catch(rethrown);
+    const reply = await this.#shards.home.cluster
+      .askAt(node, lane, (at) => ask(at, ["PING"]))
+      .catch(rethrown);
     if (reply instanceof ReplyError && reply.code === "NOAUTH") throw answeredError(reply, false);
   }
 

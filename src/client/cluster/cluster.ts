@@ -1,12 +1,12 @@
 import { type Address, formatAddress, parseAddress, parseAddressOrPath } from "../../base/address.ts";
 import { sleep, type Timer } from "../../platform/clock.ts";
-import { withTimeout } from "../../platform/retry.ts";
+import { finishesWithin, withTimeout } from "../../platform/retry.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import type { Events } from "../api/events.ts";
 import type { ClientEnvironment } from "../connection/connection.ts";
 import type { Lane } from "../connection/lane.ts";
-import type { ConnectionError } from "../errors.ts";
+import { type ConnectionError, KvClientError } from "../errors.ts";
 import { ask } from "../operations/ask.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
@@ -25,6 +25,8 @@ const tickMs = 200;
  */
 const refreshGapMsMin = 100;
 const refreshGapMsMax = 1_600;
+/** How long an internal query waits for the operations that precede it on a shared connection. */
+const queryDelayMsMax = 250;
 /** Idle connections are closed every 300 ticks, which is once a minute. */
 const sweepTicks = 300;
 /** The number of nodes queried concurrently if the leader does not respond. */
@@ -77,6 +79,8 @@ export class ClientCluster {
   /** Resolves when all connection attempts of `probeMembers` have finished. */
   #probing: Promise<unknown> | undefined;
   #locating: Promise<void> | undefined;
+  /** The address of the member that sent the latest report, if it knew no leader. */
+  #withoutLeader: string | undefined;
 
   constructor(
     shard: number,
@@ -148,6 +152,18 @@ export class ClientCluster {
   get isLeaderless(): boolean {
     const { leader } = this;
     return leader === undefined || (this.#isReached(leader) && !leader.breaker.isClosed);
+  }
+
+  /** Returns the error that explains an outage in which a member responds but knows no leader, or else undefined. */
+  noLeaderError(): KvClientError | undefined {
+    const node = this.#nodes.get(this.#withoutLeader ?? "");
+    if (node?.breaker.isClosed !== true) return undefined;
+    const failed = this.nodes.filter(({ breaker }) => !breaker.isClosed).map(({ name }) => name);
+    const others = failed.length === 0 ? "" : `, and ${failed.join(", ")} cannot be reached`;
+    return new KvClientError(
+      "CLUSTERDOWN",
+      `${node.name} has no leader${others}: a majority of the voters must be running and connected`,
+    );
   }
 
   /**
@@ -236,6 +252,7 @@ export class ClientCluster {
 
   /** Processes a report from the member of this shard at `from`. */
   learn(report: Report, from: string): void {
+    this.#withoutLeader = report.leaderId === undefined ? from : undefined;
     const isLed = this.leader !== undefined && this.healthy.includes(this.leader);
     if (this.#topology.learn(report, from, isLed)) this.#changed();
   }
@@ -247,7 +264,7 @@ export class ClientCluster {
     try {
       if ((await lane.open()) !== undefined) return false;
       const askedMs = clock.monotonicMs();
-      const reply = await this.#statusAt(lane);
+      const reply = await this.askAt(node, lane, (at) => this.#statusAt(at));
       if (this.#isClosed) return false;
       node.answeredIn(clock.monotonicMs() - askedMs);
       const report = lacksStatusCommand(reply)
@@ -265,6 +282,22 @@ export class ClientCluster {
       // The node has already recorded the failure, and the caller tries other nodes.
       return false;
     }
+  }
+
+  /**
+   * Sends an internal query on `lane`, and again on a separate connection if operations delay its reply. A member
+   * without a leader holds an operation, and all later commands of its connection, while it waits for an election.
+   */
+  async askAt(node: ClientNode, lane: Lane, query: (lane: Lane) => Promise<Reply>): Promise<Reply> {
+    const reply = query(lane);
+    if (node.inFlight === 0 || lane !== node.lane(asConfigured)) return reply;
+    const isPrompt = await finishesWithin(
+      this.#environment.clock,
+      queryDelayMsMax,
+      reply.catch(() => {}),
+    );
+    if (isPrompt || this.#isClosed) return reply;
+    return Promise.any([reply, query(node.lane(internalQueries))]).catch(() => reply);
   }
 
   /** Fetches a node's status, and if possible subscribes to its topology pushes with the same command. */

@@ -34,8 +34,8 @@ export class ConfigKeys {
   }
 
   /** Enables the history, and reads the state from which `follow` can continue. */
-  async open(): Promise<ConfigState<KeyEntry>> {
-    await awaitHistory(this.#client, this.prefix);
+  async open(onInterrupted: WatchOptions["onInterrupted"]): Promise<ConfigState<KeyEntry>> {
+    await awaitHistory(this.#client, this.prefix, undefined, onInterrupted);
     return this.read({}).catch((error: KvClientError) => {
       if (error.code !== "NOPERM") throw error;
       // A user may be restricted to the keys under the prefix.

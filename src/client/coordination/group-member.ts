@@ -17,6 +17,8 @@ export interface MemberOptions {
   readonly takeOver?: number;
   /** Aborting this signal stops the consumer without an error. */
   readonly signal?: AbortSignal;
+  /** Called once per interruption, when a request for entries has failed. The consumer resumes automatically. */
+  readonly onInterrupted?: ((error: KvClientError) => void) | undefined;
 }
 
 /** The longest time for which a consumer does not look for entries that were returned or have become due. */
@@ -37,12 +39,15 @@ export class GroupMember {
   readonly claims: Claims;
   readonly #client: Coordinator;
   readonly #stop: AbortSignal;
+  readonly #onInterrupted: MemberOptions["onInterrupted"];
   /** Whether the group may still have to be created. */
   #lacksGroup = true;
   /** Whether a failed request may have assigned entries to this consumer. */
   #mayHaveUnseen = false;
 
-  constructor(client: Coordinator, stream: Key, group: string, { takeOver = 60_000, signal }: MemberOptions) {
+  constructor(client: Coordinator, stream: Key, group: string, options: MemberOptions) {
+    const { takeOver = 60_000, signal, onInterrupted } = options;
+    this.#onInterrupted = onInterrupted;
     this.#client = client;
     this.stream = prefixed(client.prefix, stream);
     this.group = group;
@@ -80,6 +85,7 @@ export class GroupMember {
    * with no entries if the consumer is stopped.
    */
   async fetch<T>(request: () => Promise<readonly T[]>): Promise<readonly T[]> {
+    let isInterrupted = false;
     for (let failures = 0; !this.isStopped; failures++) {
       try {
         if (this.#lacksGroup) await this.#createGroup();
@@ -89,8 +95,11 @@ export class GroupMember {
       } catch (error) {
         if (this.isStopped) break;
         if ((error as KvClientError).code === "NOGROUP") this.#lacksGroup = true;
-        else if (isRetryable(error)) this.#mayHaveUnseen = true;
-        else throw error;
+        else if (isRetryable(error)) {
+          this.#mayHaveUnseen = true;
+          if (!isInterrupted) this.#onInterrupted?.(error as KvClientError);
+          isInterrupted = true;
+        } else throw error;
         await pauseAfter(this.#client, failures, this.#stop);
       }
     }

@@ -1,5 +1,5 @@
 import type { Key } from "../api/commands.ts";
-import { isTransientError } from "../errors.ts";
+import { isTransientError, type KvClientError } from "../errors.ts";
 import { type Bounds, type Coordinator, either, pauseAfter, rangeWords } from "./keys.ts";
 
 /**
@@ -17,10 +17,15 @@ export async function beginHistory(
 }
 
 /**
- * Like `beginHistory`, but retries transient errors such as an election. Rejects if no member responds within
- * about nine seconds.
+ * Like `beginHistory`, but retries transient errors such as an election. Calls `onInterrupted` with the first
+ * one, and rejects with the last one after `failuresMax` retries.
  */
-export async function awaitHistory(client: Coordinator, prefix: Key, ended?: AbortSignal): Promise<void> {
+export async function awaitHistory(
+  client: Coordinator,
+  prefix: Key,
+  ended?: AbortSignal,
+  onInterrupted?: (error: KvClientError) => void,
+): Promise<void> {
   const signal = either(client.signal, ended);
   for (let failures = 0; ; failures++) {
     try {
@@ -28,6 +33,7 @@ export async function awaitHistory(client: Coordinator, prefix: Key, ended?: Abo
       return;
     } catch (error) {
       if (!isTransientError(error) || failures === failuresMax) throw error;
+      if (failures === 0 && !signal.aborted) onInterrupted?.(error as KvClientError);
       await pauseAfter(client, failures, signal);
     }
   }

@@ -3,6 +3,7 @@ import * as commands from "../api/commands.ts";
 import { type Prefix, prefixed } from "../api/prefix.ts";
 import type { OperationOptions } from "../api/runner.ts";
 import { KvClientError } from "../errors.ts";
+import { withCallerStack } from "../operations/failed-call.ts";
 import { optionsOfKind } from "../options/operation-options.ts";
 import { type ConfigField, type ConfigPath, validValue, writesFor } from "./config-changes.ts";
 import type { DocumentWrite } from "./config-documents.ts";
@@ -80,7 +81,7 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
     options: ConfigOptions<T, Input>,
   ): Promise<LiveConfig<T, Input>> {
     const keys = new ConfigKeys(client, name);
-    const reading = await keys.open();
+    const reading = await keys.open(options.onInterrupted);
     const value = await configurationOf(keys.prefix, options.schema, reading);
     return new LiveConfig(client, keys, { reading, value }, options);
   }
@@ -107,10 +108,10 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
     options?: OperationOptions,
   ): Promise<void>;
   async set(first: unknown, second?: unknown, third?: OperationOptions): Promise<void> {
-    if (typeof first === "string") return this.#set(new Map([[first, second]]), third);
+    if (typeof first === "string") return await this.#set(new Map([[first, second]]), third);
     if (typeof first !== "object" || first === null || Symbol.iterator in first)
       throw new KvClientError("ERR", "set: expected a path and a value, or an object of values by path");
-    return this.#set(new Map(Object.entries(first)), second as OperationOptions | undefined);
+    return await this.#set(new Map(Object.entries(first)), second as OperationOptions | undefined);
   }
 
   /** Yields each new configuration. A slow consumer skips to the latest one. */
@@ -142,7 +143,11 @@ export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
     if (changes.size === 0) return;
     const stored = this.#lastStore.then(() => this.#store(changes, options));
     this.#lastStore = stored.catch(() => {});
-    await this.#catchUp(await stored, options);
+    try {
+      await this.#catchUp(await stored, options);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   /** Validates and writes the changes, and resolves with their revision. Starts again after a conflict. */

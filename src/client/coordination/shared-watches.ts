@@ -1,5 +1,6 @@
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
+import { stayAwake } from "../../platform/awake.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Connection } from "../connection/connection.ts";
@@ -48,8 +49,10 @@ export class SharedWatches {
     const words = ["WATCHKEYS", ...range, ...(since === undefined ? [] : ["SINCE", since])];
     const feed = new ChangeFeed(this.#line, words, signal);
     this.#line.add(feed, words);
+    // Until the connection is open, nothing else keeps the process alive.
+    const awake = stayAwake();
     // The first batch has no changes, only the revision at which the watch begins.
-    const begin = await feed.next();
+    const begin = await feed.next().finally(() => awake.cancel());
     if (this.#client.signal.aborted)
       throw commandError(new KvClientError("CLOSED", "the client is closed"), words);
     if (begin === undefined)

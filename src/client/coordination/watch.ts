@@ -3,6 +3,7 @@ import type { Bulk, Key } from "../api/commands.ts";
 import { type Prefix, unprefixed } from "../api/prefix.ts";
 import type { As } from "../api/runner.ts";
 import { isTransientError, type KvClientError } from "../errors.ts";
+import { readiness } from "../operations/failed-call.ts";
 import { beginHistory } from "./history.ts";
 import {
   type Bounds,
@@ -39,7 +40,7 @@ export interface WatchOptions extends As {
   readonly signal?: AbortSignal | undefined;
   /**
    * Called once per interruption, when the cluster member that serves the watch becomes unreachable or loses
-   * its leader. The watch resumes automatically.
+   * its leader, or when no member can start the watch. The watch resumes automatically.
    */
   readonly onInterrupted?: ((error: KvClientError) => void) | undefined;
 }
@@ -84,9 +85,7 @@ export class KeyWatch<V extends Bulk = string> implements AsyncIterableIterator<
     const signal = either(client.signal, options.signal, this.#end.signal);
     const batches = batchesOf(client, keys, options, signal, begin);
     const first = batches.next();
-    this.ready = first.then(() => {});
-    // Avoid an unhandled rejection: a caller that ignores `ready` gets the error when iterating over changes.
-    this.ready.catch(() => {});
+    this.ready = readiness(first);
     this.#changes = oneByOne(first, batches);
   }
 

@@ -74,7 +74,7 @@ export class Worker<T> {
       throw wrongOption("backoff", "an array of milliseconds such as [1000, 5000]", backoff);
     const stop = either(signal, this.#failure.signal);
     this.#client = client;
-    this.#member = new GroupMember(client, stream, group, { takeOver, signal: stop });
+    this.#member = new GroupMember(client, stream, group, { ...options, signal: stop });
     this.#finisher = new JobFinisher(client, stream, group);
     this.#keys = [siblingKey(this.#member.stream, `delayed:${group}`), deadLetterKey(this.#member.stream)];
     this.#handler = handler;

@@ -12,6 +12,7 @@ import type { ClientEnvironment } from "../connection/connection.ts";
 import {
   answeredError,
   type ConnectionError,
+  connectionErrorCodes,
   isPermanentRefusal,
   KvClientError,
   refusedError,
@@ -172,7 +173,12 @@ export class Dispatcher implements Owner {
 
   expired(operation: Operation): void {
     const [waiting = operation] = operation.parts ?? [];
-    const lastError = waiting.isQueued ? this.#sessions.lastErrorFor(waiting) : waiting.lastError;
+    const failure = waiting.isQueued ? this.#sessions.lastErrorFor(waiting) : waiting.lastError;
+    // The failure of one connection does not explain why the members that respond have not executed the operation.
+    const isReply = failure !== undefined && !((failure as KvClientError).code in connectionErrorCodes);
+    const noLeader = isReply ? undefined : (waiting.shard ?? waiting.numberedIn)?.cluster.noLeaderError();
+    if (noLeader !== undefined) operation.lastError = noLeader;
+    const lastError = noLeader ?? failure;
     const reason = lastError === undefined ? "" : `; last error: ${lastError.message}`;
     if (appliedTo(operation) === "maybe")
       this.#unknown(

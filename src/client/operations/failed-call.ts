@@ -65,6 +65,36 @@ export async function rejectAtCaller(error: Error): Promise<never> {
 }
 
 /**
+ * Replaces the stack of a `KvClientError` with the async functions that await the current one. Node.js does not trace
+ * them through a promise that has several handlers.
+ */
+export function withCallerStack(error: unknown): unknown {
+  if (error instanceof KvClientError) Error.captureStackTrace(error, withCallerStack);
+  return error;
+}
+
+/**
+ * Returns the `ready` promise of an iterator. Its rejection is never unhandled, because a caller that ignores it gets
+ * the error from the iteration.
+ */
+export function readiness(begun: Promise<unknown>): Promise<void> {
+  const ready = (async (): Promise<void> => {
+    try {
+      await begun;
+    } catch (error) {
+      withCallerStack(error);
+      // An earlier handler would hide the caller from the stack.
+      ignoreRejection();
+      throw error;
+    }
+  })();
+  function ignoreRejection(): void {
+    ready.catch(() => {});
+  }
+  return ready;
+}
+
+/**
  * Returns the text of an error reply without the arguments that it quotes, which may be values or passwords. Only
  * errors with the code ERR quote arguments that the server could not parse. The errors of a script are its own.
  */

@@ -1,3 +1,4 @@
+import { stayAwake } from "../../platform/awake.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { KvClientError } from "../errors.ts";
 import { aborts } from "./aborts.ts";
@@ -57,6 +58,24 @@ export function withTimeout<T>(
       },
     );
     if (signal !== undefined) aborts.add(abortable, signal);
+  });
+}
+
+/**
+ * Waits until `pending` settles or `signal` aborts, and keeps the process alive meanwhile. During an outage no socket is
+ * open, and the client's own timers do not keep it alive.
+ */
+export function waitAwake(pending: Promise<void>, signal: AbortSignal): Promise<void> {
+  const awake = stayAwake();
+  const waiting = { abort: (): void => {} };
+  return new Promise<void>((resolve, reject) => {
+    waiting.abort = resolve;
+    pending.then(resolve, reject);
+    if (signal.aborted) resolve();
+    else aborts.add(waiting, signal);
+  }).finally(() => {
+    awake.cancel();
+    aborts.remove(waiting, signal);
   });
 }
 

@@ -12,8 +12,15 @@ import type { OptionNames } from "./option-names.ts";
 
 // The option validators of watches, subscriptions and the coordination primitives.
 
-const ofConsume: NamesOf<ConsumeOptions> = { count: 0, takeOver: 0, signal: 0 };
-const ofWorker: NamesOf<WorkerOptions> = { concurrency: 0, backoff: 0, takeOver: 0, signal: 0, onError: 0 };
+const ofConsume: NamesOf<ConsumeOptions> = { count: 0, takeOver: 0, signal: 0, onInterrupted: 0 };
+const ofWorker: NamesOf<WorkerOptions> = {
+  concurrency: 0,
+  backoff: 0,
+  takeOver: 0,
+  signal: 0,
+  onError: 0,
+  onInterrupted: 0,
+};
 const ofWatch: NamesOf<WatchOptions> = { as: 0, since: 0, initial: 0, signal: 0, onInterrupted: 0 };
 const ofSubscribe: NamesOf<SubscribeOptions> = { as: 0, pattern: 0, signal: 0 };
 const ofKeyRange: NamesOf<Omit<KeyRangeOptions, keyof OperationOptions>> = {

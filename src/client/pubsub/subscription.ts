@@ -7,7 +7,8 @@ import { type Prefix, patternUnder, prefixed, unprefixed } from "../api/prefix.t
 import type { As } from "../api/runner.ts";
 import { either } from "../coordination/keys.ts";
 import { KvClientError } from "../errors.ts";
-import { commandError } from "../operations/failed-call.ts";
+import { commandError, readiness } from "../operations/failed-call.ts";
+import { waitAwake } from "../operations/timeout.ts";
 import { keepListening, type Listening, subscribe } from "./listening.ts";
 
 export interface SubscribeOptions extends As {
@@ -67,15 +68,14 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
       ? ["PSUBSCRIBE", ...names.map((name) => patternUnder(prefix, name))]
       : ["SUBSCRIBE", ...names.map((name) => prefixed(prefix, name))];
     this.#signal = either(client.signal, signal, this.#end.signal);
-    this.ready = new Promise((resolve, reject) => {
+    const begun = new Promise<void>((resolve, reject) => {
       this.#run(resolve).then(resolve, (error: Error) => {
         this.#error = commandError(error, this.#words);
         reject(this.#error);
         this.#settle();
       });
     });
-    // Avoid an unhandled rejection: a caller that ignores `ready` gets the error when iterating over messages.
-    this.ready.catch(() => {});
+    this.ready = readiness(begun);
   }
 
   next(): Promise<Next<V>> {
@@ -100,7 +100,7 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
   }
 
   async #run(begun: () => void): Promise<void> {
-    await keepListening(this.#client, this.#signal, {
+    const listening = keepListening(this.#client, this.#signal, {
       bulkForm: this.#as,
       pushed: (items) => this.#pushed(items),
       begin: async (connection) => {
@@ -108,6 +108,7 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
         begun();
       },
     });
+    await waitAwake(listening, this.#signal);
     this.#settle();
   }
 
