@@ -189,7 +189,7 @@ test("a configuration keeps the digits of numbers, needs no slash, and ends with
   assert.deepEqual({ ...plain.current }, { id, ids: [id, 1, id], n: 7, share: "0.50", version: "1.10" });
   const schema = z.object({ version: z.string(), share: z.number() });
   assert.deepEqual((await client.config("cfg/", { schema })).current, { version: "1.10", share: 0.5 });
-  await assert.rejects(client.config("cfg/", { schema: z.object({ id: z.number() }) }), /refused: id:/);
+  await assert.rejects(client.config("cfg/", { schema: z.object({ id: z.number() }) }), /cfg\/: id:/);
   const next = plain.changes().next();
   await client.close();
   assert.equal((await next).done, true);
