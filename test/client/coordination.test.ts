@@ -176,7 +176,7 @@ test("a configuration is typed, validated and kept up to date", async () => {
   assert.equal(config.current.limits.burst, 9);
   await assert.rejects(client.config("elsewhere/", { schema }), {
     code: "ERR",
-    message: /^the configuration/,
+    message: /^invalid configuration/,
   });
 });
 
