@@ -34,7 +34,7 @@ export const uncomparedCommands: readonly Maker[] = [
   ),
   ...makersOf(
     4,
-    `GETREV a; JSON.DEBUG MEMORY document; RANGE PREFIX { LIMIT 50; CHANGES PREFIX leased TIMEOUT 5
+    `GETREV a; JSON.GETREV document; JSON.DEBUG MEMORY document; RANGE PREFIX { LIMIT 50; CHANGES PREFIX leased TIMEOUT 5
     LEASE GRANT 50; LEASE RENEW <lease>; LEASE REVOKE 999999; LEASE SET <lease> leased 1; LEASE TTL <lease>
     LEASE KEYS <lease>; LEASE ID leased; LEASE LIST; LOCK ACQUIRE lock <lease> TIMEOUT 5; LOCK TRY lock <lease>
     LOCK RELEASE lock <lease>; LOCK HOLDER lock; LOCK LIST; SESSION OPEN 1000; SESSION CLOSE 999999
