@@ -32,6 +32,9 @@ existingSecret: ""
 # maxmemory defaults to a share of resources.limits.memory (docs/reference/limits.md).
 settings: {}
 
+# Whether the members and the client service serve the REST API on port 8079 (docs/guides/rest.md).
+rest: false
+
 tls:
   # The name of a Secret with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager creates it. Empty disables TLS.
   # The certificate must name the service, RELEASE.NAMESPACE.svc, and the members, *.RELEASE-members.NAMESPACE.svc.

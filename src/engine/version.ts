@@ -171,6 +171,8 @@ const replayRules = {
    * are no longer charged for copies that they do not make.
    */
   documentDeltas: 10,
+  /** Scripts may declare the flag `allow-key-locking` of Upstash, which has no effect. */
+  keyLockingFlag: 10,
 } as const;
 
 /**

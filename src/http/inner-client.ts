@@ -1,38 +1,26 @@
 import { Fifo } from "../base/fifo.ts";
 import { limits } from "../base/limits.ts";
-import type { Stream, StreamHandler } from "../platform/net/net.ts";
+import type { Stream } from "../platform/net/net.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import { BROKEN, PUSH, REPLY, ReplyDecoder } from "../protocol/reply-decoder.ts";
 import { encodeRequest, type RequestArgument } from "../protocol/request-encoder.ts";
 import type { ServerContext } from "../server/context.ts";
 import { HttpError } from "./http-error.ts";
+import { InnerStream } from "./inner-stream.ts";
 
 interface Waiting {
   resolve(reply: Reply): void;
   reject(error: Error): void;
 }
 
-/**
- * An in-process client without a socket. The node treats it like any other client: ACL permissions and all
- * limits apply, and it appears in CLIENT LIST. An HTTP request can therefore do exactly what a Redis client
- * can.
- */
-export class InnerClient implements Stream {
-  readonly remoteAddress: string;
-  readonly localAddress: string;
-  readonly certifiedName: string | undefined;
-  readonly unsentBytes = 0;
-  readonly ignoresRedirects: boolean;
-  readonly addressesOneMember = true;
+/** The dashboard's in-process client, which decodes the replies of an `InnerStream`. */
+export class InnerClient {
   /** Receives the replies that no `call` waits for: those to `send`, and the output of MONITOR. */
   onReply: ((reply: Reply) => void) | undefined;
-  readonly #server: ServerContext;
   readonly #pushed: (message: readonly Reply[]) => void;
-  readonly #handler: StreamHandler;
+  readonly #stream: InnerStream | undefined;
   readonly #decoder = new ReplyDecoder("bytes");
   readonly #waiting = new Fifo<Waiting>();
-  #unread: Buffer = nothing;
-  #isPaused = false;
   /** The number of reply bytes received since the last `call`, or since the last message to `onReply`. */
   #replyBytes = 0;
   #end: Error | undefined;
@@ -50,13 +38,16 @@ export class InnerClient implements Stream {
     pushed: (message: readonly Reply[]) => void,
     { spansShards = false }: { readonly spansShards?: boolean } = {},
   ) {
-    this.ignoresRedirects = spansShards;
-    this.#server = server;
     this.#pushed = pushed;
-    this.remoteAddress = from.remoteAddress;
-    this.localAddress = from.localAddress;
-    this.certifiedName = from.certifiedName;
-    this.#handler = server.accept(this);
+    const receiver = {
+      write: (bytes: Buffer) => this.#receive(bytes),
+      unsentBytes: 0,
+      closed: () => this.close(),
+    };
+    this.#stream = new InnerStream(server, from, receiver, {
+      ignoresRedirects: spansShards,
+      addressesOneMember: true,
+    });
   }
 
   /** Executes commands in order. Rejects if the connection closes before all replies have arrived. */
@@ -75,25 +66,21 @@ export class InnerClient implements Stream {
 
   /** Sends commands without waiting for their replies. */
   send(commands: readonly (readonly RequestArgument[])[]): void {
-    if (this.#end !== undefined) return;
-    this.#unread = Buffer.concat([this.#unread, ...commands.map(encodeRequest)]);
-    this.#feed();
+    this.#stream!.send(Buffer.concat(commands.map(encodeRequest)));
   }
 
   /** Whether the node has not yet read all commands that were sent. */
   get hasBacklog(): boolean {
-    return this.#unread.length > 0;
+    return this.#stream!.hasBacklog;
   }
 
   /** Closes the connection and rejects all pending commands with `why`. */
   close(why: Error = this.#refusal ?? ended): void {
     if (this.#end !== undefined) return;
     this.#end = why;
-    this.#unread = nothing;
     for (let one = this.#waiting.shift(); one !== undefined; one = this.#waiting.shift()) one.reject(why);
-    // Defer the notification, because the server-side connection may be in the middle of processing a
-    // command.
-    this.#server.clock.nextTurn(() => this.#handler.closed(undefined));
+    // A node that rejects the client closes it before the constructor has stored the stream.
+    this.#stream?.close();
     this.#whenClosed(why);
   }
 
@@ -103,8 +90,7 @@ export class InnerClient implements Stream {
     else action(this.#end);
   }
 
-  write(bytes: Buffer): boolean {
-    if (this.#end !== undefined) return true;
+  #receive(bytes: Buffer): boolean {
     this.#replyBytes += bytes.length;
     const expectsReply = this.#waiting.size > 0 || this.onReply !== undefined;
     if (expectsReply && this.#replyBytes > limits.httpReplyBytesMax) {
@@ -124,30 +110,6 @@ export class InnerClient implements Stream {
     }
   }
 
-  writeAll(parts: readonly Buffer[]): boolean {
-    for (const part of parts) this.write(part);
-    return true;
-  }
-
-  pause(): void {
-    this.#isPaused = true;
-  }
-
-  resume(): void {
-    this.#isPaused = false;
-    // Defer delivery: like a real socket, never deliver bytes from within a call made by the connection
-    // handler.
-    if (this.#unread.length > 0) this.#server.clock.nextTurn(() => this.#feed());
-  }
-
-  end(): void {
-    this.close();
-  }
-
-  destroy(): void {
-    this.close();
-  }
-
   #take(reply: Reply): void {
     const waiting = this.#waiting.shift();
     if (waiting !== undefined) waiting.resolve(reply);
@@ -156,18 +118,8 @@ export class InnerClient implements Stream {
     else if (reply instanceof ReplyError)
       this.#refusal = new HttpError(503, reply.message.replace(/^[A-Z]+ /, ""));
   }
-
-  /** Delivers request bytes in socket-sized chunks until the handler applies backpressure. */
-  #feed(): void {
-    while (this.#unread.length > 0 && !this.#isPaused) {
-      const part = this.#unread.subarray(0, limits.turnBytesMax);
-      this.#unread = this.#unread.subarray(part.length);
-      if (!this.#handler.received(part, part.length)) this.#isPaused = true;
-    }
-  }
 }
 
-const nothing = Buffer.alloc(0);
 const ended = new HttpError(503, "the node has ended the connection");
 const tooLong = new HttpError(
   413,

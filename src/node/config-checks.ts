@@ -22,6 +22,7 @@ export function refusalsOf(config: NodeConfig): string[] {
     ["cluster-client-listen", (server.clusterClientListen || undefined)?.host],
     ["etcd-listen", (plainEtcd ?? config.etcdListen)?.host],
     ["http-listen", config.httpListen?.host],
+    ["rest-listen", config.restListen?.host],
     ["sentinel-listen", config.sentinelListen?.host],
   ] as const) {
     if (at === undefined || isLoopback(at) || requiresPassword(server) || insecure) continue;
@@ -66,6 +67,7 @@ function shardRefusalsOf(config: NodeConfig): string[] {
     "cluster-client-listen": (config.server.clusterClientListen || undefined)?.port,
     "http-listen": httpListen?.port,
     "metrics-listen": config.metricsListen?.port,
+    "rest-listen": config.restListen?.port,
   };
   const firsts = { ...shifted, "etcd-listen": etcdListen?.port, "sentinel-listen": sentinelListen?.port };
   const owners = new Map(Object.entries(firsts).map(([name, first]) => [first, name]));

@@ -58,6 +58,7 @@ function toConfig(
     etcdAnnounce: announcedOf(values, "etcd"),
     httpListen: values.httpListen || undefined,
     ...(values.metricsListen && { metricsListen: values.metricsListen }),
+    restListen: values.restListen || undefined,
     httpAnnounce: announcedOf(values, "http"),
     sentinelListen: values.sentinelListen || undefined,
     sentinelAnnounce: announcedOf(values, "sentinel"),

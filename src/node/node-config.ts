@@ -31,6 +31,8 @@ export interface NodeConfig {
   /** The address for metrics and health checks without the dashboard. */
   readonly metricsListen?: ListenAddress | undefined;
   readonly httpAnnounce: Address | undefined;
+  /** The address of the REST API; undefined disables the port. */
+  readonly restListen?: Address | undefined;
   /** The address for Redis Sentinel clients; undefined disables the port. */
   readonly sentinelListen: Address | undefined;
   /** The advertised address of the Sentinel port, if it differs from the listen address. */

@@ -6,6 +6,7 @@ import { PagePool } from "../engine/storage/memory/pages.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import { EtcdServer } from "../etcd/server.ts";
 import { HttpServer } from "../http/http-server.ts";
+import { RestServer } from "../http/rest/server.ts";
 import { DataDirectory } from "../log/directory/data-directory.ts";
 import { outdatedCopyText } from "../log/directory/identity.ts";
 import { PeerBoots } from "../log/directory/peer-boots.ts";
@@ -85,6 +86,7 @@ export interface Ports {
   readonly client: number;
   readonly etcd: number | undefined;
   readonly http: number | undefined;
+  readonly rest?: number | undefined;
   readonly sentinel: number | undefined;
   readonly peer: number | undefined;
 }
@@ -202,6 +204,7 @@ export async function startNode(
   const metrics =
     config.metricsListen &&
     new HttpServer(server, { allowsPlain: server.settings.metricsPlain, etcdMetrics: etcd?.metrics });
+  const rest = config.restListen && new RestServer(server, config.insecure);
   const sentinel =
     config.sentinelListen &&
     new SentinelServer(server, {
@@ -219,6 +222,7 @@ export async function startNode(
       client: server.port,
       http: await http?.listen(config.httpListen!, config.httpAnnounce),
       etcd: await etcd?.listen(config.etcdListen!, config.etcdAnnounce),
+      rest: await rest?.listen(config.restListen!),
       sentinel: await sentinel?.listen(config.sentinelListen!, config.sentinelAnnounce),
       peer: await storage.listen(server.port, {
         clusterClient: server.clusterClients.address,
@@ -233,6 +237,8 @@ export async function startNode(
     await http?.close();
     await etcd?.close();
     await sentinel?.close();
+    await rest?.drain();
+    rest?.close();
     await archiver?.close(false);
     await backups?.close();
     await server.close();
@@ -268,7 +274,9 @@ export async function startNode(
       await etcd?.close();
       await sentinel?.close();
       await backups?.close();
+      await rest?.drain();
       await server.close();
+      rest?.close();
       shards?.close();
       await archiver?.close(ending === undefined || ending.removal !== undefined);
       await storage.close(saves);

@@ -19,6 +19,7 @@ import type { Settings } from "../settings/settings.ts";
 import type { SettingValues } from "../settings/table.ts";
 import type { Watches } from "../watches/contract.ts";
 import type { AccessControl } from "./access/access-control.ts";
+import type { RenamedCommands } from "./access/renamed-commands.ts";
 import type { Admission } from "./admission.ts";
 import type { Backups } from "./backups.ts";
 import type { ClientPause } from "./client-pause.ts";
@@ -135,6 +136,8 @@ export interface ServerContext {
   readonly messages: PubSubHub;
   readonly tracking: Tracking;
   readonly clientMemory: ClientMemory;
+  /** Undefined without `rename-command`. */
+  readonly renamedCommands: RenamedCommands | undefined;
   /** The shards of the cluster; undefined for a node without a peer port. */
   readonly shards: Shards | undefined;
   /** Connected clients by id, in the order in which they connected. */

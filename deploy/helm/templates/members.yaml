@@ -84,6 +84,9 @@ spec:
             - { name: KVORUM_SHARDS, value: "{{ int .Values.shards }}" }
             - { name: KVORUM_READY_FILE, value: /run/kvorum/ready }
             {{- end }}
+            {{- if .Values.rest }}
+            - { name: KVORUM_REST_LISTEN, value: "0.0.0.0:8079" }
+            {{- end }}
             {{- if .Values.tls.secret }}
             - { name: KVORUM_TLS_CERT_FILE, value: /tls/tls.crt }
             - { name: KVORUM_TLS_KEY_FILE, value: /tls/tls.key }
@@ -106,6 +109,9 @@ spec:
             - { name: peers, containerPort: 16379 }
             - { name: etcd, containerPort: 2379 }
             - { name: http, containerPort: 8379 }
+            {{- if .Values.rest }}
+            - { name: rest, containerPort: 8079 }
+            {{- end }}
             {{- with include "kvorum.shardPorts" (list . "containerPort") }}{{ trim . | nindent 12 }}{{ end }}
           # Both probe endpoints are served without TLS, regardless of the TLS settings.
           # A node answers no probe while it executes a long command, so both wait for their responses.

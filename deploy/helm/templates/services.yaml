@@ -17,6 +17,9 @@ spec:
     - { name: redis, port: 6379 }
     - { name: etcd, port: 2379 }
     - { name: http, port: 8379 }
+    {{- if .Values.rest }}
+    - { name: rest, port: 8079 }
+    {{- end }}
 ---
 # Gives each member a DNS name, even before it is ready, so that members can find each other.
 apiVersion: v1

@@ -138,6 +138,14 @@ export const clientLimits = {
    * the command to raise it again.
    */
   clientsBytesMin: 131_072, // 128 KiB
+  /** Maximum body size of a request to the REST port. It holds the largest value, even in base64. */
+  restBodyBytesMax: 104_857_600, // 100 MiB
+  /** Timeout for receiving a request at the REST port. The largest body needs 3 Mbit/s. */
+  restRequestMsMax: 300_000,
+  /** Maximum number of unanswered requests on one connection to the REST port. Load generators pipeline up to about 100. */
+  restPipelinedMax: 256,
+  /** Interval of the comments in an idle subscription at the REST port. Proxies close a silent response after 60 s. */
+  restKeepAliveMs: 15_000,
   /** Measured memory usage of an idle client, including its socket and connection object. */
   clientBytes: 8_192, // 8 KiB
   /**

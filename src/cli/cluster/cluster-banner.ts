@@ -11,6 +11,7 @@ export interface ServicePorts {
   readonly etcd: readonly number[];
   readonly sentinel: readonly number[];
   readonly http: readonly number[];
+  readonly rest: readonly number[];
 }
 
 export interface ClusterBannerInfo {
@@ -57,10 +58,11 @@ Ctrl-C stops all nodes and keeps the data.
 `;
 }
 
-function servicesText({ etcd, sentinel, http }: ServicePorts): string {
+function servicesText({ etcd, sentinel, http, rest }: ServicePorts): string {
   const services = [
     ["The etcd API is", etcd],
     ["The Sentinel API is", sentinel],
+    ["The REST API is", rest],
     ["/metrics, /healthz and /readyz are", http],
   ] as const;
   const lines = services.map(([who, ports]) =>

@@ -50,6 +50,10 @@ export function addClusterCommand(program: Command): void {
         "dashboard and metrics port of the first node; the others use the next ports; 0 disables it (default: 8379 if the base port is 6379)",
       ),
     )
+    .option(
+      "--rest-port <PORT>",
+      "REST API port of the first node, such as 8079; the others use the next ports (default: disabled)",
+    )
     .addOption(
       new Option(
         "--redis-mode <MODE>",
@@ -80,6 +84,7 @@ interface ClusterOptions {
   readonly etcdPort?: string;
   readonly sentinelPort?: string;
   readonly httpPort?: string;
+  readonly restPort?: string;
   readonly redisMode?: string;
   readonly resetDefaultUser?: true;
 }
@@ -95,10 +100,11 @@ const services = {
   etcd: { flag: "--etcd-port", defaultFirstPort: 2379 },
   sentinel: { flag: "--sentinel-port", defaultFirstPort: 26379 },
   http: { flag: "--http-port", defaultFirstPort: 8379 },
+  rest: { flag: "--rest-port", defaultFirstPort: undefined },
 } as const;
 
 async function runCluster(options: ClusterOptions): Promise<void> {
-  const { nodes, dir, basePort, etcdPort, sentinelPort, httpPort } = options;
+  const { nodes, dir, basePort, etcdPort, sentinelPort, httpPort, restPort } = options;
   const plan = await planCluster({
     directory: dir,
     program: ownCommand(process.argv[1], process.cwd()),
@@ -111,6 +117,7 @@ async function runCluster(options: ClusterOptions): Promise<void> {
     etcd: await portsFor("etcd", plan, etcdPort),
     sentinel: await portsFor("sentinel", plan, sentinelPort),
     http: await portsFor("http", plan, httpPort),
+    rest: await portsFor("rest", plan, restPort),
   };
   await systemDisk.makeDirectory(dir);
   ignoreOutputErrors();
@@ -156,7 +163,7 @@ async function portsFor(
   if (first === undefined) return [];
   const ports = nodes.map((_, i) => first + i);
   // Only the members of shard 0 serve etcd and Sentinel clients.
-  const count = nodes.length * (service === "http" ? shards : 1);
+  const count = nodes.length * (service === "etcd" || service === "sentinel" ? 1 : shards);
   try {
     for (let port = first; port < first + count; port++)
       await refuseIfInUse({ host: "127.0.0.1", port }, flag);

@@ -42,6 +42,7 @@ export async function planMembers(options: ClusterOptions, platform: Platform): 
       client: config.port,
       etcd: config.etcdListen?.port,
       http: config.httpListen?.port,
+      rest: config.restListen?.port,
       sentinel: config.sentinelListen?.port,
       peer: config.peerListen.port,
     };

@@ -1,5 +1,7 @@
 import { type Address, formatAddress, isWildcardHost } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
+import { restTokenOf } from "../../server/access/rest-token.ts";
 import type { Ports } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
 
@@ -38,6 +40,12 @@ export class Endpoints {
   /** The URL of the dashboard, and the base of /metrics, /healthz and /readyz. Throws unless `httpListen` is set. */
   get dashboardUrl(): string {
     return this.#httpUrl(this.#addressOf("http"));
+  }
+
+  /** The options for `new Redis()` of `@upstash/redis`. The token is that of `requirepass`. Throws unless `restListen` is set. */
+  get rest(): { readonly url: string; readonly token: string } {
+    const token = restTokenOf({ user: defaultUser, password: Buffer.from(this.#config.server.requirepass) });
+    return { url: this.#httpUrl(this.#addressOf("rest")), token };
   }
 
   /** The host and port for Redis Sentinel clients. Throws unless `sentinelListen` is set. */

@@ -73,6 +73,11 @@ export interface NodeSettings {
    */
   readonly metricsPlain?: OptionValue<"metricsPlain">;
   /**
+   * `rest-listen HOST:PORT`: address for Redis commands over HTTP (the REST API of Upstash), such as
+   * 127.0.0.1:8079; empty: disabled
+   */
+  readonly restListen?: OptionValue<"restListen">;
+  /**
    * `sentinel-listen HOST:PORT`: address for Redis Sentinel clients, such as 127.0.0.1:26379; empty: disabled
    */
   readonly sentinelListen?: OptionValue<"sentinelListen">;

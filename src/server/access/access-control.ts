@@ -3,7 +3,6 @@ import { denialMessage, denialOf, noUser, type User, userOf } from "../../engine
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import { rulesAt } from "../../engine/version.ts";
-import type { Stream } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -164,14 +163,11 @@ export class AccessControl {
     return this.users.get(name)?.rules.needsNoPassword !== true;
   }
 
-  /**
-   * Checks a password received over the etcd or HTTP port. A wrong one is added to ACL LOG, with `port` as
-   * its object.
-   */
-  async checkLogin(port: "etcd" | "http", stream: Stream, name: string, password: Buffer): Promise<boolean> {
-    if (await this.logins.check(stream, name, password)) return true;
-    const client = `addr=${stream.remoteAddress} laddr=${stream.localAddress}`;
-    this.#recordDenial({ reason: "auth", context: "toplevel", object: port, user: name, client });
+  /** Checks a password other than that of AUTH and HELLO. A wrong one is added to ACL LOG with `object`, such as the port. */
+  async checkLogin(object: string, caller: Caller, name: string, password: Buffer): Promise<boolean> {
+    if (await this.logins.check(caller, name, password)) return true;
+    const client = `addr=${caller.remoteAddress} laddr=${caller.localAddress}`;
+    this.#recordDenial({ reason: "auth", context: "toplevel", object, user: name, client });
     return false;
   }
 

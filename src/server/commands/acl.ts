@@ -9,6 +9,7 @@ import { categories, categoriesOf } from "../../protocol/commands/categories.ts"
 import { decodeRenames, originalName } from "../../protocol/commands/renames.ts";
 import { arityFits, commandNamed, commands, findSubcommand } from "../../protocol/commands/table.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { restTokenOf } from "../access/rest-token.ts";
 import { changeUser, removeUsers } from "../access/user-changes.ts";
 import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
@@ -28,6 +29,7 @@ export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
     ),
   "acl|load": (client) => useFile(client, "load"),
   "acl|log": withOptionalArgument(log),
+  "acl|resttoken": restToken,
   "acl|save": (client) => useFile(client, "save"),
   "acl|setuser": setUser,
   "acl|users": ({ out, server }) => writeTexts(out, [...server.access.users.keys()]),
@@ -185,6 +187,22 @@ function dryRun({ out, server }: ClientContext, args: Arguments): void {
     out.bulkText(
       `User ${user.name} has no permissions to access the '${tried.quoted(denial.at)}' ${denial.reason}`,
     );
+}
+
+/** ACL RESTTOKEN username password. A wrong password is delayed and logged like that of AUTH. */
+function restToken({ out, server: { access }, state, late }: ClientContext, args: Arguments): void {
+  const login = { user: args.text(2), password: args.copyOf(3) };
+  let isRight = false;
+  const check = access
+    .checkLogin("ACL RESTTOKEN", access.callerOf(state), login.user, login.password)
+    .then((result) => {
+      isRight = result;
+    });
+  late.when(check, (failure) => {
+    if (failure !== undefined) out.error(errorOf(failure));
+    else if (isRight) out.bulkText(restTokenOf(login));
+    else out.error("ERR wrong password, or the user does not exist or is disabled");
+  });
 }
 
 /** ACL GENPASS [bits] */

@@ -13,10 +13,8 @@ export function isSentToLeader(
 ): boolean {
   // A client that follows MOVED would repeat its transaction without the WATCH.
   if (port.isForClusterClients) return !replica.leads && watched.heldBytes === 0;
-  const redirects =
-    settings.redirect === "moved" ||
-    (clusterClients.redirectsAll && !ignoresRedirects && watched.heldBytes === 0);
-  return redirects && !replica.leads && !port.neverRedirects;
+  const redirects = settings.redirect === "moved" || (clusterClients.redirectsAll && watched.heldBytes === 0);
+  return redirects && !replica.leads && !port.neverRedirects && !ignoresRedirects;
 }
 
 /**

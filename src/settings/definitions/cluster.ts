@@ -43,7 +43,7 @@ export class ClusterSettings {
     default: "1",
     scope: "start",
     placeholder: "STEP",
-    help: "the member of shard S adds S times this number to the client, peer and HTTP ports",
+    help: "the member of shard S adds S times this number to the client, peer, HTTP and REST ports",
   };
   readonly clusterSecret: Definition<string> = {
     name: "cluster-secret",

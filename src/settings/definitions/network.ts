@@ -130,6 +130,14 @@ export class NetworkSettings {
     scope: "start",
     help: "accept connections without TLS on --metrics-listen, regardless of --tls-plain",
   };
+  readonly restListen: Definition<Address | ""> = {
+    name: "rest-listen",
+    type: types.optionalAddressOrPort,
+    default: "",
+    scope: "start",
+    perMember: "listen",
+    help: "address for Redis commands over HTTP (the REST API of Upstash), such as 127.0.0.1:8079; empty: disabled",
+  };
   readonly sentinelListen: Definition<Address | ""> = {
     name: "sentinel-listen",
     type: types.optionalAddressOrPort,

@@ -16,7 +16,7 @@ import { type ClusterPlan, listOf, type PlannedNode } from "./plan.ts";
 export type Flags = Readonly<Record<string, string>>;
 
 /** The services whose ports the options of `kvorum cluster` choose. */
-const services = ["etcd", "sentinel", "http"] as const;
+const services = ["etcd", "sentinel", "http", "rest"] as const;
 
 export interface LocalOptions {
   readonly directory: string;

@@ -13,9 +13,10 @@ export function isFlag(word: string): word is ScriptFlag {
 
 /**
  * Parses the shebang line of a script, such as `#!lua flags=no-writes`. Returns undefined if there is none,
- * and throws a LuaError if it is invalid.
+ * and throws a LuaError if it is invalid. With `allowsKeyLocking`, it ignores that flag of Upstash, which lets a script
+ * run concurrently with others.
  */
-export function flagsOf(text: string): ScriptFlags | undefined {
+export function flagsOf(text: string, allowsKeyLocking: boolean = true): ScriptFlags | undefined {
   if (!text.startsWith("#!")) return undefined;
   const end = text.indexOf("\n");
   if (end < 0) fail("Invalid script shebang", 0);
@@ -25,6 +26,7 @@ export function flagsOf(text: string): ScriptFlags | undefined {
   for (const option of options) {
     if (!option.startsWith("flags=")) fail(`Unknown lua shebang option: ${option}`, 0);
     for (const word of option.slice("flags=".length).split(",").filter(Boolean)) {
+      if (word === "allow-key-locking" && allowsKeyLocking) continue;
       if (!isFlag(word)) fail(`Unexpected flag in script shebang: ${word}`, 0);
       flags.add(word);
     }

@@ -85,6 +85,17 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         syntax: "[count | RESET]",
       },
       {
+        name: "resttoken",
+        since: "kvorum",
+        arity: 4,
+        flags: ["noscript", "no_multi", "stale"],
+        needsUsers: "whileJoining",
+        summary: "Checks a user's password, and returns the token for the REST API",
+        complexity: "O(1)",
+        syntax: "username password",
+        secret: { from: 2 },
+      },
+      {
         ...forAdmins,
         name: "save",
         arity: 2,

@@ -1,0 +1,125 @@
+import { limits } from "../base/limits.ts";
+import type { Stream, StreamHandler } from "../platform/net/net.ts";
+import type { ServerContext } from "../server/context.ts";
+
+/** Receives what the node sends to an `InnerStream`. `write` and `unsentBytes` are those of a `Stream`. */
+export interface Receiver extends Pick<Stream, "write" | "unsentBytes"> {
+  /** Called once if the node closes the connection. `isAborted` means that unsent bytes may be discarded. */
+  closed(isAborted: boolean): void;
+}
+
+export type InnerOptions = Pick<Stream, "ignoresRedirects" | "addressesOneMember">;
+
+/**
+ * A client connection without a socket. The node treats it like any other: ACL permissions and all limits apply, and
+ * it appears in CLIENT LIST. An HTTP request can therefore do exactly what a Redis client can.
+ */
+export class InnerStream implements Stream {
+  readonly remoteAddress: string;
+  readonly localAddress: string;
+  readonly certifiedName: string | undefined;
+  readonly ignoresRedirects: boolean;
+  readonly addressesOneMember: boolean;
+  readonly #server: ServerContext;
+  readonly #receiver: Receiver;
+  readonly #handler: StreamHandler;
+  #unread: Buffer = nothing;
+  #isPaused = false;
+  #isClosed = false;
+
+  /** `from` is the connection that the HTTP request arrived on. A node that rejects the client calls `receiver` at once. */
+  constructor(server: ServerContext, from: Stream, receiver: Receiver, options: InnerOptions) {
+    this.#server = server;
+    this.#receiver = receiver;
+    this.remoteAddress = from.remoteAddress;
+    this.localAddress = from.localAddress;
+    this.certifiedName = from.certifiedName;
+    this.ignoresRedirects = options.ignoresRedirects === true;
+    this.addressesOneMember = options.addressesOneMember === true;
+    this.#handler = server.accept(this);
+  }
+
+  /** Sends encoded commands to the node, which keeps the buffer until it has read them. */
+  send(commands: Buffer): void {
+    if (this.#isClosed) return;
+    this.#unread = this.hasBacklog ? Buffer.concat([this.#unread, commands]) : commands;
+    this.#feed();
+  }
+
+  /** Whether the node has not yet read all commands that were sent. */
+  get hasBacklog(): boolean {
+    return this.#unread.length > 0;
+  }
+
+  /** Tells the node that the receiver has no unsent bytes. */
+  drained(): void {
+    if (!this.#isClosed) this.#handler.drained();
+  }
+
+  /** Closes the connection. The node learns of it in the next event loop iteration, since it may be executing a command. */
+  close(): void {
+    if (this.#markClosed()) this.#server.clock.nextTurn(() => this.#handler.closed(undefined));
+  }
+
+  /** Like `close`, but the node learns of it before it executes another command. Call it only for an event of a socket. */
+  disconnect(): void {
+    if (this.#markClosed()) this.#handler.closed(undefined);
+  }
+
+  get unsentBytes(): number {
+    return this.#isClosed ? 0 : this.#receiver.unsentBytes;
+  }
+
+  write(bytes: Buffer): boolean {
+    return this.#isClosed || this.#receiver.write(bytes);
+  }
+
+  writeAll(parts: readonly Buffer[]): boolean {
+    return parts.map((part) => this.write(part)).every(Boolean);
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    // Like a real socket, never deliver bytes from within a call made by the connection handler.
+    if (this.hasBacklog) this.#server.clock.nextTurn(() => this.#feed());
+  }
+
+  end(): void {
+    this.#closeByNode(false);
+  }
+
+  destroy(): void {
+    this.#closeByNode(true);
+  }
+
+  #closeByNode(isAborted: boolean): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#receiver.closed(isAborted);
+  }
+
+  /** Returns false if the connection was closed already. */
+  #markClosed(): boolean {
+    if (this.#isClosed) return false;
+    this.#isClosed = true;
+    this.#unread = nothing;
+    return true;
+  }
+
+  /** Delivers request bytes in socket-sized chunks until the handler applies backpressure. */
+  #feed(): void {
+    while (this.hasBacklog && !this.#isPaused) {
+      const unread = this.#unread;
+      const isLast = unread.length <= limits.turnBytesMax;
+      this.#unread = isLast ? nothing : unread.subarray(limits.turnBytesMax);
+      if (!this.#handler.received(unread, isLast ? unread.length : limits.turnBytesMax))
+        this.#isPaused = true;
+    }
+  }
+}
+
+const nothing = Buffer.alloc(0);

@@ -1,0 +1,240 @@
+import { once } from "node:events";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { ByteCollector } from "../../base/byte-collector.ts";
+import { limits } from "../../base/limits.ts";
+import { Bridge } from "../../platform/net/bridge.ts";
+import type { Stream } from "../../platform/net/net.ts";
+import { encodeRequest } from "../../protocol/request-encoder.ts";
+import type { ServerContext } from "../../server/context.ts";
+import type { CountedClient } from "../../server/memory/client-memory.ts";
+import { HttpError } from "../http-error.ts";
+import { InnerStream, type Receiver } from "../inner-stream.ts";
+import { TokenLogin, tokenOf } from "./access.ts";
+import { type Call, callOf } from "./call.ts";
+import { Responder, refusalOf, sendError, styleOf } from "./responder.ts";
+import { targetOf } from "./target.ts";
+
+/**
+ * One HTTP connection to the REST port. It serves its requests one after another through an in-process client. The next
+ * request uses the same client if it has the same token, and the last one cannot have left any state.
+ */
+export class RestConnection extends Bridge implements CountedClient {
+  countedBytes = 0;
+  isGone = false;
+  /** Whether a request has been authenticated. */
+  hasLoggedIn = false;
+  readonly #server: ServerContext;
+  readonly #stream: Stream;
+  readonly #isInsecure: boolean;
+  #client: InnerStream | undefined;
+  /** The login that `#client` has completed. */
+  #login: TokenLogin | undefined;
+  /** Receives the replies of `#client`; undefined while it has no commands. */
+  #receiver: Receiver | undefined;
+  /** Fails the request whose body is being received. */
+  #rejectBody: ((error: HttpError) => void) | undefined;
+  /** The requests that have not been answered. */
+  #requests = 0;
+  #isClosing = false;
+
+  constructor(server: ServerContext, stream: Stream, isInsecure: boolean) {
+    super(stream);
+    this.#server = server;
+    this.#stream = stream;
+    this.#isInsecure = isInsecure;
+  }
+
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (++this.#requests > limits.restPipelinedMax)
+      this.destroy("it has sent too many requests without reading the responses");
+    let call: Call | undefined;
+    try {
+      // Node.js assigns the socket to a pipelined response once the previous one has been sent.
+      if (response.socket === null) await once(response, "socket");
+      if (!methods.includes(request.method!)) {
+        response.setHeader("allow", methods.join(", "));
+        throw new HttpError(405, `ERR unsupported method: use ${methods.join(", ")}`);
+      }
+      const target = targetOf(request.url!);
+      const token = tokenOf(request, target.token);
+      const login = this.#login?.covers(token) ? this.#login : new TokenLogin(this.#server, token);
+      login.checkSender(request, this.#stream, this.#isInsecure);
+      if (login !== this.#login) await this.#logIn(login);
+      call = callOf(this.#server, target, await this.#readBody(request));
+      await this.#execute(call, request, response);
+    } catch (error) {
+      if (!(error instanceof HttpError)) throw error;
+      request.resume();
+      if (!this.#isClosing) sendError(response, error);
+    } finally {
+      this.#requests--;
+      this.#receiver = undefined;
+      if (this.countedBytes > 0) this.#server.clientMemory.release(this);
+      if (call?.isStateless === false || this.#login === undefined) this.#closeClient();
+      if (this.#isClosing) this.closeWhenIdle();
+    }
+  }
+
+  keepAlive(): void {
+    if (this.#receiver instanceof Responder) this.#receiver.keepAlive();
+  }
+
+  /** Closes the connection now, or after the response if it is executing commands. */
+  closeWhenIdle(): void {
+    this.#isClosing = true;
+    if (this.#receiver instanceof Responder) return;
+    this.#closeClient();
+    this.duplex.end();
+  }
+
+  /** Closes the connection for a fault outside a request. `response` explains it, unless commands are being executed. */
+  refuse(response: string): void {
+    if (this.#receiver === undefined && this.duplex.writable) this.duplex.write(response);
+    this.closeWhenIdle();
+  }
+
+  /** Rejects the request whose body is arriving, or else closes the connection. */
+  destroy(reason: string): void {
+    this.#server.clientMemory.release(this);
+    this.#server.parts.logger.info(`client ${this.#stream.remoteAddress} is cut off: ${reason}`);
+    if (this.#rejectBody !== undefined && this.#requests <= limits.restPipelinedMax)
+      this.#rejectBody(overClientMemory);
+    else {
+      this.isGone = true;
+      this.#closeClient();
+      this.duplex.destroy();
+    }
+  }
+
+  /** Node.js aborts the requests of a client that closes its side, so a blocked command must end before it is served. */
+  override ended(): void {
+    this.#leave();
+    super.ended();
+  }
+
+  override closed(): void {
+    this.#leave();
+    super.closed();
+  }
+
+  #leave(): void {
+    this.isGone = true;
+    this.#server.clientMemory.release(this);
+    this.#client?.disconnect();
+  }
+
+  async #logIn(login: TokenLogin): Promise<void> {
+    this.#closeClient();
+    const connection = this;
+    let refusal = "";
+    const receiver: Receiver = {
+      get unsentBytes(): number {
+        return connection.#receiver?.unsentBytes ?? 0;
+      },
+      write: (bytes) => {
+        if (this.#client === undefined) refusal = bytes.toString().slice(1).trimEnd();
+        return this.#receiver?.write(bytes) ?? true;
+      },
+      closed: (isAborted) => {
+        if (this.#client !== undefined) this.#onClientClosed(isAborted);
+      },
+    };
+    if (this.isGone || this.#isClosing) throw closed;
+    const client = new InnerStream(this.#server, this.#stream, receiver, { ignoresRedirects: true });
+    if (refusal !== "") throw new HttpError(503, refusal);
+    this.#client = client;
+    if (login.command !== undefined) await this.#expectOk(login.command);
+    this.#login = login;
+    this.hasLoggedIn = true;
+  }
+
+  /** The node has closed the client: for CLIENT KILL, a limit or its shutdown. That applies to the HTTP connection too. */
+  #onClientClosed(isAborted: boolean): void {
+    this.#client = undefined;
+    this.#login = undefined;
+    this.#receiver?.closed(isAborted);
+    this.closeWhenIdle();
+  }
+
+  #closeClient(): void {
+    this.#client?.close();
+    this.#client = undefined;
+    this.#login = undefined;
+  }
+
+  /** Executes a command whose reply is one line. Rejects with HttpError if that is an error. */
+  #expectOk(command: Buffer): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#client === undefined) throw closed;
+      const write = (bytes: Buffer): boolean => {
+        const line = bytes.toString().trimEnd();
+        this.#receiver = undefined;
+        if (line === "+OK") resolve();
+        else reject(refusalOf(line.slice(1)));
+        return true;
+      };
+      this.#receiver = { write, unsentBytes: 0, closed: () => reject(closed) };
+      this.#client.send(command);
+    });
+  }
+
+  #readBody(request: IncomingMessage): Promise<Buffer> {
+    const { headers } = request;
+    const { clientMemory, settings } = this.#server;
+    const bytesMax = Math.min(limits.restBodyBytesMax, Math.floor(settings.clientBytesMax / copiesOfBody));
+    const tooLarge = (): HttpError =>
+      new HttpError(413, `TOO_LARGE a request body may have ${bytesMax} bytes: use several requests`);
+    return new Promise((resolve, reject) => {
+      if (Number(headers["content-length"]) > bytesMax) throw tooLarge();
+      if ((headers["content-encoding"] ?? "identity") !== "identity") throw compressed;
+      const body = new ByteCollector();
+      const fail = (error: HttpError): void => {
+        this.#rejectBody = undefined;
+        request.removeAllListeners("data").removeAllListeners("end");
+        body.clear();
+        reject(error);
+      };
+      this.#rejectBody = fail;
+      request.on("data", (part: Buffer) => {
+        if (body.length + part.length > bytesMax) return fail(tooLarge());
+        body.add(part);
+        if (body.length > limits.clientBytes) clientMemory.count(this, copiesOfBody * body.length);
+      });
+      request.on("end", () => {
+        this.#rejectBody = undefined;
+        resolve(body.take());
+      });
+    });
+  }
+
+  async #execute(call: Call, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const style = styleOf(request, call);
+    if (call.kind === "stream" && request.method === "HEAD")
+      throw new HttpError(405, "ERR a subscription needs GET or POST");
+    // If MULTI fails, the commands must not be executed one by one.
+    if (call.kind === "transaction") await this.#expectOk(multi);
+    const client = this.#client;
+    if (client === undefined) throw closed;
+    // The node counts the commands from now on, as it reads them.
+    if (this.countedBytes > call.bytes.length)
+      this.#server.clientMemory.release(this, this.countedBytes - call.bytes.length);
+    await new Promise<void>((ended) => {
+      this.#receiver = new Responder(response, call, style, { ended, drained: () => client.drained() });
+      client.send(call.bytes);
+    });
+  }
+}
+
+const methods: readonly string[] = ["GET", "HEAD", "POST", "PUT"];
+const multi = encodeRequest(["MULTI"]);
+/** A body is held as received, as parsed, and as RESP. */
+const copiesOfBody = 3;
+const closed = new HttpError(
+  503,
+  "ERR the node has closed the connection, and no command was executed: try again",
+);
+const compressed = new HttpError(415, "ERR Content-Encoding is not supported: send the body uncompressed");
+const overClientMemory = new HttpError(
+  413,
+  "TOO_LARGE the clients of this node exceed maxmemory-clients: try again, or send less at a time",
+);

@@ -1,0 +1,166 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { Fifo } from "../../base/fifo.ts";
+import { HttpError } from "../http-error.ts";
+import type { Receiver } from "../inner-stream.ts";
+import type { Call } from "./call.ts";
+import { type Style, styles, Transcoder } from "./transcoder.ts";
+
+/** Returns the style that a request asks for. Throws HttpError if its headers are invalid. */
+export function styleOf({ headers }: IncomingMessage, { kind }: Call): Style {
+  const format = String(headers["upstash-response-format"] ?? "json").toLowerCase();
+  const encoding = String(headers["upstash-encoding"] ?? "").toLowerCase();
+  if (format !== "json" && format !== "resp2")
+    throw new HttpError(400, "ERR Upstash-Response-Format must be json or resp2");
+  if (encoding !== "" && (encoding !== "base64" || format === "resp2"))
+    throw new HttpError(400, "ERR Upstash-Encoding must be base64, and applies only to JSON responses");
+  if (kind === "stream") return styles.events;
+  // As with Upstash, the response to a transaction is always JSON.
+  if (format === "resp2" && kind !== "transaction") return styles.resp2;
+  return encoding === "" ? styles.json : styles.base64;
+}
+
+/** Returns the error for a reply that fails a whole request. */
+export function refusalOf(message: string): HttpError {
+  return new HttpError(/^(?:NOAUTH|WRONGPASS) /.test(message) ? 401 : 400, message);
+}
+
+export function sendError(response: ServerResponse, { status, message }: HttpError): void {
+  if (status === 401) response.setHeader("www-authenticate", "Bearer");
+  sendWhole(response, status, jsonType, JSON.stringify({ error: message }));
+}
+
+/** What a responder tells its connection. */
+interface Events {
+  /** The responder has no unsent bytes any more. */
+  drained(): void;
+  /** The response is about to end. */
+  ended(): void;
+}
+
+/**
+ * Sends the replies to a call as an HTTP response. It converts them only as fast as the client reads. The rest stays in
+ * the node's reply buffers, where the output limits apply and it counts as client memory.
+ */
+export class Responder implements Receiver {
+  readonly #response: ServerResponse;
+  readonly #events: Events;
+  readonly #style: Style;
+  readonly #transcoder: Transcoder;
+  /** The replies that have not been converted, and the number of bytes of the first that have. */
+  readonly #held = new Fifo<Buffer>();
+  #offset = 0;
+  #heldBytes = 0;
+  /** The beginning of the response, which is kept back so that a short one has its length and the right status. */
+  #head: string | Buffer = "";
+  #isBackedUp = false;
+  #isClosed = false;
+  #hasEnded = false;
+
+  constructor(response: ServerResponse, call: Call, style: Style, events: Events) {
+    this.#response = response;
+    this.#events = events;
+    this.#style = style;
+    this.#transcoder = new Transcoder(call, style);
+  }
+
+  get unsentBytes(): number {
+    return this.#heldBytes + (this.#isBackedUp ? sliceBytes : 0);
+  }
+
+  write(bytes: Buffer): boolean {
+    this.#held.push(bytes);
+    this.#heldBytes += bytes.length;
+    this.#convertHeld();
+    return this.#heldBytes === 0;
+  }
+
+  closed(isAborted: boolean): void {
+    this.#isClosed = true;
+    if (isAborted || this.#heldBytes === 0) this.#interrupt(isAborted);
+  }
+
+  /** Sends a comment in an idle stream, because clients and proxies close a response that is silent for minutes. */
+  keepAlive(): void {
+    const isIdle = this.#response.headersSent && this.unsentBytes === 0 && this.#transcoder.isBetweenReplies;
+    if (isIdle && this.#style === styles.events) this.#sendPart(":\n\n");
+  }
+
+  #convertHeld(): void {
+    for (let first = this.#held.peek(); first !== undefined && !this.#isBackedUp; first = this.#held.peek()) {
+      const slice =
+        first.length <= sliceBytes ? first : first.subarray(this.#offset, this.#offset + sliceBytes);
+      this.#heldBytes -= slice.length;
+      this.#offset += slice.length;
+      if (this.#offset === first.length) {
+        this.#held.shift();
+        this.#offset = 0;
+      }
+      if (!this.#hasEnded) this.#send(slice);
+    }
+  }
+
+  #send(slice: Buffer): void {
+    const response = this.#response;
+    const text = this.#transcoder.convert(slice);
+    const { isComplete, refusal } = this.#transcoder;
+    const isRaw = this.#style === styles.resp2;
+    const body = isRaw ? Buffer.concat([Buffer.from(this.#head), slice]) : this.#head + text;
+    this.#head = "";
+    if (isComplete) {
+      this.#end();
+      if (response.headersSent) response.end(body);
+      else if (refusal !== undefined && !isRaw) sendError(response, refusalOf(refusal));
+      else sendWhole(response, refusal === undefined ? 200 : refusalOf(refusal).status, this.#type, body);
+    } else if (response.headersSent || body.length >= (this.#style === styles.events ? 1 : sliceBytes))
+      this.#sendPart(body);
+    else this.#head = body;
+  }
+
+  #sendPart(body: string | Buffer): void {
+    const response = this.#response;
+    if (!response.headersSent)
+      response.writeHead(200, ["content-type", this.#type, "cache-control", "no-store"]);
+    if (body.length === 0 || response.write(body)) return;
+    this.#isBackedUp = true;
+    response.once("drain", () => {
+      this.#isBackedUp = false;
+      this.#convertHeld();
+      if (this.#isClosed && this.#heldBytes === 0) this.#interrupt(false);
+      else if (this.unsentBytes === 0) this.#events.drained();
+    });
+  }
+
+  /** Ends a response whose replies will not all arrive. */
+  #interrupt(isAborted: boolean): void {
+    if (this.#hasEnded) return;
+    const response = this.#response;
+    this.#end();
+    if (!response.headersSent) sendError(response, interrupted);
+    else if (this.#style === styles.events && !isAborted) response.end();
+    else response.destroy();
+  }
+
+  #end(): void {
+    this.#hasEnded = true;
+    this.#events.ended();
+  }
+
+  get #type(): string {
+    if (this.#style === styles.events) return "text/event-stream";
+    return this.#style === styles.resp2 ? "application/octet-stream" : jsonType;
+  }
+}
+
+function sendWhole(response: ServerResponse, status: number, type: string, body: string | Buffer): void {
+  const length = String(Buffer.byteLength(body));
+  response.writeHead(status, ["content-type", type, "content-length", length, "cache-control", "no-store"]);
+  response.end(body);
+}
+
+const jsonType = "application/json; charset=utf-8";
+/** The bytes of replies that are converted at a time. */
+const sliceBytes = 16_384;
+const interrupted = new HttpError(
+  503,
+  "UNKNOWN_OUTCOME the node closed the connection before it had replied, so writes may have been applied: see its log",
+);
