@@ -16,6 +16,8 @@ export interface ShardedOptions {
   readonly machines?: number;
   /** Further arguments of `kvorum start` on every machine. */
   readonly args?: readonly string[];
+  /** Further arguments that contain the address of a machine. */
+  readonly argsOfHost?: (host: string) => readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
 }
 
@@ -65,7 +67,7 @@ export class ShardedProcesses {
 
   /** Starts or restarts a machine. One that is not a founder joins. With `shards` 0 it runs as a single node. */
   startMachine(id: string, shards: number = this.#options.shards ?? 1, options: RunOptions = {}): Running {
-    const { args = [], environment = {} } = this.#options;
+    const { args = [], argsOfHost, environment = {} } = this.#options;
     const list = this.founders
       .map((one) => `${one}=${this.addressOf(one).host}:${basePort + 10_000}`)
       .join(",");
@@ -83,6 +85,7 @@ export class ShardedProcesses {
         ...(this.founders.includes(id) ? ["--cluster", list] : ["--join", formatAddress(this.addressOf())]),
         ...(shards === 0 ? [] : ["--shards", String(shards)]),
         ...args,
+        ...(argsOfHost?.(this.addressOf(id).host) ?? []),
       ],
       { environment, runMsMax: 0, ...options },
     );
