@@ -78,7 +78,7 @@ export class Machines {
     const running = startKvorum(
       [
         ...["start", "--id", `n${n}`, "--data", `n${n}`, "--listen", this.address(n), "--etcd-database", "1"],
-        ...(["etcd", "http", "sentinel"] as const).flatMap((name) => [
+        ...(["etcd", "http", "sentinel", "rest"] as const).flatMap((name) => [
           `--${name}-listen`,
           this.address(n, ports[name]),
         ]),
@@ -109,6 +109,7 @@ export class Machines {
       if (early.at(-1)!.destroyed) early.push(open(attempt, ports.client).on("error", () => {}));
       const reply = await this.send(n, undefined, "READONLY", "GET b", "SET b overwritten");
       assert.ok(!reply.includes(secretValue), "a starting node has served data");
+      assert.ok(!(await shardProbes.rest!(attempt)), "a starting node has served data over HTTP");
       return reply.includes("NOAUTH");
     }, 10);
     await started;
@@ -125,11 +126,11 @@ export class Machines {
     }, 20);
   }
 
-  async stop(n: number, signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
+  stop(n: number, signal: NodeJS.Signals = "SIGKILL"): Promise<Ending> {
     const running = this.#running.get(n)!;
     this.#running.delete(n);
     running.process.kill(signal);
-    await running.ended;
+    return running.ended;
   }
 
   send(n: number, password: string | undefined, ...lines: string[]): Promise<string> {
@@ -162,7 +163,7 @@ export class Machines {
         if (
           password === "revoked" &&
           testSize(0, 1) === 0 &&
-          !["redis", "dashboard", "etcd gateway"].includes(port)
+          !["redis", "dashboard", "rest", "etcd gateway"].includes(port)
         )
           continue;
         const isServed = await probe(this.attempt(n, password, shard));

@@ -44,12 +44,14 @@ test("a member that has missed a change of the password executes nothing with th
   const { token } = JSON.parse(login);
   const put = http(attempt, ports.etcd, "/v3/kv/put", { key: btoa("b"), value: "" }, token);
   const disable = http(attempt, ports.etcd, "/v3/auth/disable", {}, token);
+  const overRest = http(attempt, ports.rest, "/", ["SET", "b", "overwritten"], "Bearer revoked");
   const socket = open(attempt, ports.client);
   const replies = converse(socket, attempt, ["SET b overwritten", "GET b"]);
   await once(socket, "data");
   await machines.start(1);
   assert.match(await replies, /^\+OK\r\n-NOAUTH .*\r\n-NOAUTH /);
   for (const call of [put, disable]) assert.match(await call, /"code":14/);
+  assert.match(await overRest, /^{"error":"(NOAUTH|WRONGPASS) /);
   await machines.assertProtected("after catching up", 2);
 });
 

@@ -7,6 +7,7 @@ import { ask } from "../../src/peers/requests.ts";
 import { ClusterSecrets } from "../../src/peers/secrets.ts";
 import { systemClock } from "../../src/platform/clock.ts";
 import { systemDialer } from "../../src/platform/net/net-connect.ts";
+import { restTokenOf } from "../../src/server/access/rest-token.ts";
 
 /** The value of the key "b", which belongs to shard 0. */
 export const secretValue = "classified";
@@ -18,6 +19,7 @@ export const ports = {
   http: 7200,
   metrics: 7300,
   sentinel: 7400,
+  rest: 7500,
   peer: 17000,
 } as const;
 
@@ -40,6 +42,9 @@ export const shardProbes: Readonly<Record<string, Probe>> = {
   "redis, stale read": (a) => hasValue(converse(open(a, ports.client), a, ["READONLY", "GET b"])),
   text: (a) => hasValue(converse(open(a, ports.client), a, ["GET b"], (line) => `${line}\n`)),
   dashboard: (a) => hasValue(http(a, ports.http, "/api/commands", { commands: [["GET", "b"]] })),
+  rest: (a) => hasValue(http(a, ports.rest, "/", ["GET", "b"], a.password && `Bearer ${restToken(a)}`)),
+  "rest, token in the query": (a) =>
+    hasValue(http(a, ports.rest, `/get/b${a.password ? `?_token=${restToken(a)}` : ""}`, undefined, "")),
   "http metrics": async (a) => (await http(a, ports.http, "/metrics")).includes("# HELP"),
 };
 
@@ -126,6 +131,10 @@ export function http(
       .on("error", () => resolve(""))
       .end(JSON.stringify(body));
   });
+}
+
+function restToken({ user, password = "" }: Attempt): string {
+  return user === "default" ? password : restTokenOf({ user, password: Buffer.from(password) });
 }
 
 async function etcdToken(attempt: Attempt): Promise<string> {
