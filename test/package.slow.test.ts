@@ -24,8 +24,10 @@ function countTests(files: readonly string[]): number {
 }
 
 before(async () => {
-  await project.install(["bullmq", "etcd3", "ioredis", "vitest"]);
+  await project.install(["bullmq", "etcd3", "ioredis", "vitest", "@upstash/ratelimit", "@upstash/redis"]);
   for (const [name, code] of blocks) project.write(String(name), code);
+  const restGuide = readFileSync(join(root, "docs/guides/rest.md"), "utf8");
+  project.write("rest.spec.ts", /^```ts\n(.*?)^```/ms.exec(restGuide)![1]!);
 });
 after(() => project[Symbol.dispose]());
 
@@ -43,6 +45,11 @@ test("the guide's files for Vitest pass", async () => {
   const args = ["run", "--testTimeout=60000", ...forVitest];
   const output = await project.run(process.execPath, ["node_modules/vitest/vitest.mjs", ...args]);
   assert.match(output, new RegExp(`Tests +${countTests(forVitest)} passed`));
+});
+
+test("the Vitest example of the REST guide passes", async () => {
+  const args = ["node_modules/vitest/vitest.mjs", "run", "--testTimeout=60000", "rest.spec.ts"];
+  assert.match(await project.run(process.execPath, args), /Tests +1 passed/);
 });
 
 test("the installed types accept valid options and reject others", async () => {
@@ -66,5 +73,5 @@ test("the installed types accept valid options and reject others", async () => {
   project.write("options.ts", source);
   const flags = "--noEmit --strict --skipLibCheck --module nodenext --target es2023 --types node".split(" ");
   const compiler = join(root, "node_modules/typescript/bin/tsc");
-  await project.run(process.execPath, [compiler, ...flags, "options.ts", "eviction.spec.ts"]);
+  await project.run(process.execPath, [compiler, ...flags, "options.ts", "eviction.spec.ts", "rest.spec.ts"]);
 });

@@ -122,6 +122,24 @@ describe("the Helm chart", needsHelm, () => {
     assert.doesNotMatch(JSON.stringify(await render("serviceMonitor: true")), /shards|http-1|"exec"/i);
   });
 
+  test("opens the REST port in the pods and the client service only on request", async () => {
+    const { stdout } = await helm(["template", "store", "deploy/helm"], "rest: true");
+    const manifests = parseAllDocuments(stdout).map((document) => document.toJS());
+    const specOf = (kind: string) =>
+      manifests.find((one) => one.kind === kind && one.metadata.name === "store").spec;
+    const { env, ports } = specOf("StatefulSet").template.spec.containers[0];
+    const named = (list: { name: string }[], name: string) => list.find((one) => one.name === name);
+    assert.deepEqual(
+      [named(env, "KVORUM_REST_LISTEN"), named(ports, "rest"), named(specOf("Service").ports, "rest")],
+      [
+        { name: "KVORUM_REST_LISTEN", value: "0.0.0.0:8079" },
+        { name: "rest", containerPort: 8079 },
+        { name: "rest", port: 8079 },
+      ],
+    );
+    assert.doesNotMatch((await helm(["template", "store", "deploy/helm"])).stdout, /REST_LISTEN|\b8079\b/);
+  });
+
   test("writes numbers, booleans and lists as a node reads them", async () => {
     const { StatefulSet } = await render(`
 image: { tag: 20260101 }

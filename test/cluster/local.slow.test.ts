@@ -112,6 +112,23 @@ test("every node serves etcd clients if a port is given", async () => {
   assert.equal((await local.stop()).code, 0);
 });
 
+test("every member of every shard serves the REST API if a port is given", async () => {
+  await using local = await Local.make(12);
+  const first = local.base + 6;
+  const args = ["--base-port", String(local.base), "--shards", "2", "--rest-port", String(first)];
+  const banner = await local
+    .startWith({ environment: { KVORUM_REQUIREPASS: "secret" } }, ...args)
+    .sees(/Ctrl-C/);
+  assert.match(banner, new RegExp(`^The REST API is at ports ${first} to `, "m"));
+  for (let i = 0; i < 6; i++) {
+    const url = `http://127.0.0.1:${first + i}/incr/count`;
+    assert.equal((await fetch(url)).status, 401);
+    const response = await fetch(url, { headers: { authorization: "Bearer secret" } });
+    assert.deepEqual(await response.json(), { result: i + 1 });
+  }
+  assert.equal((await local.stop()).code, 0);
+});
+
 test("every node gets its own value of a setting that nodes cannot share", async () => {
   await using local = await Local.make(6);
   const [socket, file] = [join(local.folder.path, "s"), join(local.folder.path, "kvorum.yaml")];

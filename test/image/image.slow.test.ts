@@ -113,11 +113,13 @@ describe("the image, as an ordinary user on a read-only root", needs, () => {
     },
   );
 
-  test("the chart runs shards", needsHelm, async () => {
+  test("the chart runs shards and the REST API", needsHelm, async () => {
     await using pods = new Pods(image);
-    const { specs, probes } = renderChart("--set", "members=1,shards=2");
+    const { specs, probes } = renderChart("--set", "members=1,shards=2,rest=true");
     const members = await startAll(pods, specs, probes);
     assert.equal(await pods.exec(0, "kvorum set a 1"), "OK");
+    const request = `wget -qO - --header "Authorization: Bearer $KVORUM_REQUIREPASS" http://${specs[0]!.host}:8079/get/a`;
+    assert.equal(await pods.exec(0, request), '{"result":"1"}');
     assertNoErrors(members);
   });
 
