@@ -31,6 +31,18 @@ export function jobsOf(library: "bullmq" | "consume", jobs: number, workerPort?:
   };
 }
 
+/** A load of GET requests to the REST port: see programs/rest-load.ts. */
+export function restOf(
+  rest: Record<"token" | "reply", string> & Record<"connections" | "requests", number>,
+): QueueLoad {
+  const options = Object.fromEntries(Object.entries(rest).map(([name, value]) => [`--${name}`, value]));
+  return {
+    command: (port) => programOf("rest-load", { ...options, "--port": port }),
+    elements: rest.requests,
+    cores: loadCore,
+  };
+}
+
 /** Runs a queue load once. One operation is one element that is added and consumed. */
 export function queueLoad(
   { port, pids }: Target,

@@ -18,6 +18,7 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["json", "JSON.SET, script throughput", "JSON.SET of one field, pipelined", "Redis with cjson"],
     ["json", "JSON.GET, HGET throughput", "JSON.GET of one field, pipelined", "kvorum's HGET"],
     ["json", "JSON.SET, HSET throughput", "JSON.SET of one field, pipelined", "kvorum's HSET"],
+    ["rest", "GET throughput", "GET through the REST API", "bare node:http"],
     ["durable", "c50 P1 throughput", "Durable SET", "durable Redis"],
     ["encrypted", "SET, pipelines of 1 throughput", "SET with TLS and ACLs", "Redis"],
     ["history", "same database throughput", "SET with a history, pipelined", "plain kvorum"],

@@ -34,6 +34,7 @@ import { rateLimiter } from "./rate-limiter.ts";
 import { readRows } from "./reads.ts";
 import { readLinearizable, readStale } from "./reads-vs-etcd.ts";
 import { recovery } from "./recovery.ts";
+import { rest } from "./rest.ts";
 import { sameGuarantee } from "./same-guarantee.ts";
 import { forwarded, shardMerge, shards } from "./shards.ts";
 import { starved } from "./starved.ts";
@@ -52,6 +53,7 @@ export const rows: readonly Row[] = [
   queues,
   rateLimiter,
   json,
+  rest,
   bulk,
   memoryPerKey,
   memoryPerElement,
