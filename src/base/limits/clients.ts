@@ -140,6 +140,12 @@ export const clientLimits = {
   clientsBytesMin: 131_072, // 128 KiB
   /** Maximum body size of a request to the REST port. It holds the largest value, even in base64. */
   restBodyBytesMax: 104_857_600, // 100 MiB
+  /**
+   * Maximum number of commands in a request to the REST port, and of steps to read them, enough for 4 million arguments.
+   * Other clients wait while a body is read, for about a second at most.
+   */
+  restCommandsMax: 250_000,
+  restParseWorkMax: 1_000_000_000,
   /** Timeout for receiving a request at the REST port. The largest body needs 3 Mbit/s. */
   restRequestMsMax: 300_000,
   /** Maximum number of unanswered requests on one connection to the REST port. Load generators pipeline up to about 100. */

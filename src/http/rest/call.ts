@@ -1,4 +1,5 @@
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { Builder } from "../../json/builder.ts";
 import { Meter } from "../../json/meter.ts";
 import { countOf, endOf, payloadOf, tags, typeAt } from "../../json/node.ts";
@@ -40,6 +41,7 @@ export function callOf(server: ServerContext, { path, query }: Target, body: Buf
   } finally {
     writer.clear(false);
     nodes.reset(meter);
+    meter.steps = 0;
     args.clear();
   }
 }
@@ -52,10 +54,22 @@ function parseBody(body: Buffer): number {
     throw invalid("the body is UTF-16: send it as UTF-8");
   const hasByteOrderMark = body[0] === 0xef && body[1] === 0xbb && body[2] === 0xbf;
   try {
-    return parseJson(body, hasByteOrderMark ? 3 : 0, body.length, nodes.reset(meter));
+    const text = withoutLoneSurrogates(body);
+    return parseJson(text, hasByteOrderMark ? 3 : 0, text.length, nodes.reset(meter));
   } catch (error) {
-    throw error instanceof KvorumError ? invalid(`the body is not valid JSON: ${error.message}`) : error;
+    if (!(error instanceof KvorumError)) throw error;
+    throw error.code === "TOO_LARGE"
+      ? tooManyValues
+      : invalid(`the body is not valid JSON: ${error.message}`);
   }
+}
+
+/** Replaces half of a surrogate pair, which JSON.stringify escapes, with U+FFFD. Redis clients send the same for it. */
+function withoutLoneSurrogates(json: Buffer): Buffer {
+  if (!json.includes("\\ud")) return json;
+  const escapes = /\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)/gi;
+  const text = json.toString("latin1").replace(escapes, (all, lone) => (lone ? "\\ufffd" : all));
+  return Buffer.from(text, "latin1");
 }
 
 /** As with Upstash, the body is the argument after those of the path, and the query has further ones. */
@@ -79,15 +93,16 @@ function addPath(
 
 function addArrays(server: ServerContext, call: Call, root: number): void {
   const { bytes } = nodes;
-  if (typeAt(bytes, root) !== "array" || countOf(bytes, root, meter) === 0)
+  if (typeAt(bytes, root) !== "array" || countOf(bytes, root, uncounted) === 0)
     throw invalid('expected a JSON array of commands, such as [["INCR","a"],["GET","b"]]');
+  if (countOf(bytes, root, uncounted) > limits.restCommandsMax) throw tooManyCommands;
   for (let at = payloadOf(bytes, root), end = endOf(bytes, root); at < end; at = endOf(bytes, at))
     addArray(server, call, at);
 }
 
 function addArray(server: ServerContext, call: Call, array: number): void {
   const { bytes } = nodes;
-  const count = typeAt(bytes, array) === "array" ? countOf(bytes, array, meter) : 0;
+  const count = typeAt(bytes, array) === "array" ? countOf(bytes, array, uncounted) : 0;
   if (count === 0)
     throw invalid('a command must be a JSON array that begins with its name, such as ["GET","key"]');
   if (count > server.ownLimits.argumentsMax)
@@ -95,6 +110,8 @@ function addArray(server: ServerContext, call: Call, array: number): void {
       413,
       `TOO_LARGE a command may have ${server.ownLimits.argumentsMax} arguments: use several commands`,
     );
+  meter.steps += count * stepsPerArgument;
+  if (meter.steps > limits.restParseWorkMax) throw tooManyValues;
   const start = writer.length;
   writer.begin(count);
   for (let i = 0, at = payloadOf(bytes, array); i < count; i++, at = endOf(bytes, at)) {
@@ -141,14 +158,22 @@ function invalid(message: string): HttpError {
   return new HttpError(400, `ERR ${message}`);
 }
 
+const tooManyCommands = new HttpError(
+  413,
+  `TOO_LARGE a request may have ${limits.restCommandsMax} commands: use several requests`,
+);
+const tooManyValues = new HttpError(413, "TOO_LARGE the body has too many values: use several requests");
+/** The cost of encoding one argument, in the steps of src/json. */
+const stepsPerArgument = 150;
 /** The size of the body is limited before it is parsed. */
 const unlimited = Number.POSITIVE_INFINITY;
 const meter = new Meter({
-  steps: unlimited,
+  steps: limits.restParseWorkMax,
   matches: unlimited,
   documentBytes: unlimited,
   outputBytes: unlimited,
 });
+const uncounted = new Meter();
 const nodes = new Builder();
 const writer = new RequestWriter(1_024);
 const args = new Arguments();

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
+import { activity } from "../../platform/activity.ts";
 import { Bridge } from "../../platform/net/bridge.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import { encodeRequest } from "../../protocol/request-encoder.ts";
@@ -35,6 +36,9 @@ export class RestConnection extends Bridge implements CountedClient {
   #rejectBody: ((error: HttpError) => void) | undefined;
   /** The requests that have not been answered. */
   #requests = 0;
+  /** The memory of the first unanswered request. */
+  #requestBytes = 0;
+  #lastActiveMs: number;
   #isClosing = false;
 
   constructor(server: ServerContext, stream: Stream, isInsecure: boolean) {
@@ -42,11 +46,11 @@ export class RestConnection extends Bridge implements CountedClient {
     this.#server = server;
     this.#stream = stream;
     this.#isInsecure = isInsecure;
+    this.#lastActiveMs = server.coarseMs;
   }
 
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (++this.#requests > limits.restPipelinedMax)
-      this.destroy("it has sent too many requests without reading the responses");
+    if (++this.#requests > limits.restPipelinedMax) this.#abort("it has too many unanswered requests");
     let call: Call | undefined;
     try {
       // Node.js assigns the socket to a pipelined response once the previous one has been sent.
@@ -57,10 +61,11 @@ export class RestConnection extends Bridge implements CountedClient {
       }
       const target = targetOf(request.url!);
       const token = tokenOf(request, target.token);
-      const login = this.#login?.covers(token) ? this.#login : new TokenLogin(this.#server, token);
-      login.checkSender(request, this.#stream, this.#isInsecure);
-      if (login !== this.#login) await this.#logIn(login);
-      call = callOf(this.#server, target, await this.#readBody(request));
+      await this.#authenticate(request, token);
+      const body = await this.#readBody(request);
+      // The password may have changed while the body arrived.
+      await this.#authenticate(request, token);
+      call = activity.during(() => callOf(this.#server, target, body));
       await this.#execute(call, request, response);
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
@@ -69,10 +74,18 @@ export class RestConnection extends Bridge implements CountedClient {
     } finally {
       this.#requests--;
       this.#receiver = undefined;
-      if (this.countedBytes > 0) this.#server.clientMemory.release(this);
+      this.#lastActiveMs = this.#server.coarseMs;
+      this.#count(0);
       if (call?.isStateless === false || this.#login === undefined) this.#closeClient();
       if (this.#isClosing) this.closeWhenIdle();
     }
+  }
+
+  /** Enforces the setting `timeout`, which the node applies only while there is an in-process client. */
+  checkIdleTime(): void {
+    const { settings, coarseMs } = this.#server;
+    const isIdle = this.#requests === 0 && coarseMs - this.#lastActiveMs > settings.idleMsMax;
+    if (isIdle && settings.idleMsMax > 0) this.closeWhenIdle();
   }
 
   keepAlive(): void {
@@ -89,27 +102,53 @@ export class RestConnection extends Bridge implements CountedClient {
 
   /** Closes the connection for a fault outside a request. `response` explains it, unless commands are being executed. */
   refuse(response: string): void {
-    if (this.#receiver === undefined && this.duplex.writable) this.duplex.write(response);
+    if (!(this.#receiver instanceof Responder) && this.duplex.writable) this.duplex.write(response);
     this.closeWhenIdle();
   }
 
   /** Rejects the request whose body is arriving, or else closes the connection. */
   destroy(reason: string): void {
-    this.#server.clientMemory.release(this);
-    this.#server.parts.logger.info(`client ${this.#stream.remoteAddress} is cut off: ${reason}`);
-    if (this.#rejectBody !== undefined && this.#requests <= limits.restPipelinedMax)
-      this.#rejectBody(overClientMemory);
+    if (this.#rejectBody === undefined || this.#requests > 1) this.#abort(reason);
     else {
-      this.isGone = true;
-      this.#closeClient();
-      this.duplex.destroy();
+      this.#count(0);
+      this.#rejectBody(overClientMemory);
     }
+  }
+
+  #abort(reason: string): void {
+    if (!this.isGone)
+      this.#server.parts.logger.info(`client ${this.#stream.remoteAddress} is cut off: ${reason}`);
+    this.isGone = true;
+    this.#server.clientMemory.release(this);
+    this.#closeClient();
+    this.duplex.destroy();
+  }
+
+  /** Keeps reading while pipelined requests wait, because a disconnect is noticed only after all earlier input. */
+  override received(buffer: Buffer, length: number): boolean {
+    const hasSpace = super.received(buffer, length);
+    if (this.#requests <= 1) return hasSpace;
+    this.#count(this.#requestBytes);
+    return true;
+  }
+
+  /** Reports the memory of the first request, and of the pipelined ones, as client memory. */
+  #count(requestBytes: number): void {
+    const { clientMemory } = this.#server;
+    const pipelinedBytes =
+      this.#requests > 1 ? this.#requests * pipelinedRequestBytes + this.duplex.readableLength : 0;
+    this.#requestBytes = requestBytes;
+    if (!this.isGone && requestBytes + pipelinedBytes > 0)
+      clientMemory.count(this, requestBytes + pipelinedBytes);
+    else if (this.countedBytes > 0) clientMemory.release(this);
   }
 
   /** Node.js aborts the requests of a client that closes its side, so a blocked command must end before it is served. */
   override ended(): void {
     this.#leave();
-    super.ended();
+    // The parser would not reach the end of the input while it waits to deliver a body.
+    if (this.#requests > 0) this.duplex.destroy();
+    else super.ended();
   }
 
   override closed(): void {
@@ -121,6 +160,13 @@ export class RestConnection extends Bridge implements CountedClient {
     this.isGone = true;
     this.#server.clientMemory.release(this);
     this.#client?.disconnect();
+  }
+
+  /** Throws or rejects with HttpError unless a request may execute commands. `#client` then has its user. */
+  #authenticate(request: IncomingMessage, token: string): Promise<void> | undefined {
+    const login = this.#login?.covers(token) ? this.#login : new TokenLogin(this.#server, token);
+    login.checkSender(request, this.#stream, this.#isInsecure);
+    return login === this.#login ? undefined : this.#logIn(login);
   }
 
   async #logIn(login: TokenLogin): Promise<void> {
@@ -153,7 +199,8 @@ export class RestConnection extends Bridge implements CountedClient {
     this.#client = undefined;
     this.#login = undefined;
     this.#receiver?.closed(isAborted);
-    this.closeWhenIdle();
+    // The client seems idle while a body arrives. That request logs in again.
+    if (this.#rejectBody === undefined) this.closeWhenIdle();
   }
 
   #closeClient(): void {
@@ -180,7 +227,7 @@ export class RestConnection extends Bridge implements CountedClient {
 
   #readBody(request: IncomingMessage): Promise<Buffer> {
     const { headers } = request;
-    const { clientMemory, settings } = this.#server;
+    const { settings } = this.#server;
     const bytesMax = Math.min(limits.restBodyBytesMax, Math.floor(settings.clientBytesMax / copiesOfBody));
     const tooLarge = (): HttpError =>
       new HttpError(413, `TOO_LARGE a request body may have ${bytesMax} bytes: use several requests`);
@@ -198,7 +245,7 @@ export class RestConnection extends Bridge implements CountedClient {
       request.on("data", (part: Buffer) => {
         if (body.length + part.length > bytesMax) return fail(tooLarge());
         body.add(part);
-        if (body.length > limits.clientBytes) clientMemory.count(this, copiesOfBody * body.length);
+        if (body.length > limits.clientBytes) this.#count(copiesOfBody * body.length);
       });
       request.on("end", () => {
         this.#rejectBody = undefined;
@@ -215,9 +262,8 @@ export class RestConnection extends Bridge implements CountedClient {
     if (call.kind === "transaction") await this.#expectOk(multi);
     const client = this.#client;
     if (client === undefined) throw closed;
-    // The node counts the commands from now on, as it reads them.
-    if (this.countedBytes > call.bytes.length)
-      this.#server.clientMemory.release(this, this.countedBytes - call.bytes.length);
+    // Only the encoded commands are left of the body.
+    if (this.#requestBytes > call.bytes.length) this.#count(call.bytes.length);
     await new Promise<void>((ended) => {
       this.#receiver = new Responder(response, call, style, { ended, drained: () => client.drained() });
       client.send(call.bytes);
@@ -229,6 +275,8 @@ const methods: readonly string[] = ["GET", "HEAD", "POST", "PUT"];
 const multi = encodeRequest(["MULTI"]);
 /** A body is held as received, as parsed, and as RESP. */
 const copiesOfBody = 3;
+/** The most memory that the URL, the headers and the objects of a request take. */
+const pipelinedRequestBytes = 24_576;
 const closed = new HttpError(
   503,
   "ERR the node has closed the connection, and no command was executed: try again",

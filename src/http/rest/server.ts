@@ -53,7 +53,10 @@ export class RestServer {
       accept: (stream) => this.#accept(stream),
     });
     this.#timers.push(
-      clock.every(1_000, () => this.#guard.enforce()),
+      clock.every(1_000, () => {
+        this.#guard.enforce();
+        for (const connection of this.#connections.values()) connection.checkIdleTime();
+      }),
       clock.every(limits.restKeepAliveMs, () => {
         for (const connection of this.#connections.values()) connection.keepAlive();
       }),

@@ -56,6 +56,8 @@ export class Transcoder {
   #bulkLeft = 0;
   /** Holds an incomplete character or base64 group of a bulk string that arrives in pieces. */
   #decoder: StringDecoder | undefined;
+  /** A line end with which the last piece ended. It is escaped together with the character after it. */
+  #lineEnd = "";
   #text = "";
 
   constructor({ kind, count }: Pick<Call, "kind" | "count">, style: Style) {
@@ -93,9 +95,12 @@ export class Transcoder {
       this.#text += escaped(bytes.toString(encoding, from, dataEnd));
     else if (encoding !== undefined) {
       this.#decoder ??= new StringDecoder(encoding);
-      this.#text += escaped(
-        this.#decoder.write(bytes.subarray(from, dataEnd)) + (isLast ? this.#decoder.end() : ""),
-      );
+      const text =
+        this.#lineEnd +
+        this.#decoder.write(bytes.subarray(from, dataEnd)) +
+        (isLast ? this.#decoder.end() : "");
+      this.#lineEnd = isLast ? "" : /\r?\n?$/.exec(text.slice(-2))![0];
+      this.#text += escaped(text.slice(0, text.length - this.#lineEnd.length));
       if (isLast) this.#decoder = undefined;
     }
     if (isLast) this.#endValue(quote);
