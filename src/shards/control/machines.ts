@@ -113,9 +113,11 @@ export class Machines {
     return this.get(machine)?.members.find((member) => member.shard === shard);
   }
 
-  /** Whether a machine is up, and its supervisor has the address of only one member of shard 0. */
-  hasOneSeed(id: string): boolean {
-    return this.get(id) !== undefined && this.#reports.get(id)!.seeds?.length === 1;
+  /** Whether a machine is up, and its supervisor has only the address of its own member of shard 0. */
+  knowsOnlyItself(id: string): boolean {
+    const seeds = this.get(id) && this.#reports.get(id)!.seeds;
+    const others = this.#parts.own.info.members.filter((member) => member.id !== id);
+    return seeds?.length === 1 && !others.some(({ peer }) => peer === seeds[0]);
   }
 
   /** Executes the action "report". `known` is the last reply that the supervisor has acted on. */

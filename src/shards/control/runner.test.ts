@@ -26,7 +26,7 @@ test("a canceled drain forgets the machine, unless its member of shard 0 has mov
 
 test("shard 0 leaves a machine only after its supervisor knows another member", async () => {
   const operation = { kind: "rebalance", drained: ["a"], move: { shard: 0, from: "a", to: "d" } };
-  for (const hasOneSeed of [true, false]) {
+  for (const knowsOnlyItself of [true, false]) {
     const state: ControlState = { lastTicket: 0, lastShard: 0, canceled: [] };
     const parts = {
       directory: { map: [], ask: async () => ({ phase: "moved" }) },
@@ -35,9 +35,9 @@ test("shard 0 leaves a machine only after its supervisor knows another member", 
     await new OperationRunner(
       parts as unknown as ShardParts,
       { update: Object.assign } as unknown as ControlRecord,
-      { hasOneSeed: () => hasOneSeed, get() {}, memberOn() {} } as unknown as Machines,
+      { knowsOnlyItself: () => knowsOnlyItself, get() {}, memberOn() {} } as unknown as Machines,
     ).step(state, operation as unknown as Operation);
-    assert.deepEqual(state.retired, hasOneSeed ? undefined : ["a"]);
+    assert.deepEqual(state.retired, knowsOnlyItself ? undefined : ["a"]);
   }
 });
 

@@ -179,7 +179,7 @@ export class OperationRunner {
     // A member that is still joining could be added after it was found absent.
     if (ending && to && this.#machines.memberOn(to, shard)?.state === "joining") return;
     // A supervisor that knows only its own member of shard 0 would not find the cluster after the move.
-    if (!ending && shard === homeShard && from && this.#machines.hasOneSeed(from))
+    if (!ending && shard === homeShard && from && this.#machines.knowsOnlyItself(from))
       return this.#failIfStalled(state, operation, shard, targets);
     const request: MoveRequest = {
       add: to && memberIdOf(to, shard),
