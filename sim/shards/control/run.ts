@@ -167,6 +167,9 @@ export class ControlRun extends NodesRun {
     for (const client of [...clients, administrator]) client.begin();
     this.#faults.begin(plan.faults.every, plan.faults.aims);
     await this.until(() => administrator.isDone, scheduler.nowMs + plan.seconds * 1000);
+    // A removed member is erased after its operation has ended.
+    if (plan.faults.aims.some((aim) => aim.endsWith("erasure")))
+      await this.until(() => false, scheduler.nowMs + limits.machineSilenceMsMax);
     scheduler.after(0, () => {
       trace.note("the faults end");
       this.#faults.end();
