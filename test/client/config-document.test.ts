@@ -112,7 +112,7 @@ test("a restricted user needs only the keys of the configuration", async () => {
     ["both", ["~flags", "~flags/*"], { a: 1, b: 2 }],
     ["nested", ["~flags/*"], { b: 2 }],
   ] as const) {
-    await client.call("ACL", "SETUSER", username, "on", ">secret", "+@all", ...patterns);
+    await client.call("ACL", "SETUSER", username, "on", "nopass", "+@all", ...patterns);
     await using restricted = new KvClient(`127.0.0.1:${node.port}`, { username, password: "secret" });
     await using config = await restricted.config("flags");
     await config.set("b", 2);
