@@ -61,7 +61,7 @@ export class InnerStream implements Stream {
     if (this.#markClosed()) this.#server.clock.nextTurn(() => this.#handler.closed(undefined));
   }
 
-  /** Like `close`, but the node learns of it before it executes another command. Call it only for an event of a socket. */
+  /** Closes the connection and tells the node at once, before it executes another command. Call it only for a socket event. */
   disconnect(): void {
     if (this.#markClosed()) this.#handler.closed(undefined);
   }

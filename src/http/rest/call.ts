@@ -72,7 +72,7 @@ function withoutLoneSurrogates(json: Buffer): Buffer {
   return Buffer.from(text, "latin1");
 }
 
-/** As with Upstash, the body is the argument after those of the path, and the query has further ones. */
+/** Adds the command in a URL to a call. Its arguments are the path segments, then the body, then the query. */
 function addPath(
   server: ServerContext,
   call: Call,

@@ -14,7 +14,7 @@ export function styleOf({ headers }: IncomingMessage, { kind }: Call): Style {
   if (encoding !== "" && (encoding !== "base64" || format === "resp2"))
     throw new HttpError(400, "ERR Upstash-Encoding must be base64, and applies only to JSON responses");
   if (kind === "stream") return styles.events;
-  // As with Upstash, the response to a transaction is always JSON.
+  // Upstash's API answers a transaction in JSON, whatever format was requested.
   if (format === "resp2" && kind !== "transaction") return styles.resp2;
   return encoding === "" ? styles.json : styles.base64;
 }

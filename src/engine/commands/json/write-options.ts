@@ -54,7 +54,7 @@ function runWithOptions(x: Execution, w: Workspace, { first, allowed, run, uncha
     setDeadline(x, findKey(x, 1), deadline);
   }
   if (result === true && hasRevision) {
-    // As with SET, the revision is 0 if an expiry time in the past has deleted the key.
+    // The reply is revision 0 if an expiry time in the past has deleted the key.
     const handle = findKey(x, 1);
     x.out.integer(handle === 0 ? 0 : modifiedOf(x.keyspace.arena, handle));
   } else reply(x, result);

@@ -213,7 +213,7 @@ export class History {
     this.#recorded(keyLength(arena, handle) + metadataBytes + valueBytes);
   }
 
-  /** Like `replaces`, for an edit of a document that `delta` reverts. It usually saves only the delta. */
+  /** Saves the version of a document that is about to be edited, usually as `delta`, which reverts the edit. */
   edits(keyspace: Keyspace, handle: number, delta: Buffer): void {
     const changes = this.of(keyspace.db);
     const isFirst = modifiedOf(keyspace.arena, handle) !== this.#context.revision;
