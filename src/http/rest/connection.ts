@@ -225,15 +225,17 @@ export class RestConnection extends Bridge implements CountedClient {
     });
   }
 
-  #readBody(request: IncomingMessage): Promise<Buffer> {
-    const { headers } = request;
+  /** Throws or rejects with HttpError if the body is too large or compressed. */
+  #readBody(request: IncomingMessage): Buffer | Promise<Buffer> {
+    const { headers, readableLength } = request;
     const { settings } = this.#server;
     const bytesMax = Math.min(limits.restBodyBytesMax, Math.floor(settings.clientBytesMax / copiesOfBody));
-    const tooLarge = (): HttpError =>
-      new HttpError(413, `TOO_LARGE a request body may have ${bytesMax} bytes: use several requests`);
+    if (Number(headers["content-length"]) > bytesMax) throw tooLarge(bytesMax);
+    if ((headers["content-encoding"] ?? "identity") !== "identity") throw compressed;
+    // A small body usually arrives with its headers.
+    if (request.complete && readableLength <= Math.min(bytesMax, limits.clientBytes))
+      return request.read() ?? Buffer.alloc(0);
     return new Promise((resolve, reject) => {
-      if (Number(headers["content-length"]) > bytesMax) throw tooLarge();
-      if ((headers["content-encoding"] ?? "identity") !== "identity") throw compressed;
       const body = new ByteCollector();
       const fail = (error: HttpError): void => {
         this.#rejectBody = undefined;
@@ -243,7 +245,7 @@ export class RestConnection extends Bridge implements CountedClient {
       };
       this.#rejectBody = fail;
       request.on("data", (part: Buffer) => {
-        if (body.length + part.length > bytesMax) return fail(tooLarge());
+        if (body.length + part.length > bytesMax) return fail(tooLarge(bytesMax));
         body.add(part);
         if (body.length > limits.clientBytes) this.#count(copiesOfBody * body.length);
       });
@@ -269,6 +271,10 @@ export class RestConnection extends Bridge implements CountedClient {
       client.send(call.bytes);
     });
   }
+}
+
+function tooLarge(bytesMax: number): HttpError {
+  return new HttpError(413, `TOO_LARGE a request body may have ${bytesMax} bytes: use several requests`);
 }
 
 const methods: readonly string[] = ["GET", "HEAD", "POST", "PUT"];

@@ -11,7 +11,8 @@ export class Bridge implements StreamHandler {
       allowHalfOpen: true,
       read: () => stream.resume(),
       write: (bytes: Buffer, _encoding, done) => {
-        if (stream.write(bytes)) done();
+        // Node.js ends each HTTP response with an empty write, which would cost a system call.
+        if (bytes.length === 0 || stream.write(bytes)) done();
         else this.#sent = done;
       },
       final: (done) => {
