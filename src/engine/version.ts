@@ -162,7 +162,7 @@ const replayRules = {
   conditionalUserChanges: 10,
   /** Budgets grow with the free memory, and transactions are charged only for the memory that they hold. */
   freeMemoryBudgets: 10,
-  /** Lua's `s = s .. x` is charged for the appended bytes. */
+  /** Lua's `s = s .. x` is charged for the appended bytes, and the flag `allow-key-locking` is accepted. */
   linearAppends: 10,
   /** RESTORE no longer counts decompression in addition to the elements that result from it. */
   prepaidDecoding: 10,
@@ -171,8 +171,6 @@ const replayRules = {
    * are no longer charged for copies that they do not make.
    */
   documentDeltas: 10,
-  /** Scripts may declare the flag `allow-key-locking` of Upstash, which has no effect. */
-  keyLockingFlag: 10,
 } as const;
 
 /**

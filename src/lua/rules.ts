@@ -31,6 +31,8 @@ export interface Rules {
   readonly hasRedis8Texts: boolean;
   /** Whether `s = s .. x` is charged for the appended bytes, instead of for the whole result. */
   readonly hasLinearAppends: boolean;
+  /** Whether scripts and functions may declare the flag `allow-key-locking` of Upstash, which has no effect. */
+  readonly allowsKeyLocking: boolean;
   /** Maximum total size of the active call frames, in machine words. */
   readonly depthWords: number;
   /**
@@ -63,6 +65,7 @@ export const currentRules: Rules = {
   hasExtendedApi: true,
   hasRedis8Texts: true,
   hasLinearAppends: true,
+  allowsKeyLocking: true,
   depthWords: limits.scriptFrameWordsMax,
   tailDepth: limits.scriptFrameWordsMax - 100_000,
   stackWords: limits.scriptStackWordsMax,
@@ -72,7 +75,11 @@ export const currentRules: Rules = {
 };
 
 /** The rules for replaying log entries of release 0.3.0. */
-export const quadraticAppendRules: Rules = { ...currentRules, hasLinearAppends: false };
+export const quadraticAppendRules: Rules = {
+  ...currentRules,
+  hasLinearAppends: false,
+  allowsKeyLocking: false,
+};
 
 /** The rules for replaying log entries of release 0.2.0. */
 export const sampledHashRules: Rules = {
@@ -101,6 +108,7 @@ export const legacyRules: Rules = {
   hasExtendedApi: false,
   hasRedis8Texts: false,
   hasLinearAppends: false,
+  allowsKeyLocking: false,
   depthWords: 60_000,
   tailDepth: 20_000,
   stackWords: 100_000,

@@ -245,10 +245,15 @@ test("a lone surrogate becomes U+FFFD, and an escaped pair is one character", as
   assert.equal(JSON.parse(Buffer.from(reply.slice(4), "latin1").toString()).result, "é\ufffd 😀 \\ud83d");
 });
 
-test("scripts accept allow-key-locking, except in log entries of earlier engine versions", async () => {
+test("scripts and functions accept allow-key-locking, except in log entries of earlier engine versions", async () => {
   const words = ["EVAL", "#!lua flags=allow-key-locking,no-writes\nreturn 1", 0];
   assert.equal(await send("/", words), '200 {"result":1}');
+  const library = `#!lua name=locking
+    redis.register_function{function_name='one', callback=function() return 1 end, flags={'allow-key-locking', 'no-writes'}}`;
+  assert.equal(await send("/", ["FUNCTION", "LOAD", library]), '200 {"result":"locking"}');
+  assert.equal(await send("/fcall_ro/one/0"), '200 {"result":1}');
   const old = new EngineClient();
   old.engine.raiseVersion(9);
+  assert.match(String(old.run("FUNCTION", "LOAD", library)), /unknown flag given/);
   assert.equal(old.run(...words), "-ERR Unexpected flag in script shebang: allow-key-locking");
 });

@@ -6,7 +6,7 @@ import { library, makeGlobals, makeOnlyGlobals } from "../../lua/libraries.ts";
 import type { Rules } from "../../lua/rules.ts";
 import { run } from "../../lua/run/current.ts";
 import { isStateless } from "../../lua/syntax/stateless.ts";
-import type { LuaFunction, Values } from "../../lua/value.ts";
+import type { LuaFunction, Value, Values } from "../../lua/value.ts";
 import type { Functions, Library } from "../state/scripts/functions.ts";
 import { chargedBytesOf, newProgramCache } from "./programs.ts";
 import { apiGlobals, byRules, functionApi, loadApi } from "./redis-library.ts";
@@ -19,7 +19,13 @@ import { type RegisteredFunction, registeredBy, registerFunction } from "./regis
 const globalsFor = byRules(
   (rules): Globals => [
     makeOnlyGlobals(
-      apiGlobals(rules, makeOnlyGlobals({ ...loadApi(rules), register_function: registerFunction })),
+      apiGlobals(
+        rules,
+        makeOnlyGlobals({
+          ...loadApi(rules),
+          register_function: (...args: Value[]) => registerFunction(args, rules),
+        }),
+      ),
     ),
     makeGlobals(rules, apiGlobals(rules, library(functionApi(rules)))),
   ],

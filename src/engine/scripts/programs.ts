@@ -77,7 +77,7 @@ export class Programs {
     cachedBytesMax?: number,
     onCode?: (length: number) => void,
   ): Program {
-    const flags = flagsOf(script);
+    const flags = flagsOf(script, rules);
     const text = flags === undefined ? script : script.slice(script.indexOf("\n"));
     let keptBytes = script.length;
     const run = outsideBudget(() =>

@@ -2,9 +2,10 @@ import { allocateForever, spendExtra } from "../../lua/budget.ts";
 import { fail } from "../../lua/error.ts";
 import { retain } from "../../lua/memory.ts";
 import { textOfNumber } from "../../lua/numbers/format.ts";
+import type { Rules } from "../../lua/rules.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
-import { isFlag, type ScriptFlag } from "../state/scripts/flags.ts";
+import { isFlag, isIgnoredFlag, type ScriptFlag } from "../state/scripts/flags.ts";
 
 /** A function of a library, as passed to redis.register_function. */
 export interface RegisteredFunction {
@@ -33,11 +34,11 @@ export const namesRule: string =
   "can only contain letters, numbers, or underscores(_) and must be at least one character long";
 
 /** Implements redis.register_function, which accepts positional arguments or one table of named ones. */
-export function registerFunction(...args: Value[]): Value[] {
+export function registerFunction(args: readonly Value[], rules: Rules): Value[] {
   if (registered === undefined)
     fail("redis.register_function can only be called on FUNCTION LOAD command", 0);
   if (args.length < 1 || args.length > 2) fail("wrong number of arguments to redis.register_function", 0);
-  const found = args.length === 1 ? readNamed(args[0]) : readPair(args);
+  const found = args.length === 1 ? readNamed(args[0], rules) : readPair(args);
   spendExtra(200 + 4 * found.name.length + 20 * found.flags.length);
   if (!namesAllowed.test(found.name)) fail(`Library names ${namesRule}`, 0);
   const key = found.name.toLowerCase();
@@ -55,7 +56,7 @@ function readPair([name, callback]: readonly Value[]): RegisteredFunction {
   return { name: text, callback, description: undefined, flags: [] };
 }
 
-function readNamed(given: Value): RegisteredFunction {
+function readNamed(given: Value, rules: Rules): RegisteredFunction {
   if (!(given instanceof Table)) {
     const rule = "is only applicable to Lua table (representing named arguments).";
     return fail(`calling redis.register_function with a single argument ${rule}`, 0);
@@ -79,7 +80,7 @@ function readNamed(given: Value): RegisteredFunction {
         callback = typeof value === "function" ? value : wrong("callback", "function");
         break;
       case "flags":
-        flags = readFlags(value);
+        flags = readFlags(value, rules);
         break;
       default:
         fail("unknown argument given to redis.register_function", 0);
@@ -90,12 +91,13 @@ function readNamed(given: Value): RegisteredFunction {
   return { name, description, callback, flags };
 }
 
-function readFlags(value: Value): ScriptFlag[] {
+function readFlags(value: Value, rules: Rules): ScriptFlag[] {
   if (!(value instanceof Table))
     fail("flags argument to redis.register_function must be a table representing function flags", 0);
   const flags: ScriptFlag[] = [];
   for (let i = 1; value.get(i) !== undefined; i++) {
     const word = value.get(i);
+    if (isIgnoredFlag(word, rules)) continue;
     flags.push(typeof word === "string" && isFlag(word) ? word : fail("unknown flag given", 0));
   }
   return flags;

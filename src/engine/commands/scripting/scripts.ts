@@ -6,7 +6,6 @@ import { nameAt, nameOfScript, type Program, scriptPrograms } from "../../script
 import { rulesOf } from "../../scripts/rules.ts";
 import { refusesArguments, runScript } from "../../scripts/run-script.ts";
 import { oversizedSource, oversizedStoredSource } from "../../scripts/source-size.ts";
-import { flagsOf } from "../../state/scripts/flags.ts";
 import { reject } from "../shared/errors.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
@@ -111,8 +110,6 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
   const rules = rulesOf(x.state);
   let codeLength = 0;
   try {
-    // The cache of programs does not distinguish these engine versions.
-    if (!x.state.rules.keyLockingFlag) flagsOf(text, false);
     const program =
       scriptPrograms.find(name, rules) ??
       scriptPrograms.make(name, text, rules, x.state.limits.compiledBytesMax, (length) => {
