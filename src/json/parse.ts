@@ -21,12 +21,21 @@ import { endOf, type Form, forms, payloadOf, tags } from "./node.ts";
 import { exactDigits, writeNumberText } from "./numbers.ts";
 import { multibyteLength } from "./utf8.ts";
 
+/** What a number is parsed into: a 64-bit integer or a double, or a string with its unchanged text. */
+type Numbers = "values" | "strings";
+
 /** Parses JSON text (RFC 8259) into a node of `out`, and returns its offset. Throws KvorumError with the position of a fault. */
-export function parseJson(text: Buffer, from: number, to: number, out: Builder): number {
+export function parseJson(
+  text: Buffer,
+  from: number,
+  to: number,
+  out: Builder,
+  numbers: Numbers = "values",
+): number {
   out.meter.spend((to - from) * stepsPerParsedByte);
   out.reserve(Math.min(to - from, out.meter.limits.documentBytes));
   const at = out.length;
-  new JsonParser(text, from, to, out).parse();
+  new JsonParser(text, from, to, out, numbers).parse();
   out.meter.checkDocument(out.length - at);
   return at;
 }
@@ -36,14 +45,16 @@ class JsonParser {
   readonly #from: number;
   readonly #to: number;
   readonly #out: Builder;
+  readonly #numbers: Numbers;
   #at: number;
   #index: MemberIndex | undefined;
 
-  constructor(text: Buffer, from: number, to: number, out: Builder) {
+  constructor(text: Buffer, from: number, to: number, out: Builder, numbers: Numbers) {
     this.#text = text;
     this.#from = from;
     this.#to = to;
     this.#out = out;
+    this.#numbers = numbers;
     this.#at = from;
   }
 
@@ -224,7 +235,10 @@ class JsonParser {
     const isCanonical = isInteger
       ? text[first] !== ZERO || first === start
       : end === point + 2 || (text[end - 1] !== ZERO && (text[first] !== ZERO || text[point + 1] !== ZERO));
-    if (isCanonical && end === exponent && end - first <= exactDigits) {
+    if (this.#numbers === "strings") {
+      this.#out.header(forms.plainString, end - start, 0);
+      this.#out.copy(text, start, end);
+    } else if (isCanonical && end === exponent && end - first <= exactDigits) {
       this.#out.byte((isInteger ? tags.integer : tags.double) + end - start);
       this.#out.copy(text, start, end);
     } else if (!writeNumberText(this.#out, text.toString("latin1", start, end), isInteger)) {

@@ -240,6 +240,11 @@ test("a caller that disconnects during a blocking pop loses no later element", a
   }
 });
 
+test("a number is passed on as it was written", async () => {
+  for (const text of ["12345678901234567890123", "0.10000000000000000001", "1.10", "1e3", "1e+400", "-0"])
+    assert.equal(await send("/", `["ECHO",${text}]`), `200 {"result":"${text}"}`);
+});
+
 test("a lone surrogate becomes U+FFFD, and an escaped pair is one character", async () => {
   const reply = await send("/", String.raw`["ECHO","é\ud83d \ud83d\uDE00 \\ud83d"]`);
   assert.equal(JSON.parse(Buffer.from(reply.slice(4), "latin1").toString()).result, "é\ufffd 😀 \\ud83d");

@@ -46,7 +46,7 @@ export function callOf(server: ServerContext, { path, query }: Target, body: Buf
   }
 }
 
-/** Parses JSON into `nodes`, and returns the offset of its root. `JSON.parse` would round integers above 2^53. */
+/** Parses JSON into `nodes`, and returns the offset of its root. `JSON.parse` would round numbers, and lose their text. */
 function parseBody(body: Buffer): number {
   if (body.length === 0)
     throw invalid('the request has no command: send it in the path, or as JSON such as ["GET","key"]');
@@ -55,7 +55,7 @@ function parseBody(body: Buffer): number {
   const hasByteOrderMark = body[0] === 0xef && body[1] === 0xbb && body[2] === 0xbf;
   try {
     const text = withoutLoneSurrogates(body);
-    return parseJson(text, hasByteOrderMark ? 3 : 0, text.length, nodes.reset(meter));
+    return parseJson(text, hasByteOrderMark ? 3 : 0, text.length, nodes.reset(meter), "strings");
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     throw error.code === "TOO_LARGE"
