@@ -1,5 +1,5 @@
 import type { Colors } from "picocolors/types.js";
-import { formatAddress } from "../../base/address.ts";
+import { type Address, formatAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
 import type { ListedShard } from "../../remote/shard-client.ts";
 import type { PlannedNode } from "../../supervisor/local/plan.ts";
@@ -86,13 +86,14 @@ function disksText(majority: number): string {
 function trialLines({ nodes, leader, program, hasPassword, shards = [] }: ClusterBannerInfo): string[] {
   const password = hasPassword ? " --askpass" : "";
   const [first, last] = [nodes[0]!.client, nodes.at(-1)!.client];
-  const own = `${program} get greeting -c ${formatAddress(last)}`;
+  const own = (command: string, node: Address): string =>
+    `${program} ${command} -c ${formatAddress(node)}${hasPassword ? " --password <password>" : ""}`;
   const leading = nodes.find(({ id }) => id === leader);
   const lines: [string, string][] = [
     [`redis-cli${hostText(first.host)} -p ${first.port}${password} set greeting "hello world"`, ""],
-    [own, ""],
+    [own("get greeting", last), ""],
     nodes.length < 3 || leading === undefined || shards.length > 1
-      ? [`${program} ${shards.length > 1 ? "shard split" : "status"} -c ${formatAddress(first)}`, ""]
+      ? [own(shards.length > 1 ? "shard split" : "status", first), ""]
       : [`kill -9 ${leading.pid}`, `# ${leader}, the leader: the others take over`],
   ];
   const width = Math.max(...lines.map(([command]) => command.length));

@@ -93,7 +93,7 @@ function machineBanner(
   return `
 ${bold(`kvorum ${version}`)} ${hasHome ? `serves on ${bold(address)}` : "runs the members that the cluster assigns to it"} (machine ${id}, pid ${process.pid})
 Each shard's member is a process. Shard 0 uses port ${port}, shard 1 port ${port + sharding!.portStep}, and so on.
-${memory ? "Everything is kept in memory: it is gone when the machine stops." : `Data is kept in ${data}.`}
+${memory ? "Everything is kept in memory: it is gone when this process stops." : `Data is kept in ${data}.`}
 
 Try next:
   ${ownCommand()} shard ${next} -c ${connect}
