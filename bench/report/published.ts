@@ -64,7 +64,7 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["same-guarantee", "cold c50 throughput", "SET, just after startup", "replicated Redis"],
     ["quorum-p16", "c50 P16 throughput", "SET, pipelined", "durable Redis"],
     ["jobs", "jobs throughput", "BullMQ jobs", "durable Redis"],
-    ["jobs", "consume, BullMQ throughput", "Jobs of `KvClient`", "BullMQ on kvorum"],
+    ["jobs", "consume, BullMQ throughput", "Jobs of KvClient", "BullMQ on kvorum"],
     ["quorum", "c50 throughput", "SET", "etcd"],
     ["read-linearizable", "c51 throughput", "Linearizable GET", "etcd"],
     ["etcd-api", "put throughput", "etcd put", "etcd"],

@@ -111,7 +111,7 @@ function availabilityProblems(
     const detail =
       alive >= majority
         ? `${available}. An election takes about a second; if this persists, check that the members can reach each other's peer ports.`
-        : `${available} and an election needs ${majority}: no write can be acknowledged. ${restart} If the data is lost, see docs/operations/troubleshooting.md, "A majority is lost for good".`;
+        : `${available} and an election needs ${majority}: no write can be acknowledged. ${restart} If the data is lost, see docs/operations/troubleshooting.md, "A majority is permanently lost".`;
     return [{ severity: "critical", headline: "There is no leader", detail }];
   }
   if (spare < 0) {

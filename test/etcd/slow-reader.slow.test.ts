@@ -26,6 +26,6 @@ test("a client that does not read its responses gets an error and is disconnecte
   }
   const [code, , reason] = await goneAway;
   equal(code, http2.constants.NGHTTP2_ENHANCE_YOUR_CALM);
-  match(String(reason), /answers are not read/);
+  match(String(reason), /responses are not read/);
   session.destroy();
 });

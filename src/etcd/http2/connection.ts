@@ -322,5 +322,5 @@ function numberIn(bytes: Buffer, from: number, to: number): number {
 }
 
 function notReading(): FrameError {
-  return new FrameError(errorCodes.calm, "answers are not read");
+  return new FrameError(errorCodes.calm, "responses are not read");
 }

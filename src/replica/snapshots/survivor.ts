@@ -60,7 +60,7 @@ export interface SurvivorShard {
 /**
  * Converts a surviving member's data directory into the first node of a new cluster, with all its data. It is
  * used when a cluster has lost its majority, or a learner its master (docs/operations/troubleshooting.md, "A
- * majority is lost for good"). The steps are:
+ * majority is permanently lost"). The steps are:
  *
  * 1. Write the state from the snapshot and log to recovery.kvorum. A crash leaves the old member intact.
  * 2. Write the new cluster's identity, marked as recovering. From here on no node starts in the directory,
