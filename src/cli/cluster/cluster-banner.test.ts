@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import pc from "picocolors";
+import { type ClusterBannerInfo, clusterBanner } from "./cluster-banner.ts";
+
+test("every suggested command has an option for the password, if the cluster has one", () => {
+  for (const hasPassword of [true, false]) {
+    const info = {
+      nodes: [{ id: "n1", client: { host: "127.0.0.1", port: 7000 }, data: "data", pid: 7 }],
+      leader: "n1",
+      program: "kvorum",
+      hasPassword,
+      ports: { etcd: [], sentinel: [], http: [], rest: [] },
+    } as unknown as ClusterBannerInfo;
+    const commands = clusterBanner(info, pc.createColors(false)).match(/^ {2}(?:kvorum|redis-cli) .*/gm)!;
+    assert.deepEqual(
+      commands.map((command) => /--askpass|--password/.test(command)),
+      [hasPassword, hasPassword, hasPassword],
+    );
+  }
+});
