@@ -240,6 +240,15 @@ test("a caller that disconnects during a blocking pop loses no later element", a
   }
 });
 
+test("a body of several chunks that arrives at once is read whole", async () => {
+  const chunks = "5\r\nhello\r\n5\r\nworld\r\n0\r\n\r\n";
+  const socket = open();
+  socket.write(
+    `POST /echo HTTP/1.1\r\nhost: localhost\r\ntransfer-encoding: chunked\r\nconnection: close\r\n\r\n${chunks}`,
+  );
+  assert.match(String(Buffer.concat(await socket.toArray())), /\{"result":"helloworld"\}$/);
+});
+
 test("a number is passed on as it was written", async () => {
   for (const text of ["12345678901234567890123", "0.10000000000000000001", "1.10", "1e3", "1e+400", "-0"])
     assert.equal(await send("/", `["ECHO",${text}]`), `200 {"result":"${text}"}`);

@@ -233,8 +233,12 @@ export class RestConnection extends Bridge implements CountedClient {
     if (Number(headers["content-length"]) > bytesMax) throw tooLarge(bytesMax);
     if ((headers["content-encoding"] ?? "identity") !== "identity") throw compressed;
     // A small body usually arrives with its headers.
-    if (request.complete && readableLength <= Math.min(bytesMax, limits.clientBytes))
-      return request.read() ?? Buffer.alloc(0);
+    if (request.complete && readableLength <= Math.min(bytesMax, limits.clientBytes)) {
+      // Without a size, Node.js 26 returns only the first chunk. The second call ends the stream.
+      const body: Buffer = request.read(readableLength) ?? Buffer.alloc(0);
+      request.read();
+      return body;
+    }
     return new Promise((resolve, reject) => {
       const body = new ByteCollector();
       const fail = (error: HttpError): void => {
