@@ -12,7 +12,8 @@ export const allocations: {
 } = { bytes: 0, listeners: new Set() };
 
 const notifiedEveryBytes = 4 * 2 ** 20;
-const releasableBytesMin = 4 * 2 ** 20;
+/** In a container, the memory of an `allocateBuffer` of this size returns to the system when it is freed. */
+export const releasableBytesMin: number = 4 * 2 ** 20;
 let notifiedAtBytes = 0;
 
 /** Reports an allocation of about this size. */

@@ -1,4 +1,4 @@
-import { allocateBuffer, noteAllocation } from "../../../base/memory/allocations.ts";
+import { allocateBuffer, noteAllocation, releasableBytesMin } from "../../../base/memory/allocations.ts";
 import { copyRange, viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerElement, stepsPerHashedByte } from "../../costs.ts";
@@ -155,8 +155,8 @@ export class GatheredMembers {
   }
 
   #addChunk(length: number): void {
-    const bytes = Math.max(length, this.#chunks.length === 0 ? firstChunkBytes : chunkBytes);
-    const chunk = allocateBuffer(bytes);
+    const bytes = Math.min(firstChunkBytes * 4 ** this.#chunks.length, chunkBytesMax);
+    const chunk = allocateBuffer(Math.max(length, bytes));
     this.#chunks.push(chunk);
     this.#views.push(viewOf(chunk));
     this.#usedBytes = 0;
@@ -186,7 +186,8 @@ class ByHash implements SortKeys {
 }
 
 const firstChunkBytes = 16_384;
-const chunkBytes = 1_048_576;
+/** The allocator would retain smaller chunks after the command, and a later script could not use their memory. */
+const chunkBytesMax = releasableBytesMin;
 /** Maximum size in bytes of a chunk that `clear` retains for reuse by the next command. */
 const retainedBytesMax = 65_536;
 const retainedMembersMax = 4_096;
