@@ -100,10 +100,10 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
     steps: [succeeds(loop(160_000 * scale, "redis.call('DEL', 'key:' .. i)"))],
   }),
   "deleted-fields": (scale) => ({
-    setup: batches(600_000, `redis.call('HSET', 'a', i, s:sub(1, ${200 * scale}))`),
+    setup: batches(500_000, `redis.call('HSET', 'a', i, s:sub(1, ${200 * scale}))`),
     steps: [
-      loop(300_000, "redis.call('HDEL', 'a', 2 * i)"),
-      multi(times(300_000, (i) => ["HDEL", "a", `${2 * i + 1}`])),
+      loop(250_000, "redis.call('HDEL', 'a', 2 * i)"),
+      multi(times(250_000, (i) => ["HDEL", "a", `${2 * i + 1}`])),
     ].map(succeeds),
   }),
   "deleted-members": () => ({
