@@ -16,10 +16,13 @@ export const stateFolders: readonly string[] = ["wal", "snapshots", retainedFold
  * corruption.
  */
 export async function clearState(disk: Disk, directory: string): Promise<void> {
-  for (const folder of stateFolders.map((name) => join(directory, name))) {
-    const names = await listIfExists(disk, folder);
-    for (const name of names) await disk.remove(join(folder, name));
-    if (names.length > 0) await disk.syncDirectory(folder);
+  const existing = await listIfExists(disk, directory);
+  for (const folder of stateFolders
+    .filter((name) => existing.includes(name))
+    .map((name) => join(directory, name))) {
+    for (const name of await disk.list(folder)) await disk.remove(join(folder, name));
+    // Sync even an empty folder: an interrupted attempt may have emptied it, and a power loss would restore its files.
+    await disk.syncDirectory(folder);
   }
 }
 
