@@ -98,6 +98,18 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "*2",
   },
   {
+    title: "`JSON.GETREV`; `IFREV` and expiry options of `JSON.SET`",
+    conversation: readScript("JSON.SET a $ 1 | JSON.GETREV a"),
+    redis: "-ERR unknown command 'JSON.GETREV', with args beginning with: 'a' ",
+    kvorum: "*2",
+  },
+  {
+    title: "`ACL RESTTOKEN`; the script flag `allow-key-locking`",
+    conversation: says(step("EVAL", "#!lua flags=allow-key-locking\nreturn 1", 0)),
+    redis: "-ERR Unexpected flag in script shebang: allow-key-locking",
+    kvorum: ":1",
+  },
+  {
     title: "`DELIFEQ`",
     conversation: readScript("SET a 1 | DELIFEQ a 2"),
     redis: "-ERR unknown command 'DELIFEQ', with args beginning with: 'a' '2' ",
