@@ -26,6 +26,12 @@ test("nothing is missed if the importer, its connections and the leader are kill
     // The source URL names the leader, so the import must continue at another member.
     await using following = new Following(isBack ? { address: cluster.clientsOf(leader) } : from, to);
     await following.caughtUp();
+    // A busy machine may have caused an election, and the import would not notice the death of a follower.
+    await until(async () => {
+      if ((await cluster.leader(follower)) === leader) return true;
+      await cluster.call(follower, "KVORUM", "TRANSFER", leader);
+      return false;
+    }, 100);
     await theirs.call("CLIENT KILL TYPE normal");
     await following.caughtUp("comparing all keys again");
     await cluster.kill(leader);

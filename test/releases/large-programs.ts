@@ -74,7 +74,12 @@ export const largePrograms: Readonly<Record<string, LargeProgram>> = {
   "a script gets an argument of 36 MiB": () => [[["EVAL", "return #ARGV[1]", 0, "v".repeat(36 * MiB)]]],
   "PUBLISH sends 36 MiB": () => [[["PUBLISH", "news", "v".repeat(36 * MiB)]]],
   "RPUSH has 1,100,000 arguments": () => [[["RPUSH", "list", ...Array<string>(1_100_000).fill("v")]]],
-  "LRANGE returns 70 MB": () => [...inBatches(`RPUSH list #${kilobyte}`, 70_000), send("LRANGE list 0 -1")],
+  "LRANGE returns 70 MB": () => [
+    // With the default of 51 MiB, every release disconnects a client that reads this reply slowly.
+    send("CONFIG SET maxmemory-clients 0"),
+    ...inBatches(`RPUSH list #${kilobyte}`, 70_000),
+    send("LRANGE list 0 -1"),
+  ],
   "RESTORE stores a list of 150 MB": () => [[restoreList(1_500, 100_000)], send("LLEN list")],
   "RESTORE stores 4 million elements": () => [[restoreList(4_000_000, 5)], send("LLEN list")],
   "MOVE and DEL handle a list of 110 MB": () => [

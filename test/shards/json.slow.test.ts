@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createCluster } from "redis";
 import { formatAddress } from "../../src/base/address.ts";
+import { limits } from "../../src/base/limits.ts";
 import { homeShard } from "../../src/protocol/shard-map.ts";
 import type { ShardOperation } from "../../src/protocol/shard-operation.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -45,11 +46,11 @@ test("documents and their TTLs move with their slots in a split and a merge", as
   await client.pipeline(keys.map((key, id) => ["JSON.SET", key, "$", `{"id":${id},"visits":0}`]));
   await client.call("JSON.SET", high, "$", large);
   await client.call("EXPIREAT", high, 4_000_000_000);
-  let visits = 0;
-  const visitAll = async (): Promise<void> => {
-    const replies = await client.pipeline(
-      [high, ...keys].map((key) => ["JSON.NUMINCRBY", key, ".visits", 1]),
-    );
+  let [visits, largeVisits] = [0, 0];
+  const visitAll = async (includesLarge = true): Promise<void> => {
+    if (includesLarge)
+      assert.equal(await client.call("JSON.NUMINCRBY", high, ".visits", 1), String(++largeVisits));
+    const replies = await client.pipeline(keys.map((key) => ["JSON.NUMINCRBY", key, ".visits", 1]));
     assert.deepEqual(new Set(replies), new Set([String(++visits)]));
     assert.deepEqual(
       await client.call("JSON.MGET", ...keys, "absent", ".id"),
@@ -69,15 +70,17 @@ test("documents and their TTLs move with their slots in a split and a merge", as
 
   const shards = cluster.nodes.get("n1")!.shards!;
   await shards.ask(homeShard, "start-merge", { token: "merge", shard });
+  // A merge is canceled after six slow rounds, and a busy machine needs that long to copy the large document in each.
+  const quietFromMs = performance.now() + 4 * limits.mergeLastRoundMsMax;
   await until(async () => {
-    await visitAll();
+    await visitAll(performance.now() < quietFromMs);
     const { state, error } = (await shards.ask(homeShard, "operation")).operation as ShardOperation;
     assert.notEqual(state, "failed", error);
     return state === "done";
   }, 1);
   await cluster.kill(`n1.${shard}`);
   await visitAll();
-  assert.ok((await client.call("JSON.GET", high)) === JSON.stringify({ visits, items }));
+  assert.ok((await client.call("JSON.GET", high)) === JSON.stringify({ visits: largeVisits, items }));
   assert.equal(await client.call("EXPIRETIME", high), 4_000_000_000);
 });
 

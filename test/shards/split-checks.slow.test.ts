@@ -50,7 +50,9 @@ test("a split is refused for what clients of any member have used, unless it is 
   }
   assert.equal(await cluster.control("STATUS"), undefined);
   await cluster.control("SPLIT", "FORCE");
-  assert.match((await cluster.run("shard", "cancel")).stdout, /the split was canceled/);
+  // This small split can finish before `kvorum shard cancel` has started.
+  assert.equal((await cluster.control("CANCEL"))?.phase, "canceling");
+  await cluster.until(async () => (await cluster.control("STATUS"))?.state === "canceled");
   assert.match((await cluster.run("shard", "split", "--dry-run")).stdout, /history for watches/);
   assert.equal(await cluster.split("--force"), 1);
   assert.equal((await cluster.run("shard", "split", "1", "--dry-run")).code, 0);
