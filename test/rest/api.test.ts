@@ -271,3 +271,12 @@ test("scripts and functions accept allow-key-locking, except in log entries of e
   assert.match(String(old.run("FUNCTION", "LOAD", library)), /unknown flag given/);
   assert.equal(old.run(...words), "-ERR Unexpected flag in script shebang: allow-key-locking");
 });
+
+test("ignored flags count toward the time limit of a library", () => {
+  const library = `#!lua name=flags
+    local flags = {} for i = 1, 20000 do flags[i] = 'allow-key-locking' end
+    for i = 1, 20000 do redis.register_function{function_name='f' .. i, callback=function() end, flags=flags} end`;
+  const engine = new EngineClient();
+  engine.engine.raiseVersion(10);
+  assert.match(String(engine.run("FUNCTION", "LOAD", library)), /FUNCTION LOAD timeout/);
+});

@@ -29,6 +29,8 @@ export function registeredBy(load: () => unknown): ReadonlyMap<string, Registere
   }
 }
 
+const stepsPerFlag = 20;
+
 export const namesAllowed: RegExp = /^\w+$/;
 export const namesRule: string =
   "can only contain letters, numbers, or underscores(_) and must be at least one character long";
@@ -39,7 +41,7 @@ export function registerFunction(args: readonly Value[], rules: Rules): Value[] 
     fail("redis.register_function can only be called on FUNCTION LOAD command", 0);
   if (args.length < 1 || args.length > 2) fail("wrong number of arguments to redis.register_function", 0);
   const found = args.length === 1 ? readNamed(args[0], rules) : readPair(args);
-  spendExtra(200 + 4 * found.name.length + 20 * found.flags.length);
+  spendExtra(200 + 4 * found.name.length + stepsPerFlag * found.flags.length);
   if (!namesAllowed.test(found.name)) fail(`Library names ${namesRule}`, 0);
   const key = found.name.toLowerCase();
   if (registered.has(key)) fail("Function already exists in the library", 0);
@@ -97,8 +99,8 @@ function readFlags(value: Value, rules: Rules): ScriptFlag[] {
   const flags: ScriptFlag[] = [];
   for (let i = 1; value.get(i) !== undefined; i++) {
     const word = value.get(i);
-    if (isIgnoredFlag(word, rules)) continue;
-    flags.push(typeof word === "string" && isFlag(word) ? word : fail("unknown flag given", 0));
+    if (isIgnoredFlag(word, rules)) spendExtra(stepsPerFlag);
+    else flags.push(typeof word === "string" && isFlag(word) ? word : fail("unknown flag given", 0));
   }
   return flags;
 }
