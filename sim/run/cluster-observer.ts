@@ -1,4 +1,5 @@
 import { limits } from "../../src/base/limits.ts";
+import { BatchReader } from "../../src/engine/executor/batch.ts";
 import { entryKinds } from "../../src/log/entry.ts";
 import type { Wal } from "../../src/log/wal/wal.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
@@ -32,6 +33,9 @@ const uncommittedBytes = "bytes of uncommitted entries";
 const uncommittedEntries = "uncommitted entries";
 /** Far more than the clients of a run have in flight. A member that proposes entries in a loop exceeds it. */
 const uncommittedEntriesMax = 1_000;
+const repeatedEntries = "consecutive uncommitted entries with the same commands";
+/** Detects such a loop within a short commit. Clients repeat a command only after its reply or a timeout. */
+const repeatedEntriesMax = 30;
 /**
  * How long a leader may go without sending a chunk of a snapshot: the time for which it retries a failed disk
  * read, plus four retransmission intervals.
@@ -89,6 +93,7 @@ export class ClusterObserver implements NodeObserver {
     this.bounds = new Bounds({
       [uncommittedBytes]: world.knobs.raft.uncommittedBytesMax,
       [uncommittedEntries]: uncommittedEntriesMax,
+      [repeatedEntries]: repeatedEntriesMax,
     });
     this.checkers = new ClusterCheckers({ convergeWithinUs });
     this.raftObserver = new RaftObserver(
@@ -338,15 +343,19 @@ export class ClusterObserver implements NodeObserver {
   #measure(nodeProcess: NodeProcess, { term, commitIndex, lastIndex }: NodeStatus): void {
     let count = 0;
     let bytes = 0;
+    const batches: Buffer[] = [];
     for (let index = lastIndex; index > commitIndex; index--) {
       const entry = nodeProcess.log!.cached(index, 0)?.[0];
       if (entry === undefined || entry.term !== term) break;
       if (entry.kind === entryKinds.configuration) continue;
       if (entry.payload.length > 0) count++;
+      if (entry.kind === entryKinds.commands) batches.push(entry.payload);
       bytes += entry.payload.length;
     }
     if (count > 1) this.bounds.measured(nodeProcess.id, uncommittedBytes, bytes);
     this.bounds.measured(nodeProcess.id, uncommittedEntries, count);
+    if (batches.length > repeatedEntriesMax)
+      this.bounds.measured(nodeProcess.id, repeatedEntries, countRepeated(batches));
   }
 
   #observationOf(nodeProcess: NodeProcess, { role, term, vote, applyIndex }: NodeStatus): Observation {
@@ -449,4 +458,17 @@ function showMembers({ members }: Configuration): string {
 
 function entryHash({ kind, payload }: Entry): string {
   return `${kind}:${crc32(payload, 0, payload.length).toString(16)}:${payload.length}`;
+}
+
+/** Counts the leading batches that have the same commands, ignoring their times and sequence numbers. */
+function countRepeated(batches: readonly Buffer[]): number {
+  const reader = new BatchReader();
+  const commandsOf = (batch: Buffer): Buffer | undefined => {
+    reader.begin(batch);
+    return reader.next() ? batch.subarray(reader.args.from) : undefined;
+  };
+  const first = commandsOf(batches[0]!);
+  if (first === undefined) return 0;
+  const end = batches.findIndex((batch) => commandsOf(batch)?.equals(first) !== true);
+  return end < 0 ? batches.length : end;
 }

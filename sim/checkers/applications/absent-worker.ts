@@ -104,7 +104,7 @@ export class AbsentWorker {
     for (let polls = 0; producer.isOpen && !isAbsent(); polls++) await this.#pause(polls < 20 ? 0.1 : 10);
 
     const attempt = async (): Promise<Reply | undefined> => {
-      const pushed = await producer.send(wordsOf(push));
+      const pushed = await this.#push(producer, wordsOf(push), key);
       if (pushed !== 1 && pushed !== "1-1") return undefined;
       await this.#pause(random.pick([0, 20]));
       return this.#take(producer, wordsOf(take), key);
@@ -117,6 +117,17 @@ export class AbsentWorker {
       );
     }
     await producer.send(["DEL", key, `${key}:to`]);
+  }
+
+  /**
+   * Sends a push, sometimes as the second call of a new script in one pipeline. The node delays that call until it has
+   * measured the first, so the push is then retried while the worker's disconnect is being logged.
+   */
+  async #push(producer: Connection, words: string[], key: string): Promise<Reply | undefined> {
+    if (this.#parts.random.chance(0.8)) return producer.send(words);
+    const script = `return redis.call(unpack(cjson.decode(ARGV[1]))) -- ${key}`;
+    const calls = [["EXISTS", key], words].map((call) => ["EVAL", script, "1", key, JSON.stringify(call)]);
+    return (await producer.pipeline(calls))[1];
   }
 
   /**
