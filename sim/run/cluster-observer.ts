@@ -33,8 +33,8 @@ const uncommittedBytes = "bytes of uncommitted entries";
 const uncommittedEntries = "uncommitted entries";
 /** Far more than the clients of a run have in flight. A member that proposes entries in a loop exceeds it. */
 const uncommittedEntriesMax = 1_000;
-const repeatedEntries = "consecutive uncommitted entries with the same commands";
-/** Detects such a loop within a short commit. Clients repeat a command only after its reply or a timeout. */
+const repeatedEntries = "consecutive uncommitted entries with the same internal commands";
+/** Detects a member that logs its own commands in a loop, even if the commit takes only some tens of syncs. */
 const repeatedEntriesMax = 30;
 /**
  * How long a leader may go without sending a chunk of a snapshot: the time for which it retries a failed disk
@@ -460,12 +460,16 @@ function entryHash({ kind, payload }: Entry): string {
   return `${kind}:${crc32(payload, 0, payload.length).toString(16)}:${payload.length}`;
 }
 
-/** Counts the leading batches that have the same commands, ignoring their times and sequence numbers. */
+/**
+ * Counts the leading batches that have the same commands, ignoring their times and sequence numbers. They must begin with
+ * an internal command, because a client may repeat its own without waiting for a reply.
+ */
 function countRepeated(batches: readonly Buffer[]): number {
   const reader = new BatchReader();
   const commandsOf = (batch: Buffer): Buffer | undefined => {
     reader.begin(batch);
-    return reader.next() ? batch.subarray(reader.args.from) : undefined;
+    const isInternal = reader.next() && reader.command.fullName.startsWith("kvorum|");
+    return isInternal ? batch.subarray(reader.args.from) : undefined;
   };
   const first = commandsOf(batches[0]!);
   if (first === undefined) return 0;
