@@ -33,8 +33,8 @@ const uncommittedBytes = "bytes of uncommitted entries";
 const uncommittedEntries = "uncommitted entries";
 /** Far more than the clients of a run have in flight. A member that proposes entries in a loop exceeds it. */
 const uncommittedEntriesMax = 1_000;
-const repeatedEntries = "consecutive uncommitted entries with the same internal commands";
-/** Detects a member that logs its own commands in a loop, even if the commit takes only some tens of syncs. */
+const repeatedEntries = "consecutive uncommitted entries that report the same disconnects";
+/** Detects a loop of these reports within a short commit. A member repeats one only with a write, or after a failure. */
 const repeatedEntriesMax = 30;
 /**
  * How long a leader may go without sending a chunk of a snapshot: the time for which it retries a failed disk
@@ -462,14 +462,14 @@ function entryHash({ kind, payload }: Entry): string {
 
 /**
  * Counts the leading batches that have the same commands, ignoring their times and sequence numbers. They must begin with
- * an internal command, because a client may repeat its own without waiting for a reply.
+ * a report of disconnected clients. Clients may repeat other commands in flight, and so may the evictor.
  */
 function countRepeated(batches: readonly Buffer[]): number {
   const reader = new BatchReader();
   const commandsOf = (batch: Buffer): Buffer | undefined => {
     reader.begin(batch);
-    const isInternal = reader.next() && reader.command.fullName.startsWith("kvorum|");
-    return isInternal ? batch.subarray(reader.args.from) : undefined;
+    const isReport = reader.next() && /^kvorum\|(unblock|doubt)$/.test(reader.command.fullName);
+    return isReport ? batch.subarray(reader.args.from) : undefined;
   };
   const first = commandsOf(batches[0]!);
   if (first === undefined) return 0;
