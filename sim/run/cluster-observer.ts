@@ -34,7 +34,7 @@ const uncommittedEntries = "uncommitted entries";
 /** Far more than the clients of a run have in flight. A member that proposes entries in a loop exceeds it. */
 const uncommittedEntriesMax = 1_000;
 const repeatedEntries = "consecutive uncommitted entries that report the same disconnects";
-/** Detects a loop of these reports within a short commit. A member repeats one only with a write, or after a failure. */
+/** A member repeats a report of disconnects only with a write or after a failure, so more identical uncommitted ones are a loop. */
 const repeatedEntriesMax = 30;
 /**
  * How long a leader may go without sending a chunk of a snapshot: the time for which it retries a failed disk
