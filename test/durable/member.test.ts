@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { Prng } from "../../sim/prng.ts";
 import { limits } from "../../src/base/limits.ts";
@@ -9,6 +9,10 @@ import { entryKinds } from "../../src/log/entry.ts";
 import type { Timer } from "../../src/platform/clock.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
+
+// Unlike a node, a member without a server has no socket that keeps the process alive while it waits for a timer.
+const keepsAlive = setInterval(() => {}, 1000);
+after(() => clearInterval(keepsAlive));
 
 /** A clock whose monotonic time can be advanced, and whose periodic tasks can be run immediately. */
 class JumpClock extends MortalClock {
@@ -355,9 +359,10 @@ test("a failed snapshot is retried only after a delay", async () => {
   const clock = new JumpClock();
   const run = await DurableRun.start(disk, { clock, snapshotLogBytes: 1 });
   const client = run.client();
-  let tries = 0;
+  let retries = 0;
   disk.onCall = (_number, call, path) => {
-    if (call === "open" && path.endsWith("new.partial")) tries++;
+    // A regular snapshot may follow the successful retry at once.
+    if (call === "open" && path.endsWith("new.partial") && !run.durable.lastSaveOk) retries++;
   };
   disk.inject({ call: "open", path: "new.partial", code: "ENOSPC" });
   const value = "v".repeat(1_000_000);
@@ -367,11 +372,11 @@ test("a failed snapshot is retried only after a delay", async () => {
   }
   for (let i = 0; i < 5; i++) clock.look();
   await client.call("SET", "k0", value);
-  assert.equal(tries, 1);
+  assert.equal(retries, 0);
   clock.aheadMs += limits.snapshotRetryMs;
   clock.look();
   while (!run.durable.lastSaveOk) await client.call("SET", "k0", "v");
-  assert.equal(tries, 2);
+  assert.equal(retries, 1);
   await run.close();
 });
 
