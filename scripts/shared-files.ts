@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { pureModules } from "../test/layers.ts";
+import { endOfFile } from "./shared-process.ts";
 import type { Outcome, TestLocation } from "./test-report.ts";
 
 /**
@@ -45,7 +46,8 @@ export class SharedFiles implements Disposable {
   #make(folder: string, files: readonly string[]): string {
     const path = join(this.#folder, `${folder.replaceAll("/", "-")}.test.js`);
     const runner = pathToFileURL(join(import.meta.dirname, "shared-process.js")).href;
-    const lines = [`import { runTogether } from "${runner}";`, `runTogether(${JSON.stringify(files)});`];
+    const lines = [`import { runTogether } from "${runner}";`, `await runTogether(${JSON.stringify(files)});`];
+    writeFileSync(join(this.#folder, "package.json"), '{ "type": "module" }');
     writeFileSync(path, `${lines.join("\n")}\n`);
     for (const file of files) this.#sharing.add(this.#nameOf(file));
     this.#made.set(path, { folder, files });
@@ -67,6 +69,7 @@ export class SharedFiles implements Disposable {
    * emit nothing.
    */
   alone<E extends TestLocation | Outcome>(event: E): E | undefined {
+    if (event.nesting === 0 && event.name === endOfFile) return undefined;
     if (event.nesting === 0 && this.#sharing.has(this.#nameOf(event.name))) {
       const error = "details" in event ? event.details.error : undefined;
       const isOfFile =
@@ -111,8 +114,7 @@ const sharing = [
 /** Returns the folder whose process runs a test file, or undefined if the file needs its own process. */
 function sharedFolderOf(file: string, name: string): string | undefined {
   if (file.endsWith(".slow.test.js")) return undefined;
-  // A test that uses `await import` first changes global state that other tests depend on, such as the
-  // command table.
-  if (/^const .* = await import\(/m.test(readFileSync(file, "utf8"))) return undefined;
+  // A module with top-level await cannot be required.
+  if (/^const .* = \(?await /m.test(readFileSync(file, "utf8"))) return undefined;
   return sharing.find((folder) => name.startsWith(`${folder}/`));
 }

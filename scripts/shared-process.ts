@@ -1,30 +1,22 @@
-import { after, describe } from "node:test";
-import { pathToFileURL } from "node:url";
+import { createRequire } from "node:module";
+import { describe, test } from "node:test";
 import { limits } from "../src/base/limits.ts";
+
+/** The name of the test that separates two files. It is not reported. */
+export const endOfFile = "end of file";
 
 /**
  * Runs several test files sequentially in this process, each as a suite named after the file's path.
  * Top-level hooks therefore apply only to their own file, and limits that a file changes are restored before
  * the next one.
  */
-export function runTogether(files: readonly string[]): void {
+export async function runTogether(files: readonly string[]): Promise<void> {
   const defaults = { ...limits };
-  let last = Promise.resolve();
+  const require = createRequire(import.meta.url);
   for (const file of files) {
-    const before = last;
-    let end = (): void => {};
-    last = new Promise((resolve) => {
-      end = resolve;
-    });
-    describe(file, async () => {
-      // node:test assigns a test to its suite by async context, so each suite must await a promise that it
-      // created itself.
-      await new Promise<void>((resume) => void before.then(resume));
-      after(() => {
-        Object.assign(limits, defaults);
-        end();
-      });
-      await import(pathToFileURL(file).href);
-    });
+    // Unlike `import`, `require` declares the file's tests while the suite's function is running.
+    describe(file, () => void require(file));
+    // A suite cannot be awaited, but the test after it can.
+    await test(endOfFile, () => void Object.assign(limits, defaults));
   }
 }

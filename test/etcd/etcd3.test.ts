@@ -1,13 +1,17 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { once } from "node:events";
-import { after, test } from "node:test";
+import { after, before, test } from "node:test";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
 import { Front } from "../support/etcd/front.ts";
 
 /** The npm package etcd3, as programs use it. */
 
-const front = await Front.start();
-const client = new Etcd3({ hosts: `http://127.0.0.1:${front.port}` });
+let front: Front;
+let client: Etcd3;
+before(async () => {
+  front = await Front.start();
+  client = new Etcd3({ hosts: `http://127.0.0.1:${front.port}` });
+});
 after(async () => {
   client.close();
   await front[Symbol.asyncDispose]();

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
-import { after, test } from "node:test";
+import { after, before, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
@@ -10,8 +10,12 @@ import { converse } from "../support/server-harness.ts";
 
 /** The behaviour of the port itself: passwords, limits, the gateway and shutdown. */
 
-const front = await Front.start();
-const client = await GrpcClient.connect(front.port);
+let front: Front;
+let client: GrpcClient;
+before(async () => {
+  front = await Front.start();
+  client = await GrpcClient.connect(front.port);
+});
 after(async () => {
   await client[Symbol.asyncDispose]();
   await front[Symbol.asyncDispose]();

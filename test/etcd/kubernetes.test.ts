@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { after, test } from "node:test";
+import { after, before, test } from "node:test";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
@@ -9,8 +9,12 @@ import { GrpcClient } from "../support/etcd/grpc.ts";
  * watched from where the list ended.
  */
 
-const front = await Front.start();
-const client = await GrpcClient.connect(front.port);
+let front: Front;
+let client: GrpcClient;
+before(async () => {
+  front = await Front.start();
+  client = await GrpcClient.connect(front.port);
+});
 after(async () => {
   await client[Symbol.asyncDispose]();
   await front[Symbol.asyncDispose]();

@@ -1,11 +1,15 @@
 import { equal, match, ok, rejects } from "node:assert/strict";
-import { after, test } from "node:test";
+import { after, before, test } from "node:test";
 import type { Draft } from "../../src/etcd/messages/schema.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 
-const front = await Front.start();
-const client = await GrpcClient.connect(front.port);
+let front: Front;
+let client: GrpcClient;
+before(async () => {
+  front = await Front.start();
+  client = await GrpcClient.connect(front.port);
+});
 after(async () => {
   await client[Symbol.asyncDispose]();
   await front[Symbol.asyncDispose]();

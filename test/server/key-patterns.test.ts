@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
+import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/index.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
 /** Users' key patterns also apply to commands that access keys without naming each one. */
-const live = await LiveServer.start();
-const admin = await RawClient.connect(live.port);
+let live: LiveServer;
+let admin: RawClient;
+before(async () => {
+  live = await LiveServer.start();
+  admin = await RawClient.connect(live.port);
+});
 after(async () => {
   admin[Symbol.dispose]();
   await live[Symbol.asyncDispose]();

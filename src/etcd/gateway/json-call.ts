@@ -148,7 +148,7 @@ export class JsonCall implements Call, Output {
       return true;
     }
     if (!this.#response.headersSent) this.#response.setHeader("content-type", "application/json");
-    if (this.#method.streamsResponses) return this.#write(text);
+    if (this.#method.streamsResponses) return this.#writeChunk([text]);
     this.#unaryBody = text;
     return true;
   }
@@ -165,14 +165,14 @@ export class JsonCall implements Call, Output {
     return hasRoom;
   }
 
-  /** Writes buffers as one HTTP chunk without copying them, because a client may parse each chunk as a message. */
-  #writeChunk(buffers: readonly Buffer[]): boolean {
+  /** Writes parts as one HTTP chunk without copying them, because a client may parse each chunk as a message. */
+  #writeChunk(parts: readonly (string | Buffer)[]): boolean {
     const response = this.#response;
+    if (!response.headersSent) response.writeHead(200);
     const { chunkedEncoding } = response;
-    if (buffers.length === 1) return this.#write(buffers[0]!);
-    const size = buffers.reduce((sum, { length }) => sum + length, 0);
-    const pieces = chunkedEncoding ? [`${size.toString(16)}\r\n`, ...buffers, "\r\n"] : buffers;
-    // Node.js would make a chunk of each write.
+    const size = parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0);
+    const pieces = chunkedEncoding ? [`${size.toString(16)}\r\n`, ...parts, "\r\n"] : parts;
+    // Depending on its release, Node.js would make a chunk of each write, or one of all writes in a tick.
     response.chunkedEncoding = false;
     let hasRoom = true;
     for (const piece of pieces) hasRoom = this.#write(piece);

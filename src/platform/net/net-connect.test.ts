@@ -124,7 +124,7 @@ test("small writes are sent immediately and keep-alive is on, with and without T
     stream.destroy();
     await seen.close;
     assert.deepEqual(noDelay.mock.calls.at(-1)?.arguments, [true]);
-    assert.deepEqual(keepAlive.mock.calls.at(-1)?.arguments, [true, 7]);
+    assert.deepEqual(keepAlive.mock.calls.at(-1)?.arguments.slice(0, 2), [true, 7]);
     noDelay.mock.resetCalls();
     keepAlive.mock.resetCalls();
   }

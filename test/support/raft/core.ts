@@ -1,3 +1,4 @@
+import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import type { Patch } from "../../../sim/mutants/mutant.ts";
 import { Planted } from "../../../sim/mutants/plant.ts";
@@ -23,4 +24,4 @@ export async function withMutant<T>(mutant: Patch, use: (path: string) => Promis
  * paper/mutants.slow.test.ts sets it.
  */
 const path = process.env.KVORUM_CORE;
-export const core: Core = path === undefined ? { RawNode } : await coreAt(path);
+export const core: Core = path === undefined ? { RawNode } : createRequire(import.meta.url)(path);
