@@ -1,5 +1,6 @@
+import { reservePort } from "../../test/support/ports.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
-import { lastingPort, Program } from "./program.ts";
+import { Program } from "./program.ts";
 
 /** The id, ports and data folder of one cluster member. */
 export interface MemberSpec {
@@ -39,7 +40,7 @@ export class Cluster implements AsyncDisposable {
   static async start(kind: ClusterKind, size: number, dataFolder: () => string): Promise<Cluster> {
     const specs: MemberSpec[] = [];
     for (let i = 1; i <= size; i++) {
-      const [port, peerPort, etcdPort] = [await lastingPort(), await lastingPort(), await lastingPort()];
+      const [port, peerPort, etcdPort] = [await reservePort(), await reservePort(), await reservePort()];
       specs.push({ id: `n${i}`, port, peerPort, etcdPort, folder: dataFolder() });
     }
     await kind.prepare?.(specs);

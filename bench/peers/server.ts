@@ -1,6 +1,7 @@
+import { reservePort } from "../../test/support/ports.ts";
 import { pinned, serverCore, shown } from "../programs.ts";
 import { ask } from "./ask.ts";
-import { freePort, Program } from "./program.ts";
+import { Program } from "./program.ts";
 
 /** A server that is measured, ours or a peer's. Dispose of it to stop it. */
 export interface Server extends AsyncDisposable {
@@ -24,7 +25,7 @@ export async function startServer(
   command: readonly string[],
   folder: string | undefined,
 ): Promise<Server> {
-  const port = await freePort();
+  const port = await reservePort();
   const words = command.map((word) => word.replace("PORT", String(port)).replace("DATA", folder ?? "DATA"));
   const startedMs = performance.now();
   const program = new Program(serverCore, words);

@@ -2,10 +2,11 @@ import { setTimeout as pause } from "node:timers/promises";
 import { clusterClientPortFor } from "../../src/peers/about.ts";
 import { slotCount } from "../../src/protocol/key-slot.ts";
 import { evenFirstSlot } from "../../src/protocol/shard-map.ts";
+import { reservePort } from "../../test/support/ports.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
 import { ask, textOf } from "./ask.ts";
 import { kvorumProgram } from "./kvorum.ts";
-import { lastingPorts, Program } from "./program.ts";
+import { Program } from "./program.ts";
 import { programOf } from "./releases.ts";
 
 /** The slots of a shard, and the client port of its leader. */
@@ -33,7 +34,7 @@ const members = 3;
 export async function startShards(count: number, folder?: string): Promise<Sharded> {
   // One more shard leaves room for a split.
   const length = (count + 1) * members;
-  const port = await lastingPorts(length);
+  const port = await reservePort(length);
   // The slot map has the ports for cluster clients, which do not forward.
   const plainPorts = new Map(Array.from({ length }, (_, i) => [clusterClientPortFor(port + i), port + i]));
   const withPlainPort = (range: ShardRange): ShardRange => ({
@@ -69,7 +70,7 @@ export async function startShards(count: number, folder?: string): Promise<Shard
 
 /** Starts Valkey Cluster in memory, with `count` primaries and no replicas. */
 export async function startValkeyCluster(count: number, folder: string): Promise<Sharded> {
-  const port = await lastingPorts(count);
+  const port = await reservePort(count);
   const command = [
     ...[programOf("Valkey"), "--bind", "127.0.0.1", "--port", "PORT", "--save", "", "--appendonly", "no"],
     ...["--dir", "DATA", "--cluster-enabled", "yes", "--cluster-config-file", "nodes-PORT.conf"],

@@ -1,10 +1,10 @@
+import { reservePort } from "../../test/support/ports.ts";
 import { fill } from "../load/fill.ts";
 import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { run } from "../load/run.ts";
 import { valueBytes } from "../load/set-batch.ts";
 import { ask } from "../peers/ask.ts";
 import { kvorumProgram } from "../peers/kvorum.ts";
-import { lastingPort } from "../peers/program.ts";
 import { programOf } from "../peers/releases.ts";
 import { startServer } from "../peers/server.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
@@ -42,7 +42,7 @@ async function measure(bench: Bench): Promise<Findings> {
     ...["--listen", "127.0.0.1:PORT", ...files],
   ];
   // Redis needs a second port for TLS.
-  const tlsPort = await lastingPort();
+  const tlsPort = await reservePort();
   const redis = [
     ...[programOf("Redis"), "--bind", "127.0.0.1", "--port", "PORT", "--save", ""],
     ...["--tls-port", String(tlsPort), "--tls-auth-clients", "no", ...files],

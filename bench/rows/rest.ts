@@ -1,9 +1,10 @@
 import { join } from "node:path";
+import { reservePort } from "../../test/support/ports.ts";
 import { queueLoad, restOf } from "../load/queue-load.ts";
 import { valueBytes } from "../load/set-batch.ts";
 import { ask } from "../peers/ask.ts";
 import { kvorumProgram } from "../peers/kvorum.ts";
-import { lastingPort, Program } from "../peers/program.ts";
+import { Program } from "../peers/program.ts";
 import { startServer } from "../peers/server.ts";
 import { pinned, serverCore, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
@@ -25,7 +26,7 @@ export const rest: Row = {
 async function measure(bench: Bench): Promise<Findings> {
   const value = "x".repeat(valueBytes);
   const reply = JSON.stringify({ result: btoa(value) });
-  const restPort = await lastingPort();
+  const restPort = await reservePort();
   const command = [process.execPath, kvorumProgram, "start", "--memory", "--loglevel", "error"];
   await using node = await startServer(
     "kvorum",
@@ -34,7 +35,7 @@ async function measure(bench: Bench): Promise<Findings> {
   );
   await ask(node.port, "SET", "key", value);
   await ask(node.port, "CONFIG", "SET", "requirepass", token);
-  const barePort = await lastingPort();
+  const barePort = await reservePort();
   const bare = new Program(serverCore, [
     process.execPath,
     join(import.meta.dirname, "../peers/bare-http.js"),

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { runKvorum } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { S3Server, s3Server } from "../support/s3-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -98,7 +98,7 @@ test(
   async () => {
     using folder = new TemporaryFolder();
     await using server = await S3Server.start();
-    const port = await freePort();
+    const port = await reservePort();
     const failureOf = async (
       bucket: string,
       environment: Readonly<Record<string, string>>,

@@ -3,7 +3,7 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { runKvorum } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -45,7 +45,7 @@ test("a failed backup is reported in the log and the metrics, and the node keeps
   using folder = new TemporaryFolder();
   const backups = join(folder.path, "backups");
   writeFileSync(backups, "a file stands in the way");
-  const port = await freePort();
+  const port = await reservePort();
   const http = ["--http-listen", `127.0.0.1:${port}`];
   const options = ["--backup-dir", backups, ...everySecond, ...http];
   await using node = await SpawnedNode.startIn(join(folder.path, "n1"), ...options);

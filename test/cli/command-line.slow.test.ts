@@ -6,8 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { type Ending, runKvorum, startAtTerminal, startKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { type ProgramName, requireProgram } from "../support/programs.ts";
-import { freePort, redis, startRedis } from "../support/redis-server.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
 
 const script = requireProgram("script" as ProgramName);
 const folder = mkdtempSync(join(tmpdir(), "kvorum-command-line-"));
@@ -157,7 +158,7 @@ test("config check reports a valid configuration without starting anything", asy
 });
 
 test("an unreachable server prints one line and exits with 1", async () => {
-  const port = await freePort();
+  const port = await reservePort();
   const line = new RegExp(
     `nothing listens on 127.0.0.1:${port}; if the node has stopped, start it again with`,
   );
@@ -174,7 +175,7 @@ test("an unreachable server prints one line and exits with 1", async () => {
 test("an empty variable counts as unset, and KVORUM_PORT sets the port", async () => {
   const empty = { KVORUM_CONFIG: "", KVORUM_CONNECT: "", KVORUM_DATA: "" };
   assert.equal((await runKvorum(["config", "check"], { environment: empty })).code, 0);
-  const port = String(await freePort());
+  const port = String(await reservePort());
   const environment = { ...empty, KVORUM_PORT: port };
   failedWith(
     await runKvorum(["get", "a"], { environment }),
@@ -256,7 +257,7 @@ test(
 
 test("the first reachable server is used", redis, async () => {
   await using server = await startRedis();
-  const at = `127.0.0.1:${await freePort()},127.0.0.1:${server.port}`;
+  const at = `127.0.0.1:${await reservePort()},127.0.0.1:${server.port}`;
   assert.equal((await runKvorum(["ping", "-c", at])).stdout, "PONG\n");
 });
 
@@ -378,7 +379,7 @@ test(
 );
 
 test("the shell reports a lost connection and reconnects", needsBoth, async () => {
-  const port = await freePort();
+  const port = await reservePort();
   const first = await startRedis("--port", String(port));
   const shell = startAtTerminal(script.path, ["cli", "-c", `127.0.0.1:${port}`], {});
   await shell.sees(/> $/);

@@ -3,8 +3,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { lastingPorts } from "../../bench/peers/program.ts";
 import { type Ending, type Running, runKvorum, startKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 
@@ -22,7 +22,7 @@ class PageCluster {
   #firstPort = 0;
 
   async start(title: string): Promise<void> {
-    this.#firstPort = await lastingPorts(10);
+    this.#firstPort = await reservePort(10);
     const yaml = configurationOf(title);
     assert.ok(["requirepass", ...Object.keys(parse(yaml))].length <= 10);
     await this.succeed(this.local(/kvorum (cert .*)/.exec(page)![1]!).split(" "));

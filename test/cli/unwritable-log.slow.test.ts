@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { readConfig } from "../../src/node/config.ts";
 import { startNode } from "../../src/node/index.ts";
 import { program, Running } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
@@ -33,7 +33,7 @@ if (process.platform === "linux") {
   for (const where of [">/dev/full 2>/dev/full", ">&- 2>&-", "| true"]) {
     test(`a node serves, saves and stops gracefully when it is started with ${where}`, async () => {
       using folder = new TemporaryFolder();
-      const port = await freePort();
+      const port = await reservePort();
       const command = where.startsWith("|") ? `"$0" "$@" 2>&1 ${where}; wait` : `exec "$0" "$@" ${where}`;
       const args = ["start", "--listen", `127.0.0.1:${port}`, "--data", join(folder.path, "data")];
       const running = new Running(

@@ -6,7 +6,7 @@ import { KvClient } from "../../src/client/api/client.ts";
 import { ownNames } from "../../src/client/options/options.ts";
 import { sameAs } from "../../src/client/options/other-clients.ts";
 import { Running } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { expectedOutput, snippetsOf } from "./snippets.ts";
 
@@ -25,7 +25,7 @@ function ownTestOf(path: string): string | undefined {
 }
 
 test("every snippet of the manual runs unchanged, exits by itself, and prints what it says", async (t) => {
-  const sentinelPort = await freePort();
+  const sentinelPort = await reservePort();
   await using node = await SpawnedNode.start("--sentinel-listen", `127.0.0.1:${sentinelPort}`);
   await using client = new KvClient(`127.0.0.1:${node.port}`);
   const redirection = new URL(import.meta.resolve("./redirect-ports.js"));

@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { KvClient } from "../../src/client/api/client.ts";
 import { Script } from "../../src/client/api/script.ts";
 import { KvClientError } from "../../src/client/errors.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** Errors name their command and key, and no value. */
@@ -134,7 +134,7 @@ test("a transaction names the command that failed, or else all its commands", as
 
 test("operations that fail for one reason each get their own error", async () => {
   await using wrong = new KvClient(`127.0.0.1:${node.port}`, { username: "nobody", password: secret });
-  await using unreachable = new KvClient(`127.0.0.1:${await freePort()}`, { timeout: 50 });
+  await using unreachable = new KvClient(`127.0.0.1:${await reservePort()}`, { timeout: 50 });
   for (const one of [wrong, unreachable])
     await Promise.all(
       ["a", "b"].flatMap((key) => [

@@ -7,14 +7,14 @@ import { promisify } from "node:util";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientError } from "../../src/client/errors.ts";
 import { Cluster } from "../support/cluster.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 
 const entryPoint = join(import.meta.dirname, "../../src/client/index.js");
 
 /** Runs a program whose `client` has no reachable member, and returns its output. It must exit by itself. */
 async function runWithoutCluster(program: string, options = "{}"): Promise<string> {
   const source = `import { KvClient } from ${JSON.stringify(entryPoint)};
-    const client = new KvClient("127.0.0.1:${await freePort()}", ${options});
+    const client = new KvClient("127.0.0.1:${await reservePort()}", ${options});
     ${program}`;
   const args = ["--input-type=module", "-e", source];
   return (await promisify(execFile)(process.execPath, args, { timeout: 20_000 })).stdout.trim();
@@ -41,7 +41,7 @@ test("an idle client and ended iterations let the process exit during an outage"
 });
 
 test("config and consume report an outage at startup once", async () => {
-  const client = new KvClient(`127.0.0.1:${await freePort()}`, { timeout: 100 });
+  const client = new KvClient(`127.0.0.1:${await reservePort()}`, { timeout: 100 });
   const reports: string[] = [];
   const options = (name: string): { onInterrupted(): void } => ({ onInterrupted: () => reports.push(name) });
   const calls = Promise.allSettled([

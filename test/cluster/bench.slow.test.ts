@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum, startKvorum } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 
 /**
  * Checks that `kvorum bench` prints valid numbers and cleans up. The values of the numbers are not checked.
@@ -62,7 +62,7 @@ test("an interrupted kvorum bench prints partial results and deletes its keys", 
 });
 
 test("an unreachable cluster and invalid options are each reported in one line", async () => {
-  const nobody = `127.0.0.1:${await freePort()}`;
+  const nobody = `127.0.0.1:${await reservePort()}`;
   const gone = await runKvorum(["bench", "-c", nobody]);
   assert.equal(gone.code, 1);
   assert.match(gone.stderr, /^kvorum: nothing listens on .*\n$/);

@@ -3,8 +3,8 @@ import net, { type AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum, startAtTerminal } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { type ProgramName, requireProgram } from "../support/programs.ts";
-import { freePort } from "../support/redis-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** How the CLI behaves when members of its cluster are down or die. */
@@ -25,7 +25,7 @@ async function done(running: Promise<Ending>): Promise<string> {
 }
 
 test("every command works when the first address is down", async () => {
-  const at = `127.0.0.1:${await freePort()},${cluster.clientsOf("n2")}`;
+  const at = `127.0.0.1:${await reservePort()},${cluster.clientsOf("n2")}`;
   const kvorum = (...args: readonly string[]): Promise<string> => done(runKvorum([...args, "-c", at]));
   assert.equal(await kvorum("set", "a", "1"), "OK\n");
   assert.equal(await kvorum("get", "a"), "1\n");

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import { test } from "node:test";
 import { type Ending, Running, type RunOptions, runKvorum, startKvorum } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
@@ -19,7 +19,7 @@ class Local {
   }
 
   static async make(count = 3): Promise<Local> {
-    return new Local(await freePort(count));
+    return new Local(await reservePort(count));
   }
 
   get dir(): string {

@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { reservePort } from "../support/ports.ts";
 import { requireRight } from "../support/programs.ts";
-import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -65,7 +65,7 @@ test(
     const data = join(small!.path, "n1");
     let written = 0;
     {
-      const http = `127.0.0.1:${await freePort()}`;
+      const http = `127.0.0.1:${await reservePort()}`;
       await using node = await SpawnedNode.startIn(data, "--http-listen", http);
       using client = await RawClient.connect(node.port);
       let reply: unknown = "OK";

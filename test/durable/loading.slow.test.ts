@@ -4,7 +4,7 @@ import { after, test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import type { Logger } from "../../src/platform/logger.ts";
 import { startKvorum } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -42,7 +42,7 @@ async function connected(port: number): Promise<RawClient> {
 
 test("a loading node replies LOADING, reports its progress, and then serves everything", async () => {
   await written;
-  const port = await freePort();
+  const port = await reservePort();
   const running = starting(port);
   using client = await connected(port);
   const parts: number[] = [];
@@ -69,7 +69,7 @@ test("a loading node replies LOADING, reports its progress, and then serves ever
 
 test("a loading node handles the stop signal", async () => {
   await written;
-  const port = await freePort();
+  const port = await reservePort();
   const running = starting(port);
   using client = await connected(port);
   assert.match(String(await client.call("GET", "0:0")), /^-LOADING /);

@@ -5,8 +5,8 @@ import { describe, test } from "node:test";
 import { certificate, privateKey } from "../support/certificate.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { firingAlerts, promtool, type Scrape, scrape } from "../support/prometheus.ts";
-import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -96,7 +96,7 @@ describe("the alert rules", promtool, () => {
   });
 
   test("report full memory only if no key can be evicted", async () => {
-    const address = `127.0.0.1:${await freePort()}`;
+    const address = `127.0.0.1:${await reservePort()}`;
     const cache = ["--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru"];
     await using node = await SpawnedNode.start("--http-listen", address, ...cache);
     await using client = await RawClient.connect(node.port);
@@ -120,7 +120,7 @@ describe("the alert rules", promtool, () => {
 
   test("report a certificate that expires soon", async () => {
     using folder = new TemporaryFolder();
-    const [address, file] = [`127.0.0.1:${await freePort()}`, join(folder.path, "node.pem")];
+    const [address, file] = [`127.0.0.1:${await reservePort()}`, join(folder.path, "node.pem")];
     writeFileSync(file, `${certificate}\n${privateKey}`);
     const tls = ["--tls-cert-file", file, "--tls-key-file", file, "--tls-plain", "yes"];
     await using _node = await SpawnedNode.start("--http-listen", address, ...tls);

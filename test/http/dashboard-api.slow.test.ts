@@ -4,7 +4,7 @@ import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import type { CommandsResponse, ConsoleLine, Overview, Refusal } from "../../src/http/api.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
@@ -18,7 +18,7 @@ class Served {
   }
 
   static async start(...options: readonly string[]): Promise<Served> {
-    const port = await freePort();
+    const port = await reservePort();
     const node = await SpawnedNode.start("--http-listen", `127.0.0.1:${port}`, ...options);
     return new Served(node, port);
   }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { browse, open, patience, program } from "../support/browser.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { until } from "../support/until.ts";
@@ -191,7 +191,7 @@ test(
   "keys can be viewed and edited after login, and their values are rendered as text",
   program,
   async () => {
-    const port = await freePort();
+    const port = await reservePort();
     const http = ["--http-listen", `127.0.0.1:${port}`];
     await using node = await SpawnedNode.start(...http, "--requirepass", "secret");
     await using client = await RawClient.connect(node.port);

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { settings } from "../../src/settings/table.ts";
 import { variablesOf } from "../../src/settings/variables.ts";
 import { Running } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { requireProgram } from "../support/programs.ts";
-import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -62,9 +62,9 @@ test("members of the Compose file announce their published ports for etcd and HT
 });
 
 test("the probes of the image and the chart bypass a proxy", requireProgram("busybox"), async () => {
-  const port = await freePort();
+  const port = await reservePort();
   await using _node = await SpawnedNode.start("--http-listen", `127.0.0.1:${port}`);
-  const proxy = `http://127.0.0.1:${await freePort()}`;
+  const proxy = `http://127.0.0.1:${await reservePort()}`;
   for (const file of ["Dockerfile", "members.yaml"]) {
     const probe = found(texts.get(file), /(wget -.*8379\/\w+)/g)[0]!.replace("8379", String(port));
     const { code, stderr } = await new Running("sh", ["-c", `http_proxy=${proxy} busybox ${probe}`], {})
@@ -75,7 +75,7 @@ test("the probes of the image and the chart bypass a proxy", requireProgram("bus
 
 test("dashboard and alerts use metrics that a leader exports", async () => {
   using folder = new TemporaryFolder();
-  const port = await freePort();
+  const port = await reservePort();
   using backups = new TemporaryFolder();
   await using node = await SpawnedNode.startIn(
     folder.path,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -16,7 +16,7 @@ class Monitored {
   }
 
   static async start(...options: readonly string[]): Promise<Monitored> {
-    const port = await freePort();
+    const port = await reservePort();
     const http = ["--http-listen", `127.0.0.1:${port}`];
     return new Monitored(await SpawnedNode.start(...http, ...options), port);
   }
@@ -84,7 +84,7 @@ test("monitoring reads what a node does, in the text format of Prometheus", asyn
 
 test("a node with a data directory reports its disk latency", async () => {
   using folder = new TemporaryFolder();
-  const port = await freePort();
+  const port = await reservePort();
   await using node = await SpawnedNode.startIn(folder.path, "--http-listen", `127.0.0.1:${port}`);
   await using client = await RawClient.connect(node.port);
   for (let i = 0; i < 10; i++) await client.call("SET", "key", "value");

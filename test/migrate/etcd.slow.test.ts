@@ -7,7 +7,7 @@ import { Cluster } from "../support/cluster.ts";
 import { runKvorum, startKvorum } from "../support/command-line.ts";
 import { Front } from "../support/etcd/front.ts";
 import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { EtcdKeys } from "./etcd-source.ts";
 
@@ -16,7 +16,7 @@ test("an etcd with TLS, certificates for clients and a password", etcd, async ()
   const [cert, key] = [join(folder.path, "certificate.pem"), join(folder.path, "key.pem")];
   writeFileSync(cert, certificate);
   writeFileSync(key, privateKey);
-  const tlsPort = await freePort();
+  const tlsPort = await reservePort();
   const files = ["--cert-file", cert, "--key-file", key, "--client-cert-auth", "--trusted-ca-file", cert];
   await using source = await startEtcd([`https://127.0.0.1:${tlsPort}`], ...files);
   await using target = await Front.start();
@@ -45,7 +45,7 @@ test("a killed import resumes, even while the cluster loses its leader and etcd 
   await using source = await startEtcd();
   await using cluster = new Cluster(["n1", "n2", "n3"]);
   const ids = ["n1", "n2", "n3"] as const;
-  const port = await freePort();
+  const port = await reservePort();
   for (const id of ids)
     cluster.start(id, "--cluster", cluster.list, "--etcd-listen", `${cluster.hostOf(id)}:${port}`);
   for (const id of ids) await cluster.serving(id);

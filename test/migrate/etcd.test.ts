@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { Front } from "../support/etcd/front.ts";
 import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { EtcdKeys } from "./etcd-source.ts";
 import { connect, importFrom } from "./source-keys.ts";
 
@@ -90,7 +90,7 @@ test("a source that is not etcd is rejected with the reason", async () => {
   await using target = await Front.start();
   const { port } = target.redis;
   const refusals: readonly (readonly [source: string, reason: RegExp])[] = [
-    [`etcd://127.0.0.1:${await freePort()}`, /^kvorum: etcd at [^ ]+: connect ECONNREFUSED/],
+    [`etcd://127.0.0.1:${await reservePort()}`, /^kvorum: etcd at [^ ]+: connect ECONNREFUSED/],
     [`etcd://127.0.0.1:${port}`, /^kvorum: etcd at [^ ]+: /],
     [`etcd://127.0.0.1:${target.port}`, /belongs to the cluster into which its keys would be copied/],
     ["etcd://127.0.0.1:1/keys", /^kvorum: the source is not a valid etcd URL: expected etcd:/],

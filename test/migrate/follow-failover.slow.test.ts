@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Running } from "../support/command-line.ts";
-import { freePort, redis, startRedis } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 import { Following, Store } from "./following.ts";
@@ -154,7 +155,7 @@ describe("import --follow", { ...redis, concurrency: true }, () => {
       `follows Sentinel if it starts ${start} the failover`,
       async ({ primary, replica, servers }, other) => {
         using folder = new TemporaryFolder();
-        const [file, port] = [join(folder.path, "sentinel.conf"), await freePort()];
+        const [file, port] = [join(folder.path, "sentinel.conf"), await reservePort()];
         writeFileSync(
           file,
           `port ${port}\nbind 127.0.0.1\nsentinel monitor main 127.0.0.1 ${servers[0].port} 1\n`,
@@ -185,7 +186,7 @@ describe("import --follow", { ...redis, concurrency: true }, () => {
       const nodes = await startCluster(redis.path, "--repl-diskless-sync", "no");
       await using first = nodes[0];
       await using second = nodes[1];
-      const bus = await freePort();
+      const bus = await reservePort();
       await using third = await startRedis("--cluster-enabled", "yes", "--cluster-port", String(bus));
       await using server = await startRedis();
       const [primary, replica, other] = [new Store(first), new Store(third), new Store(server)];

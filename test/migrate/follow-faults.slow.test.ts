@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { Cluster } from "../support/cluster.ts";
-import { freePort, redis, startRedis } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 import { Following, Load, Store } from "./following.ts";
@@ -78,7 +79,7 @@ test("a failover in a Redis Cluster is followed", redis, async () => {
   const nodes = await startCluster(redis.path, "--repl-diskless-sync-delay", "0");
   await using first = nodes[0];
   await using _second = nodes[1];
-  const bus = await freePort();
+  const bus = await reservePort();
   await using third = await startRedis("--cluster-enabled", "yes", "--cluster-port", String(bus));
   await using node = await LiveServer.start();
   using primary = new Store(first);

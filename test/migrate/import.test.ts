@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { certificate, privateKey } from "../support/certificate.ts";
 import { runKvorum } from "../support/command-line.ts";
-import { freePort, redis, startRedis } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
@@ -25,7 +26,7 @@ test("a single database is imported over TLS and with a password", redis, async 
   const [cert, key] = [join(folder.path, "certificate.pem"), join(folder.path, "key.pem")];
   writeFileSync(cert, certificate);
   writeFileSync(key, privateKey);
-  const tlsPort = await freePort();
+  const tlsPort = await reservePort();
   const tls = ["--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", cert];
   const options = ["--tls-port", String(tlsPort), ...tls, "--requirepass", "two words"];
   await using source = await startRedis(...options);

@@ -1,4 +1,5 @@
-import { freePort, type RedisServer, startRedisFrom } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
+import { type RedisServer, startRedisFrom } from "../support/redis-server.ts";
 import { connect } from "./source-keys.ts";
 
 /** Two nodes of a Redis cluster with half of the slots each. */
@@ -6,7 +7,7 @@ export async function startCluster(
   program: string,
   ...options: readonly string[]
 ): Promise<readonly [RedisServer, RedisServer]> {
-  const buses = [await freePort(), await freePort()] as const;
+  const buses = [await reservePort(), await reservePort()] as const;
   const start = (bus: number): Promise<RedisServer> =>
     startRedisFrom(
       program,

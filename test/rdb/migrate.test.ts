@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
 import type { RequestArgument } from "../../src/protocol/request-encoder.ts";
-import { freePort, redis, startRedis } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { serveSockets } from "../support/socket-server.ts";
@@ -37,7 +38,7 @@ test("MIGRATE has the replies, effects, events and permissions of Redis", redis,
     ].map((rest) => `${to} ${rest}`),
     ...["SET a 1 EX 1000", `${to} a 0 5000 AUTH wrong`, `${to} a 99 5000`],
     `MIGRATE ${host} ${silent.port} e 0 20`,
-    `MIGRATE ${host} ${await freePort()} e 0 5000`,
+    `MIGRATE ${host} ${await reservePort()} e 0 5000`,
     `COMMAND GETKEYSANDFLAGS ${to}  0 5000 AUTH keys KEYS a b`,
     ...["ACL SETUSER mover on nopass +migrate ~e %R~f", "AUTH mover x"],
     ...["f 0 5000 COPY", " 0 5000 KEYS e f", " 0 5000 KEYS e"].map((rest) => `${to} ${rest}`),

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Running } from "../support/command-line.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 for (const signal of ["SIGINT", "SIGTERM"] as const)
   test(`npm start passes its arguments and ${signal} to the cluster`, async (t) => {
     using folder = new TemporaryFolder();
-    const args = ["start", "--", "--nodes=1", `--dir=${folder.path}`, `--base-port=${await freePort()}`];
+    const args = ["start", "--", "--nodes=1", `--dir=${folder.path}`, `--base-port=${await reservePort()}`];
     const environment = { npm_config_update_notifier: "false" };
     const npm = new Running("npm", args, { directory: join(import.meta.dirname, "../../.."), environment });
     t.after(() => npm.stop());

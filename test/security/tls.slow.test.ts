@@ -18,8 +18,8 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { defaults } from "../../src/settings/table.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { requireProgram } from "../support/programs.ts";
-import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -111,7 +111,7 @@ test("with certificate-only login, the holder of a user's certificate never beco
   using temporary = new TemporaryFolder();
   const made = await makeCertificates(join(temporary.path, "made"));
   for (const user of ["shöp", "guest"]) await makeCertificates(made, "--user", user);
-  const [etcd, http, sentinel] = [await freePort(), await freePort(), await freePort()];
+  const [etcd, http, sentinel] = [await reservePort(), await reservePort(), await reservePort()];
   await using node = await SpawnedNode.start(
     ...settings(made, "--tls-plain", "no", "--tls-auth-clients", "yes"),
     ...Object.entries({ etcd, http, sentinel }).flatMap(([name, port]) => [
@@ -337,7 +337,7 @@ test(
   async () => {
     using temporary = new TemporaryFolder();
     const made = await makeCertificates(join(temporary.path, "made"));
-    const [etcd, http] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+    const [etcd, http] = [`127.0.0.1:${await reservePort()}`, `127.0.0.1:${await reservePort()}`];
     await using _ = await SpawnedNode.start(
       ...settings(made, "--tls-auth-clients", "optional", "--requirepass", "secret"),
       ...["--etcd-listen", etcd, "--http-listen", http],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -60,7 +60,7 @@ test("an OpenTelemetry collector receives the trace of a write, in consecutive s
 
 test("an unreachable collector causes one log line", async () => {
   using folder = new TemporaryFolder();
-  const endpoint = `http://127.0.0.1:${await freePort()}`;
+  const endpoint = `http://127.0.0.1:${await reservePort()}`;
   await using node = await SpawnedNode.startIn(folder.path, "--otlp-endpoint", endpoint);
   await using client = await RawClient.connect(node.port);
   await client.call("SET", "key", "value");

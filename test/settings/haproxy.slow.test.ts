@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { requireProgram } from "../support/programs.ts";
-import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
@@ -23,7 +23,7 @@ test("the manual's HAProxy configuration uses the members that can serve clients
     start("n3"),
   ];
   for (const node of nodes) await node.sees(/(?:leads|follows \S+) in term/, "stderr");
-  const [path, port] = [join(folder.path, "haproxy.cfg"), await freePort()];
+  const [path, port] = [join(folder.path, "haproxy.cfg"), await reservePort()];
   const text = /```haproxy\n(.*?)```/s
     .exec(readFileSync(manual, "utf8"))![1]!
     .replace(/(?<=bind )\S+/, `127.0.0.1:${port}`)

@@ -6,8 +6,9 @@ import { test } from "node:test";
 import { isEtcdOption } from "../../src/settings/foreign/etcd.ts";
 import { isRedisDirective } from "../../src/settings/foreign/redis.ts";
 import { runKvorum, startKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { requireProgram, requireRight } from "../support/programs.ts";
-import { freePort, redis, startRedisFrom } from "../support/redis-server.ts";
+import { redis, startRedisFrom } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { configure } from "../support/settings.ts";
@@ -95,7 +96,7 @@ test("all flags of a real etcd are known", etcd, () => {
 
 test("a node starts from a redis.conf and flags of Redis, on all addresses of bind", async (t) => {
   using folder = new TemporaryFolder();
-  const [path, port] = [join(folder.path, "redis.conf"), await freePort()];
+  const [path, port] = [join(folder.path, "redis.conf"), await reservePort()];
   writeFileSync(
     path,
     `bind 127.0.0.1 127.0.0.2\rdaemonize yes\rzset-max-ziplist-entries 3\ruser default on >x +@all\r`,
@@ -124,7 +125,7 @@ test("a node starts from a redis.conf and flags of Redis, on all addresses of bi
 test("flags that kvorum shares with redis-server may be written as for redis-server", async (t) => {
   using folder = new TemporaryFolder();
   writeFileSync(join(folder.path, "dump.rdb"), "");
-  const port = await freePort();
+  const port = await reservePort();
   const flags = `--supervised systemd --daemonize no --port ${port} --client-output-buffer-limit pubsub 1 2 3
     --latency-tracking-info-percentiles 50 99 --client-output-buffer-limit normal 4 5 6`;
   const node = startKvorum(["start", ...flags.split(/\s+/)], { directory: folder.path });
@@ -159,7 +160,7 @@ test("ETCD_… variables do not move a node that has data in the default directo
 
 test("a cluster starts from etcd's flags alone", etcdctl, async () => {
   using folder = new TemporaryFolder();
-  const first = await freePort(6);
+  const first = await reservePort(6);
   const url = (offset: number): string => `http://localhost:${first + offset}`;
   const members = [0, 1, 2].map((i) => `infra${i}=${url(3 + i)}`).join(",");
   const nodes = [0, 1, 2].map((i) => {

@@ -3,8 +3,9 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Running, runKvorum, startKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { requireRight } from "../support/programs.ts";
-import { freePort, redis } from "../support/redis-server.ts";
+import { redis } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -24,7 +25,7 @@ async function compare<T>(
   program = redis.path,
 ): Promise<T> {
   using folder = new TemporaryFolder();
-  const [path, port] = [join(folder.path, "redis.conf"), await freePort()];
+  const [path, port] = [join(folder.path, "redis.conf"), await reservePort()];
   writeFileSync(path, `bind 127.0.0.1\nport ${port}\nsave ""\n${lines.replaceAll("; ", "\n")}\n`);
   const run = async (server: Running): Promise<T> => {
     try {
@@ -81,7 +82,7 @@ test("rename-command disables, renames and swaps commands", redis, async () => {
 
 test("stream-node-max-entries applies, and the later of an edit and CONFIG SET wins", async () => {
   using folder = new TemporaryFolder();
-  const [path, port] = [join(folder.path, "redis.conf"), await freePort()];
+  const [path, port] = [join(folder.path, "redis.conf"), await reservePort()];
   for (const [lines, size, next] of [
     ['stream-node-max-entries 2\nsave ""', 2],
     ["stream-node-max-entries 3", 3, "4"],

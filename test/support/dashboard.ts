@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach } from "node:test";
 import type { Browser, Locator, Page } from "playwright-core";
 import { browse, open, patience, program } from "./browser.ts";
-import { freePort } from "./redis-server.ts";
+import { reservePort } from "./ports.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
 
@@ -20,8 +20,8 @@ export class Dashboard {
     let browser: Browser | undefined;
     const faults: string[] = [];
     before(async () => {
-      this.#host = `127.0.0.1:${await freePort()}`;
-      this.etcdPort = await freePort();
+      this.#host = `127.0.0.1:${await reservePort()}`;
+      this.etcdPort = await reservePort();
       const ports = ["--http-listen", this.#host, "--etcd-listen", `127.0.0.1:${this.etcdPort}`];
       this.node = await SpawnedNode.startWith({ runMsMax: 0 }, "--memory", ...ports, ...flags);
       this.client = await RawClient.connect(this.node.port);

@@ -7,6 +7,7 @@ export type ExitStatus = number | NodeJS.Signals;
 /** The timeout for startup and shutdown, long enough for millions of keys or a busy machine. */
 const waitMsMax = 120_000;
 const probeIntervalMs = 20;
+const outputCharactersMax = 8_192;
 
 const alive = new Set<ChildProcess>();
 
@@ -101,5 +102,22 @@ export class ManagedProcess implements AsyncDisposable {
   /** The output to include in errors. Subclasses that capture output override it. */
   protected recentOutput(): string {
     return "";
+  }
+}
+
+/** A process that keeps the end of its output, to explain why it fails to start or stop. */
+export class LoggedProcess extends ManagedProcess {
+  #output = "";
+
+  constructor(command: readonly string[], options: SpawnOptions = {}) {
+    super(command, { ...options, stdio: ["ignore", "pipe", "pipe"] });
+    for (const stream of [this.process.stdout!, this.process.stderr!])
+      stream.on("data", (chunk: Buffer) => {
+        this.#output = `${this.#output}${chunk}`.slice(-outputCharactersMax);
+      });
+  }
+
+  override recentOutput(): string {
+    return this.#output;
   }
 }

@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Running } from "./command-line.ts";
+import { reservePort } from "./ports.ts";
 import { requireRight } from "./programs.ts";
-import { freePort } from "./redis-server.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
 
 // The rclone versions in Debian 12 and 13 are too old to serve S3.
@@ -35,7 +35,7 @@ export class S3Server implements AsyncDisposable {
   static async start(...buckets: readonly string[]): Promise<S3Server> {
     const folder = new TemporaryFolder();
     for (const name of buckets) mkdirSync(join(folder.path, name));
-    const address = `127.0.0.1:${await freePort()}`;
+    const address = `127.0.0.1:${await reservePort()}`;
     const args = ["serve", "s3", "--addr", address, "--auth-key", `${keyId},${secret}`, folder.path];
     // Disable the directory cache, so that rclone sees a bucket that a test creates later.
     const running = new Running("rclone", [...args, "--dir-cache-time", "0s"], {});

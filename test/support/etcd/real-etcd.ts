@@ -3,9 +3,9 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ManagedProcess } from "../managed-process.ts";
+import { LoggedProcess } from "../managed-process.ts";
+import { reservePort } from "../ports.ts";
 import { requireProgram } from "../programs.ts";
-import { freePort } from "../redis-server.ts";
 
 /** Options for the tests that start a real etcd. */
 export const etcd: { readonly path: string; readonly skip: string | false } = requireProgram("etcd");
@@ -24,7 +24,7 @@ export interface RealEtcd extends AsyncDisposable {
  */
 export async function startEtcd(urls: readonly string[] = [], ...options: string[]): Promise<RealEtcd> {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-etcd-"));
-  const [port, peerPort] = [await freePort(), await freePort()];
+  const [port, peerPort] = [await reservePort(), await reservePort()];
   const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
   const flags = [
     ...["--data-dir", folder, "--log-level", "error", "--name", "one", "--initial-cluster", `one=${peer}`],
@@ -51,8 +51,8 @@ export async function startEtcd(urls: readonly string[] = [], ...options: string
 }
 
 /** Starts the process, and waits until it is healthy at the URL `client`. */
-async function run(flags: readonly string[], client: string): Promise<ManagedProcess> {
-  const server = new ManagedProcess([etcd.path, ...flags], { stdio: "ignore" });
+async function run(flags: readonly string[], client: string): Promise<LoggedProcess> {
+  const server = new LoggedProcess([etcd.path, ...flags]);
   await server.untilReady("etcd", async () => assert.equal((await fetch(`${client}/health`)).status, 200));
   return server;
 }

@@ -1,0 +1,39 @@
+import { randomInt } from "node:crypto";
+import { createSocket } from "node:dgram";
+import { createServer } from "node:net";
+
+/** The distance between a client port and its default peer port, in kvorum and in Redis Cluster. */
+const peerPortOffset = 10_000;
+/** Ports and their peer ports are below the ephemeral range, so that no outgoing connection takes them. */
+const range = { from: 10_000, to: 20_000 } as const;
+const drawsMax = 1_000;
+
+/**
+ * Reserves `count` consecutive TCP ports of 127.0.0.1 and their peer ports until this process exits, and returns
+ * the first. No other caller in any process gets them, even while their server is down.
+ */
+export async function reservePort(count = 1): Promise<number> {
+  for (let draw = 0; draw < drawsMax; draw++) {
+    const first = randomInt(range.from, range.to - count);
+    const ports = Array.from({ length: count }, (_, i) => [first + i, first + i + peerPortOffset]).flat();
+    const results = await Promise.all(ports.map(async (port) => (await lock(port)) && isUnused(port)));
+    if (results.every(Boolean)) return first;
+  }
+  throw new Error(`no ${count} consecutive ports are free between ${range.from} and ${range.to}`);
+}
+
+/** Binds the UDP port of the same number as a lock, which the kernel releases even if this process is killed. */
+function lock(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket("udp4").unref();
+    socket.once("error", () => socket.close(() => resolve(false)));
+    socket.bind(port, "127.0.0.1", () => resolve(true));
+  });
+}
+
+function isUnused(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer().once("error", () => resolve(false));
+    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+  });
+}
