@@ -68,6 +68,12 @@ test("no test is focused or skipped", () => {
   assert.deepEqual(linesThatMatch(tests, new RegExp(`${called.source}|${asked.source}`)), []);
 });
 
+test("every randomized test has a seed", () => {
+  const tests = code.filter((path) => /^test\/|\.test\.ts$/.test(relative(root, path)));
+  const checked = tests.filter((path) => !/\/(?:support\/fast-check|layers\.test)\.ts$/.test(path));
+  assert.deepEqual(linesThatMatch(checked, /from "fast[-]check"|Math\.random\(/), []);
+});
+
 test("every relative link in a document resolves", () => {
   const broken = documents.flatMap((path) =>
     linksOf(read(path))

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { SimProcess } from "../machine/process.ts";
 import { Prng } from "../prng.ts";
 import { Scheduler } from "./scheduler.ts";

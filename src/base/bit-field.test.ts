@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { readField, writeField } from "./bit-field.ts";
 import { toInt64 } from "./int64.ts";
 

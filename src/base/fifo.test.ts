@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { Fifo } from "./fifo.ts";
 
 test("items leave in insertion order for any mix of pushes and shifts", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { addInt64, type Int64, negateInt64, parseInt64 } from "./int64.ts";
 
 function parse(text: string): Int64 | undefined {

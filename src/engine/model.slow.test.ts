@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { Pair, play, steps } from "../../test/support/engine/steps.ts";
+import { fc } from "../../test/support/fast-check.ts";
 
 test("the engine's replies and state match one Map per database over long random histories", () => {
   const history = fc.array(steps, { minLength: 50, maxLength: 400, size: "max" });

@@ -1,6 +1,6 @@
 import { test } from "node:test";
-import fc from "fast-check";
 import { Pair, play, steps } from "../../test/support/engine/steps.ts";
+import { fc } from "../../test/support/fast-check.ts";
 
 test("the engine's replies and state match one Map per database; model.slow.test.ts has longer histories", () => {
   fc.assert(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { anyMessage, ends, messageKinds, sent } from "../../test/support/peer-messages.ts";
 import { limits } from "../base/limits.ts";
 import { writeU32 } from "../base/numbers.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 as zlibCrc32 } from "node:zlib";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { crc32 } from "./crc32.ts";
 
 test("checksums match zlib for any length, offset and seed", () => {

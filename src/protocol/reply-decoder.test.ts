@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { limits } from "../base/limits.ts";
 import { type Reply, ReplyError, Verbatim } from "./reply.ts";
 import { BROKEN, type BulkForm, PARTIAL, PUSH, REPLY, ReplyDecoder } from "./reply-decoder.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { Collector, give, type Value } from "../../test/support/rdb/collector.ts";
 import { examples, plainExamples } from "../../test/support/rdb/examples.ts";
 import { payload } from "../../test/support/rdb/old-forms.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/fast-check.ts";
 import { canUnpackTo, packLzf, unpackLzf } from "./lzf.ts";
 
 function pack(bytes: Uint8Array, room = bytes.length - 4): Buffer {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { test } from "node:test";
-import fc from "fast-check";
 import { Prng } from "../../sim/prng.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { KvClientError } from "../../src/client/errors.ts";
 import { Cluster } from "../support/cluster.ts";
+import { fc } from "../support/fast-check.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { Everything } from "./everything.ts";
 import { FaultProxy, type ProxyFault } from "./fault-proxy.ts";

@@ -3,16 +3,16 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { redis8, startRedis8 } from "../support/redis-server.ts";
+import { firstSeed } from "../support/seed.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { testSize } from "../support/test-size.ts";
 import { type OpenPair, openPair } from "./pair.ts";
-import { freshSeed, runSeed, runSeeds, shrinkMs } from "./run.ts";
+import { runSeed, runSeeds, shrinkMs } from "./run.ts";
 import { showConversation, showDifference } from "./show.ts";
 import { shrink } from "./shrink.ts";
 
-/** The number of conversations with fixed seeds, and with a fresh seed, in each full test run. */
-const fixedSeeds = testSize(20, 60);
-const freshSeeds = testSize(15, 40);
+/** The number of conversations with each kind of store. */
+const memorySeeds = testSize(35, 100);
 const durableSeeds = testSize(8, 25);
 const clusterSeeds = testSize(6, 20);
 const ids = ["n1", "n2", "n3"];
@@ -24,15 +24,9 @@ describe("kvorum and Redis reply with the same bytes", redis8, () => {
   });
   after(() => pair[Symbol.asyncDispose]());
 
-  test("in random conversations that are always the same", () => runSeeds(pair, 1, fixedSeeds));
+  test("in random conversations", () => runSeeds(pair, firstSeed, memorySeeds));
 
   test("in a conversation that gives XREADGROUP the ID +", () => runSeeds(pair, 25_325_437, 1));
-
-  test("in random conversations with a fresh seed", async (t) => {
-    const first = freshSeed();
-    t.diagnostic(`seeds ${first} to ${first + freshSeeds - 1}`);
-    await runSeeds(pair, first, freshSeeds);
-  });
 });
 
 describe("so does a node that syncs every write before it replies", redis8, () => {

@@ -1,7 +1,8 @@
+import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import type { Address } from "./link.ts";
 import { openPair } from "./pair.ts";
-import { explain, freshSeed, runSeed } from "./run.ts";
+import { explain, runSeed } from "./run.ts";
 
 /**
  * Runs random conversations against a real Redis and kvorum, and stops at the first one in which their
@@ -28,7 +29,7 @@ const { values: options } = parseArgs({
   },
 });
 
-const first = options.seed === undefined ? freshSeed() : Number(options.seed);
+const first = options.seed === undefined ? randomInt(1e9) : Number(options.seed);
 const runs = Number(options.runs);
 await using pair = await openPair({
   reference: addresses(options.reference),

@@ -29,11 +29,6 @@ export async function runSeeds(pair: OpenPair, first: number, count: number): Pr
   }
 }
 
-/** A seed that was not used before, small enough to be typed. KVORUM_FRESH_SEED chooses it, so that .ci/run can be repeated. */
-export function freshSeed(): number {
-  return Number(process.env.KVORUM_FRESH_SEED ?? Math.floor(Math.random() * 1_000_000_000));
-}
-
 /**
  * Describes a failure for debugging: both replies, the shortest conversation that shows it, and how to
  * reproduce it.

@@ -1,9 +1,9 @@
 import { after, before, describe, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { type RedisServer, redis, startRedis } from "../support/redis-server.ts";
+import { firstSeed } from "../support/seed.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { testSize } from "../support/test-size.ts";
-import { freshSeed } from "./run.ts";
 import { compareSeeds } from "./waiting.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -16,11 +16,9 @@ describe("blocked clients get the same replies as from Redis", redis, () => {
   });
   after(() => Promise.all([reference[Symbol.asyncDispose](), cluster[Symbol.asyncDispose]()]));
 
-  test("in conversations with a fresh seed", async (t) => {
+  test("in random conversations", async () => {
     await using live = await LiveServer.start();
-    const first = freshSeed();
-    t.diagnostic(`seeds from ${first} on`);
-    await compareSeeds(reference.port, [{ host: "127.0.0.1", port: live.port }], first, testSize(8, 20));
+    await compareSeeds(reference.port, [{ host: "127.0.0.1", port: live.port }], firstSeed, testSize(8, 20));
   });
 
   test("through a follower", async () => {

@@ -1,13 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freshSeed } from "../differential/run.ts";
+import { firstSeed } from "../support/seed.ts";
 import { testSize } from "../support/test-size.ts";
 import { killAgainAndAgain } from "./kill-loop.ts";
 
-test("a node that is killed repeatedly under load keeps all that it acknowledged", async (t) => {
-  const seed = freshSeed();
-  t.diagnostic(`seed ${seed}`);
-  const sets = await killAgainAndAgain(seed, [
+test("a node that is killed repeatedly under load keeps all that it acknowledged", async () => {
+  const sets = await killAgainAndAgain(firstSeed, [
     // The log grows from round to round.
     { rounds: testSize(14, 50), options: [] },
     // The node takes snapshots and drops its log all the time.

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { firstSeed } from "../support/seed.ts";
 import { Comparison, defaults } from "./comparison.ts";
 import { kinds, type Scenario, scenarioOf } from "./scenario.ts";
 import { type Step, single } from "./step.ts";
 
-const firstSeed = Number(process.env.KVORUM_FRESH_SEED ?? 1);
 const comparison = new Comparison();
 after(() => comparison.stop());
 

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import type { Prng } from "../../sim/prng.ts";
 import { KvorumError } from "../../src/base/errors.ts";
@@ -20,6 +19,7 @@ import * as requests from "../../src/protocol/request-decoder.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { decodeDump, encodeDump } from "../../src/rdb/dump.ts";
 import { RdbReader } from "../../src/rdb/read-file.ts";
+import { fc } from "../support/fast-check.ts";
 import { allEntries, assertEntries, entry, scanned, TestLog } from "../support/log/harness.ts";
 import { anyMessage, ends, sent } from "../support/peer-messages.ts";
 import { Collector, give } from "../support/rdb/collector.ts";

@@ -10,12 +10,12 @@ import { isDocument } from "../../src/json/validate.ts";
 import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { argumentsOf, commandOf, decode, newestClient } from "../support/engine/harness.ts";
+import { firstSeed } from "../support/seed.ts";
 import { testSize } from "../support/test-size.ts";
 import { DocumentModel, type Expected, Rejection } from "./model.ts";
 import { key, type Request, randomRequest } from "./requests.ts";
 import { print } from "./tree.ts";
 
-const firstSeed = Number(process.env.KVORUM_FRESH_SEED ?? 1);
 const rejected = "an error";
 
 /** Calls `step` repeatedly for each seed, and adds the seed and the last request to a failure. */
@@ -34,7 +34,7 @@ function forEachSeed(
         step(request, model, random);
       } catch (cause) {
         const document = root === undefined ? "no document" : print(root);
-        throw new Error(`KVORUM_FRESH_SEED=${seed}: ${request[0].join(" ")} on ${document}`, { cause });
+        throw new Error(`KVORUM_TESTS_SEED=${seed}: ${request[0].join(" ")} on ${document}`, { cause });
       }
     }
   }

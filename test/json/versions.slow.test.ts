@@ -9,9 +9,9 @@ import { Span } from "../../src/engine/storage/trees/item.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { argumentsOf, commandOf, EngineClient, newestClient, type Word } from "../support/engine/harness.ts";
 import { loadedCopy, startSnapshot } from "../support/engine/snapshot-chunks.ts";
+import { firstSeed } from "../support/seed.ts";
 import { testSize } from "../support/test-size.ts";
 
-const firstSeed = Number(process.env.KVORUM_FRESH_SEED ?? 1);
 const keys = ["a", "b", "c"];
 
 /** Draws a write that is usually a small edit. Documents have about `bytes` bytes. */
@@ -80,7 +80,7 @@ for (const [bytes, seeds, rounds] of [
       try {
         run(new Prng(seed), bytes, rounds);
       } catch (cause) {
-        throw new Error(`KVORUM_FRESH_SEED=${seed}: ${(cause as Error).stack!.slice(-1_500)}`);
+        throw new Error(`KVORUM_TESTS_SEED=${seed}: ${(cause as Error).stack!.slice(-1_500)}`);
       }
   });
 

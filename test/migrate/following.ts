@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { Prng } from "../../sim/prng.ts";
 import { RedisNodes } from "../../src/migrate/redis/redis-nodes.ts";
 import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { type Ending, type Running, runKvorum, startKvorum } from "../support/command-line.ts";
@@ -78,6 +79,9 @@ interface LoadOptions {
   readonly writers?: number;
 }
 
+/** Shared by all writers, so that each draws its own stream name. */
+const prng = new Prng(1);
+
 /** Writes all types, with binary names, short TTLs and a consumer group, until it is stopped. */
 export class Load {
   commands = 0;
@@ -105,7 +109,7 @@ export class Load {
     store: Store,
     { databases = [0], hasFieldTtls = false, keys = 50 }: LoadOptions,
   ): Promise<void> {
-    const random = (count: number): number => Math.floor(Math.random() * count);
+    const random = (count: number): number => prng.below(count);
     const stream = `stream:${random(1e9)}`;
     await store.call(`XGROUP CREATE ${stream} group 0 MKSTREAM`);
     while (!this.#isStopped) {

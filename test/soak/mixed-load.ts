@@ -1,6 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { Etcd3 } from "etcd3";
 import { Redis } from "ioredis";
+import { Prng } from "../../sim/prng.ts";
 import { KvClient } from "../../src/client/index.ts";
 
 /** The number of keys of each type, which keeps the data size roughly constant. */
@@ -75,7 +76,7 @@ export class MixedLoad implements AsyncDisposable {
     this.#kvorum = new KvClient(ports.map((port) => `127.0.0.1:${port}`));
     reader.on("message", () => this.#delivered++);
     this.#running = Promise.all([
-      ...ports.map((_, i) => this.#act(this.#clients[i]!, rate / ports.length)),
+      ...ports.map((_, i) => this.#act(this.#clients[i]!, rate / ports.length, new Prng(i + 1))),
       this.#take(worker),
       this.#visit(ports, connect),
       this.#lock(),
@@ -104,8 +105,8 @@ export class MixedLoad implements AsyncDisposable {
   }
 
   /** Sends commands in every tick, whether or not those before were answered, up to a second's worth. */
-  async #act(redis: Redis, rate: number): Promise<void> {
-    const random: Random = (below) => Math.floor(Math.random() * below);
+  async #act(redis: Redis, rate: number, prng: Prng): Promise<void> {
+    const random: Random = (below) => prng.below(below);
     let owed = 0;
     for (let due = 0; !this.#isOver; await pause(tickMs)) {
       for (due = Math.min(due + (rate * tickMs) / 1_000, rate); due >= 1 && owed < rate; due--) {

@@ -1,7 +1,7 @@
-import fc from "fast-check";
 import { encodeFrame } from "../../src/peers/codec.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
 import type { EntryKind, Message, Snapshot } from "../../src/raft/index.ts";
+import { fc } from "./fast-check.ts";
 
 /** The sender and the receiver of the messages that this file generates. */
 export const ends = { from: "n1", to: "n2" } as const;

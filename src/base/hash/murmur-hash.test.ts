@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/fast-check.ts";
 import { murmurHash64 } from "./murmur-hash.ts";
 
 const factor = 0xc6a4a7935bd1e995n;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/fast-check.ts";
 import { formatDigits, formatDouble } from "./double.ts";
 
 test("numbers are formatted as in Redis 7.2", () => {

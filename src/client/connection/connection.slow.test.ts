@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import type net from "node:net";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/fast-check.ts";
 import { redis, startRedis } from "../../../test/support/redis-server.ts";
 import { serveSockets } from "../../../test/support/socket-server.ts";
 import { limits } from "../../base/limits.ts";

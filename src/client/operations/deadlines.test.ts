@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/fast-check.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { Deadlines, Expirable } from "./deadlines.ts";
 import { Retries } from "./retries.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { dump } from "../../../test/support/engine/dump.ts";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { chunksOf, fresh, variety } from "../../../test/support/engine/snapshot-chunks.ts";
+import { fc } from "../../../test/support/fast-check.ts";
 import { KvorumError } from "../../base/errors.ts";
 import type { Engine } from "../engine.ts";
 import { loadChunk } from "./chunk.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { dump, firstDifference } from "../../../test/support/engine/dump.ts";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { Pair, type Step, steps } from "../../../test/support/engine/steps.ts";
+import { fc } from "../../../test/support/fast-check.ts";
 import { Engine } from "../engine.ts";
 import { limitsOf } from "../replicated-limits.ts";
 import { loadChunk } from "./chunk.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { Pair, steps } from "../../../test/support/engine/steps.ts";
+import { fc } from "../../../test/support/fast-check.ts";
 import { stateHash } from "./state-hash.ts";
 
 function hashOf(...lines: readonly (readonly (string | number)[])[]): string {

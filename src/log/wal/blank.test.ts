@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/fast-check.ts";
 import { hasBlankSector, isBlank, masked, maskFor, sectorBytes } from "./blank.ts";
 
 /** Possible payload offsets: after a 64-byte header that starts at a multiple of 64. */

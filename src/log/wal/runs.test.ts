@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/fast-check.ts";
 import { Runs } from "./runs.ts";
 
 /** Reference model: a plain list of the written entries with their sequence numbers. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { type CrashKind, crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { disableAsyncTracking } from "../../../test/support/async-tracking.ts";
+import { fc } from "../../../test/support/fast-check.ts";
 import { LogLifecycle, type Promised } from "../../../test/support/log/lifecycle.ts";
 import { hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import { testSize } from "../../../test/support/test-size.ts";

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
 import { encodeArguments, encodeTransaction } from "../../../src/engine/executor/transaction.ts";
 import type { Keyspace } from "../../../src/engine/storage/keys/keyspace.ts";
 import {
@@ -13,6 +12,7 @@ import {
 } from "../../../src/engine/storage/memory/record.ts";
 import { openString } from "../../../src/engine/structures/strings/string-reader.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
+import { fc } from "../fast-check.ts";
 import { EngineClient } from "./harness.ts";
 import { Model, type ModelEntry } from "./model.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../test/support/fast-check.ts";
 import { limits } from "../../../base/limits.ts";
 import { Index } from "./index.ts";
 import { SegmentPool } from "./index-table.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../test/support/fast-check.ts";
 import { Arena } from "./arena.ts";
 import { PagePool, pageBytes } from "./pages.ts";
 import { slabBytesMax } from "./size-classes.ts";
