@@ -3,17 +3,16 @@ import { readFileSync } from "node:fs";
 /** The unit of CPU times in /proc. */
 const ticksPerSecond = 100;
 
-/** A child of this process, with its descendants. It is read from /proc, so it is empty except on Linux. */
+/** A process with its descendants. These and the CPU times are read from /proc, so they are known only on Linux. */
 export class ProcessTree {
-  readonly #argument: string;
+  readonly #pid: number;
   /** The CPU time of each process when it was last sampled. */
   readonly #ticks = new Map<number, number>();
   /** The most CPU time in one sample, including that of children that had exited. */
   #cumulativeTicks = 0;
 
-  /** Identifies the child by one of its arguments, because node:test does not report process IDs. */
-  constructor(argument: string) {
-    this.#argument = argument;
+  constructor(pid: number) {
+    this.#pid = pid;
   }
 
   /** The larger of two lower bounds: one misses short-lived processes, and the other misses orphans. */
@@ -46,9 +45,7 @@ export class ProcessTree {
 
   /** Lists parents before their children. */
   #pids(): number[] {
-    const pids = childrenOf(process.pid).filter((pid) =>
-      readProcFile(`${pid}/cmdline`).split("\0").includes(this.#argument),
-    );
+    const pids = [this.#pid];
     for (const pid of pids) pids.push(...childrenOf(pid));
     return pids;
   }

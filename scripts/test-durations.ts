@@ -10,20 +10,16 @@ export interface Usage {
 /** The assumption for a new file. Three such files run at once on two cores. */
 const unrecorded: Usage = { seconds: 20, cores: 0.66 };
 
-/** The recorded usage of each test file, and of each folder whose quick files share a process. */
+/** The recorded usage of each test process. */
 export class TestDurations {
   readonly #path: string;
   readonly #rows: Map<string, Usage>;
 
-  /** Reads the table, and drops the rows that match none of the existing test files `names`. */
+  /** Reads the table, and drops the rows of processes other than `names`. */
   constructor(path: string, names: readonly string[]) {
     const rows = Object.entries<Usage>(existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : {});
     this.#path = path;
-    this.#rows = new Map(rows.filter(([row]) => names.some((name) => name.startsWith(row))));
-  }
-
-  has(name: string): boolean {
-    return this.#rows.has(name);
+    this.#rows = new Map(rows.filter(([row]) => names.includes(row)));
   }
 
   of(name: string): Usage {
@@ -31,9 +27,7 @@ export class TestDurations {
   }
 
   /** Saves a row immediately, so that an interrupted run keeps what it has measured. */
-  record(name: string, usage: Usage, hasFailed: boolean): void {
-    // A failure may have ended the file early.
-    if (hasFailed && usage.seconds < (this.#rows.get(name)?.seconds ?? 0)) return;
+  record(name: string, usage: Usage): void {
     this.#rows.set(name, { seconds: Math.ceil(usage.seconds), cores: Number(usage.cores.toFixed(2)) });
     const lines = [...this.#rows].map(
       ([row, { seconds, cores }]) => `  "${row}": { "seconds": ${seconds}, "cores": ${cores} }`,

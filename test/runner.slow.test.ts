@@ -99,15 +99,18 @@ test("a test that lacks a permission is skipped in every run, and reported", () 
 });
 
 test("a file that crashes, leaves early, throws late or holds no test is a failure", () => {
-  const { status, lines } = runOn({
-    crashes: "throw new Error('at the top');",
-    empty: "",
-    late: "test('fine', () => { setTimeout(() => { throw new Error('too late'); }, 1); });",
-    leaves: "test('leaves', () => process.exit(0)); test('never', () => {});",
-  });
+  const { status, lines } = runOn(
+    {
+      "crashes.slow": "throw new Error('at the top');",
+      "empty.slow": "",
+      "late.slow": "test('fine', () => { setTimeout(() => { throw new Error('too late'); }, 1); });",
+      "leaves.slow": "test('leaves', () => process.exit(0)); test('never', () => {});",
+    },
+    { words: ["--all"] },
+  );
   const text = lines.join("\n");
   for (const name of ["crashes", "empty", "late", "leaves"]) {
-    assert.ok(lines.includes(`FAILED test/${name}.test.ts`), text);
+    assert.ok(text.includes(`FAILED test/${name}.slow.test.ts`), text);
   }
   assert.ok(text.includes("at the top") && text.includes("too late"), text);
   assert.equal(lines.at(-1), "1 passed, 4 failed");
@@ -116,9 +119,9 @@ test("a file that crashes, leaves early, throws late or holds no test is a failu
 
 test("a file that hangs is ended, and the test that hangs is named", () => {
   const files = { hangs: "test('waits for ever', () => new Promise(() => setInterval(() => {}, 1000)));" };
-  const { status, lines } = runOn(files, { timeoutMs: 2_000 });
-  assert.ok(lines.includes("FAILED test/hangs.test.ts"), lines.join("\n"));
-  assert.ok(lines.some((line) => line.endsWith("timed out after 2000ms; not finished: waits for ever")));
+  const { status, lines } = runOn(files, { timeoutMs: 4_000 });
+  assert.ok(lines.includes("FAILED test/hangs.test.ts › waits for ever"), lines.join("\n"));
+  assert.ok(lines.some((line) => line.endsWith("no progress and no exit for 4000 ms")));
   assert.equal(lines.at(-1), "0 passed, 1 failed");
   assert.equal(status, 1);
 });
@@ -126,10 +129,10 @@ test("a file that hangs is ended, and the test that hangs is named", () => {
 test("a test that hangs in a shared process is named", () => {
   const files = {
     "src/base/a": "test('fine', () => {});",
-    "src/base/b": "test('hangs', () => new Promise(() => setInterval(() => {}, 1000)));",
+    "src/base/b": "test('fine', () => {}); test('hangs', () => { for (;;); });",
   };
   const { lines } = runOn(files, { timeoutMs: 4_000 });
-  assert.match(lines.join("\n"), /FAILED src\/base\/b.test.ts\n.*not finished: hangs/);
+  assert.match(lines.join("\n"), /FAILED src\/base\/b.test.ts › hangs\n.*no progress/);
 });
 
 test("words choose files, and a choice that matches nothing fails", () => {
@@ -157,7 +160,7 @@ test("slow files run when they are asked for, by an option or by a word", () => 
   assert.deepEqual(ranWith("--slow", "ring"), [slow]);
 });
 
-test("test files of a pure module share a process, and are reported as if each had run alone", () => {
+test("quick files share a process, and are reported as if each had run alone", () => {
   const { lines, status } = runOn({
     "src/base/a-first":
       "globalThis.seen = 0; beforeEach(() => seen++); test('one', () => {}); describe('s', () => { test('two', () => {}); });",
@@ -190,7 +193,10 @@ test("where a shared process ends early, each file that it has not run fails", (
     "src/base/c": "test('never', () => {});",
   });
   for (const name of ["b", "c"])
-    assert.ok(lines.includes(`FAILED src/base/${name}.test.ts`), lines.join("\n"));
+    assert.ok(
+      lines.some((line) => line.startsWith(`FAILED src/base/${name}.test.ts`)),
+      lines.join("\n"),
+    );
   assert.equal(status, 1);
 });
 
@@ -199,64 +205,62 @@ const onLinux = requireRight(process.platform === "linux", "read /proc here", "r
 test("a file that hangs is killed with its child processes, and other files still run", onLinux, async () => {
   const hangs = `test("passes", () => {});
     console.log("child", require("node:child_process").spawn("sleep", ["600"]).pid);`;
-  const { lines } = runOn({ hangs, other: "test('a', () => {});" }, { timeoutMs: 4_000 });
+  const { lines } = runOn({ hangs, "src/other": "test('a', () => {});" }, { timeoutMs: 4_000 });
   assert.deepEqual(
     lines.filter((line) => line.startsWith("ok")),
-    ["ok test/other.test.ts (1)"],
+    ["ok src/other.test.ts (1)"],
   );
   assert.equal(lines.at(-1), "2 passed, 1 failed");
   const pid = /child (\d+)/.exec(lines.join("\n"))![1];
   await until(() => readProcFile(`${pid}/cmdline`) === "");
 });
 
-test("durations and CPU usage are recorded despite failures and an interruption", onLinux, () => {
+test("the usage of each passing process is recorded, even if the run is interrupted", onLinux, () => {
   using folder = new TemporaryFolder();
   const table = join(folder.path, "durations.json");
-  const row = (seconds: number) => ({ seconds, cores: 0 });
-  writeFileSync(
-    table,
-    JSON.stringify({
-      "test/deleted.test.ts": row(1),
-      "test/early.test.ts": row(500),
-      "test/interrupts.test.ts": { seconds: 1, cores: 1_000 },
-    }),
-  );
-  const fails = "test('fails', () => { throw new Error(); });";
+  const kept = {
+    "test/fails.slow.test.ts": { seconds: 500, cores: 0 },
+    // This weight makes the file wait for all others.
+    "test/interrupts.slow.test.ts": { seconds: 1, cores: 1_000 },
+  };
+  writeFileSync(table, JSON.stringify({ ...kept, "test/deleted.slow.test.ts": { seconds: 1, cores: 0 } }));
   const { lines, status } = runOn(
     {
-      busy: `test("computes in a child", () => {
+      "busy.slow": `test("computes in a child", () => {
         require("node:child_process").spawnSync(process.execPath, ["-e", "while (process.cpuUsage().user < 1e6);"]);
       });`,
-      early: fails,
-      fails,
-      // Its weight makes it wait for all others.
-      interrupts: "process.kill(process.ppid, 'SIGTERM'); setInterval(() => {}, 1000);",
+      "fails.slow": "test('fails', () => { throw new Error(); });",
+      "interrupts.slow": "process.kill(process.ppid, 'SIGTERM'); setInterval(() => {}, 1000);",
     },
-    { words: ["--record", "--durations", table] },
+    { words: ["--all", "--record", "--durations", table] },
   );
-  assert.match(lines.join("\n"), /FAILED test\/interrupts.test.ts\n +interrupted by SIGTERM/);
+  assert.match(lines.join("\n"), /FAILED test\/interrupts.slow.test.ts\n +interrupted by SIGTERM/);
   assert.equal(status, 1);
-  const rows = JSON.parse(readFileSync(table, "utf8"));
-  assert.deepEqual(
-    Object.keys(rows),
-    ["busy", "early", "fails", "interrupts"].map((name) => `test/${name}.test.ts`),
-  );
-  assert.ok(rows["test/busy.test.ts"].seconds * rows["test/busy.test.ts"].cores > 0.6);
-  assert.deepEqual(rows["test/early.test.ts"], row(500));
-  assert.equal(rows["test/interrupts.test.ts"].cores, 1_000);
+  const { "test/busy.slow.test.ts": busy, ...others } = JSON.parse(readFileSync(table, "utf8"));
+  assert.ok(busy.seconds * busy.cores > 0.6);
+  assert.deepEqual(others, kept);
 });
 
-test("a budget runs one share, and reports how many files are left", () => {
-  const files = Object.fromEntries(["a", "b", "c", "d"].map((name) => [name, "test('t', () => {});"]));
-  const ran = ["4", "5"].flatMap((share) => {
-    const { lines, status } = runOn(files, { words: ["--budget-seconds", "24", "--share", share] });
-    assert.match(lines.join("\n"), /^selected .*; [12] files are left to \.ci\/run --full$/m);
-    assert.equal(status, 0);
-    return lines.filter((line) => line.startsWith("ok"));
-  });
-  assert.deepEqual(
-    ran.sort(),
-    [..."aabcd"].map((name) => `ok test/${name}.test.ts (1)`),
-  );
-  assert.equal(runOn(files, { words: ["--budget-seconds", "soon"] }).status, 2);
+test("a group runs its own files, and an unknown group is refused", () => {
+  const names = ["test/backup/quick", "test/backup/s3.slow", "test/backup/model.slow"];
+  const files = Object.fromEntries(names.map((name) => [name, "test('t', () => {});"]));
+  for (const [i, group] of ["quick", "backups", "ci"].entries())
+    assert.deepEqual(runOn(files, { words: ["--group", group] }).lines, [
+      `ok ${names[i]}.test.ts (1)`,
+      "",
+      "1 passed, 0 failed",
+    ]);
+  assert.equal(runOn(files, { words: ["--group", "backup"] }).status, 2);
+});
+
+test("in a shared process, a failing hook and an error after the end of a test fail the run", () => {
+  for (const a of [
+    "require('node:test').after(() => { throw new Error('broken'); }); test('t', () => {});",
+    "require('node:test').before(() => { throw new Error('broken'); }); test('t', () => {});",
+    "test('t', () => { setTimeout(() => { throw new Error('broken'); }, 1); });",
+  ]) {
+    const { lines, status } = runOn({ a, b: "test('t', () => {});" });
+    assert.match(lines.join("\n"), /Error: broken/);
+    assert.equal(status, 1);
+  }
 });

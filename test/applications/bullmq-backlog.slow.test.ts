@@ -2,11 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { FlowProducer, Queue, Worker } from "bullmq";
-import { disableAsyncTracking } from "../support/async-tracking.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-
-disableAsyncTracking();
 
 const backlog = 200_000;
 

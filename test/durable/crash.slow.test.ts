@@ -3,11 +3,8 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { crashKinds } from "../../sim/disk/crash.ts";
 import { SimDisk } from "../../sim/disk/disk.ts";
-import { disableAsyncTracking } from "../support/async-tracking.ts";
 import { dump } from "../support/engine/dump.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
-
-disableAsyncTracking();
 
 /**
  * Records a run and simulates every kind of crash after each of its disk calls. The recovered state must be

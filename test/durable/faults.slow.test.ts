@@ -5,10 +5,7 @@ import { SimDisk } from "../../sim/disk/disk.ts";
 import { KvorumError } from "../../src/base/errors.ts";
 import { stayAwake } from "../../src/platform/awake.ts";
 import { DiskError } from "../../src/platform/disk/disk.ts";
-import { disableAsyncTracking } from "../support/async-tracking.ts";
 import { DurableRun, type TestClient } from "../support/replica/durable-run.ts";
-
-disableAsyncTracking();
 
 /**
  * Each disk call in turn fails once, and the disk then works again. However the node reacts, acknowledged

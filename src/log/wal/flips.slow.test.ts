@@ -1,12 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { disableAsyncTracking } from "../../../test/support/async-tracking.ts";
 import { allEntries, assertEntries, entry, scanned, TestLog } from "../../../test/support/log/harness.ts";
 import { entriesOf, sparse } from "../../../test/support/log/shapes.ts";
 import type { Entry } from "../../raft/types.ts";
-
-disableAsyncTracking();
 
 /** A payload that consists only of the record's end marker. */
 const mark = Buffer.from([0xa7]);

@@ -2,12 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { Prng } from "../../../sim/prng.ts";
-import { disableAsyncTracking } from "../../../test/support/async-tracking.ts";
 import { allEntries, assertEntries, entry, scanned, TestLog } from "../../../test/support/log/harness.ts";
 import { entriesOf, hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import type { Entry } from "../../raft/types.ts";
-
-disableAsyncTracking();
 
 const sector = 512;
 const path = "/data/wal/0000000000000001.log";

@@ -2,15 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CrashKind, crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { disableAsyncTracking } from "../../../test/support/async-tracking.ts";
 import { fc } from "../../../test/support/fast-check.ts";
 import { LogLifecycle, type Promised } from "../../../test/support/log/lifecycle.ts";
 import { hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import type { DiskCall } from "../../platform/disk/disk.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
-
-disableAsyncTracking();
 
 /**
  * A short workload that covers group commit, rollover, large records, truncation, snapshots, compaction and
