@@ -49,6 +49,12 @@ export const calmNetwork: NetworkConditions = {
   retry: { minMs: 50, meanMs: 100 },
 };
 
+/** The engine versions of all releases from which an upgrade raises the version. */
+const oldEngineVersions: readonly number[] = [1, 7, 8, 9];
+
+/** The engine version of release 0.2.0, the first that sends and receives `busy`. */
+const livenessVersionMin = 8;
+
 export type Addressee = string | undefined;
 
 /** A message that has arrived. */
@@ -119,8 +125,7 @@ export class SimNetwork {
   join(process: SimProcess): Peers {
     const station = this.#station(process.id);
     assert(station.process?.isAlive !== true, "one process a node");
-    const isOld = station.process === undefined && this.random.chance(this.oldReleases);
-    station.engineVersion = isOld ? 1 : engineVersionMax;
+    station.engineVersion = station.process === undefined ? this.#drawEngineVersion() : engineVersionMax;
     station.process = process;
     station.listener = undefined;
     station.status = undefined;
@@ -148,12 +153,19 @@ export class SimNetwork {
     };
   }
 
-  /** Sends `busy` to all peers of a node, as its liveness thread does. Old releases neither send nor get it. */
+  /** Returns the engine version of a new node. The old releases have equal shares of `oldReleases`. */
+  #drawEngineVersion(): number {
+    const fraction = this.random.uint32() / 2 ** 32;
+    if (fraction >= this.oldReleases) return engineVersionMax;
+    return oldEngineVersions[Math.floor((fraction / this.oldReleases) * oldEngineVersions.length)]!;
+  }
+
+  /** Sends `busy` to all peers of a node, as its liveness thread does. */
   sendBusy(from: string): void {
     const { process, status, links, engineVersion } = this.#station(from);
     const { term = 0, isLeader = false } = status ?? {};
     for (const [to, link] of links) {
-      if (Math.min(engineVersion, link.to.engineVersion) < engineVersionMax) continue;
+      if (Math.min(engineVersion, link.to.engineVersion) < livenessVersionMin) continue;
       const message: PeerMessage = { type: "busy", from, to, term, isLeader };
       link.send(message, this.addressee(process!, message));
     }

@@ -18,6 +18,24 @@ export const thirdRelease = "d561d4f3";
 /** Release 0.3.0, the first with JSON and memory budgets. */
 export const fourthRelease = "25e85215";
 
+/** Release 0.4.0, the first with job workers in the client. */
+export const fifthRelease = "dc3445ed";
+
+export interface Release {
+  readonly commit: string;
+  /** The highest engine version that the release supports. */
+  readonly engineVersion: number;
+}
+
+/** All releases, the oldest first. */
+export const releases: readonly Release[] = [
+  { commit: firstRelease, engineVersion: 1 },
+  { commit: secondRelease, engineVersion: 7 },
+  { commit: thirdRelease, engineVersion: 8 },
+  { commit: fourthRelease, engineVersion: 9 },
+  { commit: fifthRelease, engineVersion: 10 },
+];
+
 /**
  * Returns test options that skip a test if the old release `commit` is not in this checkout's Git history.
  */
