@@ -1,6 +1,6 @@
 /**
  * The cost of each operation in steps. A step is about one nanosecond, measured in a database larger than the CPU caches;
- * `npm run bench -- --only command-cost` compares the counts with real time. The Lua interpreter has its own costs.
+ * `npm run bench -- --only command-cost` compares the counts with real time. The `lua` and `json` modules have their own costs.
  *
  * Step counts decide where a transaction or script is aborted, so they are part of the replicated behaviour:
  * they depend only on requests and values, never on a clock or a memory address, and changing one requires a new
@@ -17,6 +17,8 @@ export const stepsPerCommand = 600;
 export const stepsPerKey = 500;
 /** Steps per argument in a request. */
 export const stepsPerArgument = 100;
+/** Minimum steps that a changed key counts for in `heldWork`. This bounds the number of pending notifications. */
+export const heldStepsPerKey = 1_250;
 
 // Keys and databases
 
@@ -122,6 +124,11 @@ export const stepsPerClaim = 4_000;
 /** Steps to find one pending entry and its consumer for a reply. */
 export const stepsPerListedPending = 1_000;
 
+// JSON
+
+/** Steps per element in the reply of a JSON command, excluding its bytes. */
+export const stepsPerReplyElement = 40;
+
 // Sorting
 
 /** Steps to copy one element for SORT and compute its weight. */
@@ -147,6 +154,8 @@ export const stepsPerCompiledByte = 100;
 export const stepsPerGeneratedByte = 60;
 /** Steps to compress or decompress one byte of a function library. */
 export const stepsPerPackedByte = 4;
+/** Steps per flag that `redis.register_function` reads. */
+export const stepsPerFlag = 20;
 /** Steps to copy a message that a script publishes and to find its subscribers. */
 export const stepsPerMessage = 2_000;
 /**

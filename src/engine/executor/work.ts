@@ -2,7 +2,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { hasClaimOption, keysWithIds, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { commands } from "../../protocol/commands/table.ts";
-import { stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
+import { heldStepsPerKey, stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import { mediumBytesMax } from "../storage/memory/size-classes.ts";
 import type { Execution } from "./execution.ts";
@@ -31,9 +31,6 @@ export function requestWork(command: Command, args: Arguments): number {
     (args.to - args.from)
   );
 }
-
-/** Minimum steps that a changed key counts for in `heldWork`. This bounds the number of pending notifications. */
-const heldStepsPerKey = 1_250;
 
 /**
  * Returns what a write that took `steps` counts towards `limits.transactionWriteWorkMax`. Real memory use

@@ -5,6 +5,7 @@ import { textOfNumber } from "../../lua/numbers/format.ts";
 import type { Rules } from "../../lua/rules.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
+import { stepsPerFlag } from "../costs.ts";
 import { isFlag, isIgnoredFlag, type ScriptFlag } from "../state/scripts/flags.ts";
 
 /** A function of a library, as passed to redis.register_function. */
@@ -28,8 +29,6 @@ export function registeredBy(load: () => unknown): ReadonlyMap<string, Registere
     registered = undefined;
   }
 }
-
-const stepsPerFlag = 20;
 
 export const namesAllowed: RegExp = /^\w+$/;
 export const namesRule: string =

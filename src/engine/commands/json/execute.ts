@@ -6,7 +6,7 @@ import { IntList } from "../../../json/int-list.ts";
 import { Meter } from "../../../json/meter.ts";
 import { Selection } from "../../../json/path/selection.ts";
 import { Printer } from "../../../json/print.ts";
-import { stepsPerThrow } from "../../costs.ts";
+import { stepsPerReplyElement, stepsPerThrow } from "../../costs.ts";
 import { refusesWork, workMaxOf } from "../../executor/command-work.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
@@ -48,7 +48,6 @@ export class Workspace {
 }
 
 const elementBytes = 16;
-const stepsPerReplyElement = 40;
 const idle = new Meter();
 const workspace = new Workspace();
 
