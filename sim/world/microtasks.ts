@@ -6,18 +6,14 @@ import { assert } from "../../src/base/assert.ts";
  * microtask, where V8 ignores it.
  *
  * An event loop iteration would do the same at a hundred times the cost, and one is needed for every
- * simulated event. V8 provides this intrinsic for its own tests, under a flag that is needed only while the
- * call is compiled.
+ * simulated event. V8 provides this intrinsic for its own tests, under a flag. The flag stays on, because V8
+ * discards the bytecode of an unused function and compiles it again on the next call.
  */
 export const drainMicrotasks: () => void = makeDrain();
 
 function makeDrain(): () => void {
   setFlagsFromString("--allow-natives-syntax");
-  const drain = new Function("%PerformMicrotaskCheckpoint()") as () => void;
-  // V8 compiles a function lazily, on its first call.
-  drain();
-  setFlagsFromString("--no-allow-natives-syntax");
-  return drain;
+  return new Function("%PerformMicrotaskCheckpoint()") as () => void;
 }
 
 /** Calls `task` in its own event loop iteration, outside any microtask, so that microtasks can be drained. */
