@@ -18,6 +18,8 @@ export interface DurableOptions {
   readonly isArchived?: boolean;
   /** Maximum size of a log segment in bytes. By default the log chooses it. */
   readonly segmentBytes?: number;
+  /** The space reserved for a full disk, in bytes. Defaults to `limits.logBallastBytes`. */
+  readonly ballastBytes?: number;
   /** Time after which a write that is not known to be committed fails with UNKNOWN_OUTCOME. Default: 5 s. */
   readonly writeTimeoutMs?: number;
   /** Number of voters that must store a write before it is acknowledged, if more than a majority. */

@@ -160,7 +160,7 @@ export class Loader {
    * skipped as damaged, rejects with that snapshot's error, `damage`.
    */
   async #openLog(base: EntryId, damage: Error | undefined, events: LogEvents): Promise<Wal> {
-    const { fsync, segmentBytes } = this.#options;
+    const { fsync, segmentBytes, ballastBytes } = this.#options;
     const onProgress = this.#phase("checking the log", 0.5, 0.6);
     try {
       return await this.#directory.openLog({
@@ -169,6 +169,7 @@ export class Loader {
         base,
         cacheBytesMax: bufferLimit(this.#options, limits.logCacheBytesMax),
         ...(segmentBytes !== undefined && { segmentBytes }),
+        ...(ballastBytes !== undefined && { ballastBytes }),
         onProgress: (done, total) => onProgress(done / total),
       });
     } catch (error) {

@@ -41,7 +41,15 @@ export interface DataDirectoryParts {
 /** The WAL options that the caller of `openLog` provides. DataDirectory fills in the rest. */
 export type LogOptions = Pick<
   WalOptions,
-  "fsync" | "base" | "segmentBytes" | "cacheBytesMax" | "onStable" | "onFailed" | "onSpace" | "onProgress"
+  | "fsync"
+  | "base"
+  | "segmentBytes"
+  | "ballastBytes"
+  | "cacheBytesMax"
+  | "onStable"
+  | "onFailed"
+  | "onSpace"
+  | "onProgress"
 >;
 
 /** The data directory of a node, locked by this process. */
@@ -190,7 +198,7 @@ export class DataDirectory {
         directory,
         clusterId: Buffer.from(this.identity.clusterId, "hex"),
         hardState,
-        ballastBytes: limits.logBallastBytes,
+        ballastBytes: options.ballastBytes ?? limits.logBallastBytes,
         clock,
         random,
         logger,
