@@ -5,7 +5,6 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { encodeArchive } from "../../src/log/archive/archive-file.ts";
 import { archiveName, parseArchiveName } from "../../src/log/archive/archive-name.ts";
@@ -17,12 +16,15 @@ import {
   ScheduledBackups,
 } from "../../src/node/backups/scheduled-backups.ts";
 import type { Clock } from "../../src/platform/clock.ts";
+import { sleep } from "../../src/platform/clock.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { s3AccessOf } from "../../src/platform/s3/location.ts";
+import { S3Requests } from "../../src/platform/s3/requests.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
 import { S3Server, s3Server } from "../support/s3-server.ts";
 import { SteppedTime } from "../support/stepped-time.ts";
+import { until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 /** A bucket whose keys are computed, because a month of files would take minutes to create. */
@@ -149,6 +151,14 @@ for (const ttl of [[], ["EX", "1000"]])
       },
     };
     const plan = await serve(t, bucket, requests);
+    const { retrying } = S3Requests.prototype;
+    t.mock.method(
+      S3Requests.prototype,
+      "retrying",
+      function (this: S3Requests, attempt: () => Promise<unknown>) {
+        return retrying.call(this, () => cluster.time.pauseFor(attempt()));
+      },
+    );
     const time = new SteppedTime();
     const parts = partsOf(run, time.newClock());
     const backups = new ScheduledBackups(plan, parts);
@@ -156,8 +166,11 @@ for (const ttl of [[], ["EX", "1000"]])
     async function pass(intervals: number): Promise<void> {
       for (let count = 0; count < intervals; count++) {
         await time.step(5_000);
-        await sleep(5);
-        while (archiver.lagMs >= 5_000) await sleep(1).then(() => time.step(10));
+        await until(async () => {
+          await sleep(cluster.time, 20);
+          await time.step(10);
+          return archiver.lagMs < 5_000;
+        });
       }
     }
     await pass(30);

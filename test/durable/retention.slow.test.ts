@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { crashKinds } from "../../sim/disk/crash.ts";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { limits } from "../../src/base/limits.ts";
@@ -7,10 +7,13 @@ import { silentLogger } from "../../src/platform/logger.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { DurableRun, type RunOptions } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
+import { VirtualTime } from "../support/virtual-time.ts";
 
-const options: RunOptions = { segmentBytes: 16_384, retention: { windowMs: 3_600_000, bytesMax: 0 } };
-const keepsAlive = setInterval(() => {}, 1000);
-after(() => clearInterval(keepsAlive));
+const options: RunOptions = {
+  segmentBytes: 16_384,
+  ballastBytes: 196_608,
+  retention: { windowMs: 3_600_000, bytesMax: 0 },
+};
 
 /** Fills two segments and takes a snapshot in each round. */
 async function churn(run: DurableRun, rounds: number): Promise<void> {
@@ -34,6 +37,7 @@ async function oldestMs({ durable }: DurableRun): Promise<number> {
 }
 
 test("flushed data outlasts snapshots and a restart, until retention is disabled", async () => {
+  using _time = new VirtualTime();
   const disk = new SimDisk();
   let run = await DurableRun.start(disk, options);
   await run.client().call("SET", "key", "precious");
@@ -56,6 +60,7 @@ test("flushed data outlasts snapshots and a restart, until retention is disabled
 });
 
 test("the files stay within the limit, and expire on an idle member", async () => {
+  using _time = new VirtualTime();
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { ...options, retention: { windowMs: 2000, bytesMax: 150_000 } });
   await churn(run, 12);
@@ -67,6 +72,7 @@ test("the files stay within the limit, and expire on an idle member", async () =
 });
 
 test("the files give way to the reserve, and to a write on a full disk, without an error", async () => {
+  using _time = new VirtualTime();
   const errors: string[] = [];
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, {
@@ -86,6 +92,7 @@ test("the files give way to the reserve, and to a write on a full disk, without 
 });
 
 test("a crash at any disk call of a compaction keeps the whole history", async () => {
+  using _time = new VirtualTime();
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, options);
   await churn(run, 5);
@@ -107,6 +114,7 @@ test("a crash at any disk call of a compaction keeps the whole history", async (
 
 for (const call of ["makeDirectory", "list", "open", "remove", "syncDirectory"] as const)
   test(`the member works and restarts although ${call} fails in the retained folder`, async () => {
+    using _time = new VirtualTime();
     const disk = new SimDisk();
     const run = await DurableRun.start(disk, options);
     await churn(run, 3);

@@ -10,6 +10,7 @@ import { Survivor, type SurvivorInfo } from "../../src/replica/snapshots/survivo
 import { dump } from "../support/engine/dump.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 const oldCluster = "0123456789abcdef0123456789abcdef";
 
@@ -118,6 +119,7 @@ test("a learner whose master is gone is recovered in the same way", async () => 
 });
 
 test("after a crash at any point, a node has either its old or its new identity, or does not start until recovery is done", async () => {
+  using _ = lowerLimits({ logSegmentBytesMin: 131_072, logBallastBytes: 196_608 });
   const { disk, state, id } = await leftOver();
   const moments: { readonly disk: SimDisk; readonly what: string }[] = [];
   const before = disk.fork();

@@ -1,6 +1,5 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { limits } from "../../src/base/limits.ts";
 import { ProtobufWriter } from "../../src/base/protobuf.ts";
 import { Span } from "../../src/engine/storage/trees/item.ts";
@@ -165,15 +164,12 @@ test("leases that all expire at once cause no election", async (t) => {
   const client = cluster.nodes.get(await cluster.leader())!.client();
   match(await client.call("LEASE", "GRANT", "600000"), /^:/);
   await cluster.settled();
-  // If they were granted through the log, their expiry times would spread out on a slow machine.
+  // If they were granted through the log, their expiry times would differ.
   for (let i = 0; i < leases; i++) {
-    if (i % 100 === 0) await new Promise(setImmediate);
     const key = Buffer.from(keyOf(i));
     const id = key.subarray(-8);
     for (const { engine } of nodes) {
       engine.leases.grant(id, 1);
-      // Hides the expiry from the member until all leases exist.
-      engine.leases.earliest = Number.POSITIVE_INFINITY;
       engine.keyspaces[0]!.put(key, 0, key.length, key, 0, 0, 0);
       engine.leases.attach(0, new Span().set(key, 0, key.length), id);
     }
@@ -202,9 +198,9 @@ test("changes are compacted after history-age", { timeout: 60_000 }, async () =>
   await client.replies(writes);
   const read = (revision: number): Promise<unknown> =>
     client.call("RANGE", "PREFIX", "count", "AT", revision);
-  while (Array.isArray(await read(10))) {
+  await until(async () => {
     await client.call("INCR", "count");
-    await setTimeout(20);
-  }
+    return !Array.isArray(await read(10));
+  }, 20);
   match(String(await read(10)), /^-COMPACTED/);
 });

@@ -1,12 +1,12 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { setImmediate } from "node:timers/promises";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { encoded } from "../support/etcd/engine-calls.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
-import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 const count = 400;
@@ -119,7 +119,7 @@ test("watches receive a revision of many parts as one response, or as fragments"
 
 test("stale reads on every member see all of a large delete or none of it", async (t) => {
   using _ = lowerLimits(small);
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], {}, patientRaft);
+  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   t.after(() => cluster.close());
   const writer = cluster.nodes.get(await cluster.leader())!.client();
   await writer.call("MSET", ...pairs);
@@ -128,7 +128,7 @@ test("stale reads on every member see all of a large delete or none of it", asyn
   const readers = [...cluster.nodes.values()].map(async (node) => {
     const reader = node.client();
     reader.readMode = "stale";
-    while (node.engine.keyspaces[0]!.records === count) await setImmediate();
+    await until(() => node.engine.keyspaces[0]!.records !== count, 0);
     equal(await reader.call("DBSIZE"), ":0\r\n");
   });
   await Promise.all(readers);
@@ -137,7 +137,7 @@ test("stale reads on every member see all of a large delete or none of it", asyn
 
 test("during a large delete, the only voter's reads see the later writes that a replica has acknowledged", async (t) => {
   using _ = lowerLimits(small);
-  const cluster = new ClusterRun(["n1"], {}, patientRaft);
+  const cluster = new ClusterRun(["n1"]);
   t.after(() => cluster.close());
   const leader = await cluster.startNode("n1");
   await leader.durable.member.changeMembers({ type: "addLearner", id: "n2", about: "" });

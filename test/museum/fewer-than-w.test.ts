@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { nextTurn } from "../support/test-clock.ts";
 
 /**
  * Whether W exceeds the commit quorum was decided when the write was submitted. With four voters the majority
@@ -8,7 +9,7 @@ import { ClusterRun } from "../support/replica/cluster-run.ts";
  * acknowledged with two voters. Found by the simulator (seed 533, when membership changes were added).
  */
 test("W is honoured when the majority shrinks below it after the write was submitted", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3", "n4"], { writeTimeoutMs: 600 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3", "n4"], { writeTimeoutMs: 600 });
   const leader = await cluster.leader();
   const { durable } = cluster.nodes.get(leader)!;
   const client = cluster.nodes.get(leader)!.client();
@@ -22,8 +23,7 @@ test("W is honoured when the majority shrinks below it after the write was submi
     return isEntry && (to === slow || to === leaves);
   };
   const written = client.call("SET", "a", "2");
-  await new Promise((resolve) => setImmediate(resolve));
+  await nextTurn();
   await durable.member.changeMembers({ type: "remove", id: leaves! });
   assert.match(await written, /^-UNDER_REPLICATED this was applied/);
-  await cluster.close();
 });

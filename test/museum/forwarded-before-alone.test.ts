@@ -10,7 +10,7 @@ import { until } from "../support/until.ts";
  * first membership changes, as unexplained increments (seed 9).
  */
 test("the remaining voter first proposes what it forwarded before the others left", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2"]);
+  await using cluster = await ClusterRun.start(["n1", "n2"]);
   if ((await cluster.leader()) === "n1") {
     await cluster.nodes.get("n1")!.client().call("SET", "a", "0");
     await cluster.nodes.get("n1")!.durable.member.transferLeadership("n2");
@@ -25,5 +25,4 @@ test("the remaining voter first proposes what it forwarded before the others lef
   await until(() => stays.durable.member.status.role === "leader");
   const late = stays.client().call("APPEND", "a", "3");
   assert.deepEqual(await Promise.all([early, late]), [":2\r\n", ":3\r\n"]);
-  await cluster.close();
 });

@@ -12,7 +12,7 @@ import { until } from "../support/until.ts";
  * 501656 at the time).
  */
 test("a member whose disk fails while loading the leader's snapshot reports that, and serves nothing", async (context) => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
   const { late } = await cluster.leaveBehind();
   // No chunk of the snapshot arrives before the test checks.
   const { loses } = cluster;
@@ -44,5 +44,4 @@ test("a member whose disk fails while loading the leader's snapshot reports that
     await back.client().call("SET", "a", "1"),
   ])
     assert.match(said ?? "nothing", /^-?MISCONF the disk failed while/);
-  await cluster.close();
 });

@@ -15,7 +15,7 @@ import { until } from "../support/until.ts";
  * simulator as a reply of the wrong type (seed 40 at the time).
  */
 test("a write that is refused for lack of voters is answered after earlier commands", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const leader = await cluster.leader();
   const { durable } = cluster.nodes.get(leader)!;
   const connection = new Pipeline(durable);
@@ -30,15 +30,12 @@ test("a write that is refused for lack of voters is answered after earlier comma
       peers.some(({ ticksSinceHeard }) => ticksSinceHeard > 2 * quickRaft.electionTicksMax)
     );
   });
-  for (;;) {
-    const replies = await Promise.all([
-      connection.answers(["SET", "a", "2"], 0),
-      connection.answers(["SET", "a", "3"], 3),
-    ]);
-    assert.equal(replies[0], "+OK\r\n");
-    if (replies[1]!.startsWith("-NOREPLICAS")) break;
-  }
-  await cluster.close();
+  const replies = await Promise.all([
+    connection.answers(["SET", "a", "2"], 0),
+    connection.answers(["SET", "a", "3"], 3),
+  ]);
+  assert.equal(replies[0], "+OK\r\n");
+  assert.match(replies[1]!, /^-NOREPLICAS/);
 });
 
 /** Pipelines commands, each with its own W, and returns the replies in arrival order. */

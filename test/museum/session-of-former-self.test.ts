@@ -8,7 +8,7 @@ import { ClusterRun } from "../support/replica/cluster-run.ts";
  * session's batch numbers, so none of its batches was applied. Found while adding disk loss to the simulator.
  */
 test("a node that lost its disk forwards under a session of its own", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 2_000 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 2_000 });
   const leader = await cluster.leader();
   const id = [...cluster.nodes.keys()].find((other) => other !== leader)!;
   assert.equal(await cluster.nodes.get(id)!.client().call("INCR", "n"), ":1\r\n");
@@ -19,5 +19,4 @@ test("a node that lost its disk forwards under a session of its own", async () =
   const again = await cluster.startNode(id, { members: [] });
   await cluster.settled();
   assert.equal(await again.client().call("INCR", "n"), ":2\r\n");
-  await cluster.close();
 });

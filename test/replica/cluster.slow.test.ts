@@ -7,23 +7,23 @@ import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import type { Member } from "../../src/replica/member.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 /** More ticks than a leader waits before it considers a member lost (cluster-run.ts). */
 const unheardTicks = 26;
 
 test("three members elect a leader, and what it acknowledges is on all of them", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const leader = await cluster.leader();
   const client = cluster.nodes.get(leader)!.client();
   assert.equal(await client.call("SET", "a", "1"), "+OK\r\n");
   assert.equal(await client.call("GET", "a"), "$1\r\n1\r\n");
   for (const node of cluster.nodes.values())
     assert.equal(await node.client().call("GET", "a"), "$1\r\n1\r\n");
-  await cluster.close();
 });
 
 test("acknowledged writes survive the leader's death, and the next leader continues", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   for (let round = 0; round < 3; round++) {
     const leader = await cluster.leader();
     const client = cluster.nodes.get(leader)!.client();
@@ -37,11 +37,10 @@ test("acknowledged writes survive the leader's death, and the next leader contin
   await cluster.settled();
   const hashes = [...cluster.nodes.values()].map(({ engine }) => stateHash(engine));
   assert.deepEqual(new Set(hashes).size, 1);
-  await cluster.close();
 });
 
 test("a member that lags behind the leader's log gets a snapshot, and then the log", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
   const { leader, late } = await cluster.leaveBehind();
   assert.ok(leader.durable.member.status.firstIndex > 10, "the log is compacted");
   const back = await cluster.startNode(late);
@@ -49,21 +48,19 @@ test("a member that lags behind the leader's log gets a snapshot, and then the l
   await cluster.settled();
   assert.equal(stateHash(back.engine), stateHash(leader.engine));
   assert.ok(back.durable.member.status.firstIndex > 10, "its log begins after the snapshot");
-  await cluster.close();
 });
 
 test("a write at a follower is forwarded, and the follower replies", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   let n = 0;
   for (const node of cluster.nodes.values()) {
     assert.equal(await node.client().call("INCR", "n"), `:${++n}\r\n`);
     assert.equal(await node.client().call("GET", "n"), `$1\r\n${n}\r\n`);
   }
-  await cluster.close();
 });
 
 test("when the leader dies, clients of the other nodes see a pause, no error, and each write once", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3", "n4", "n5"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3", "n4", "n5"]);
   const counts = new Map<string, number>();
   let isOver = false;
   const counting = [...cluster.nodes].map(async ([id, node]) => {
@@ -83,11 +80,10 @@ test("when the leader dies, clients of the other nodes see a pause, no error, an
   }
   isOver = true;
   await Promise.race([Promise.all(counting), until(() => cluster.isAtRest)]);
-  await cluster.close();
 });
 
 test("a write concern above the majority is refused if unreachable, and reported if not met in time", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 600 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 600 });
   const leader = await cluster.leader();
   const client = cluster.nodes.get(leader)!.client();
   client.writeQuorum = 3;
@@ -96,17 +92,13 @@ test("a write concern above the majority is refused if unreachable, and reported
   cluster.loses = ({ from, to }) => from === silent || to === silent;
   assert.match(await client.call("SET", "a", "2"), /^-UNDER_REPLICATED this was applied/);
   assert.equal(await client.call("GET", "a"), "$1\r\n2\r\n");
-  // Pauses of a busy process extend the silence that the leader tolerates beyond the write timeout.
-  const { roster } = cluster.nodes.get(leader)!.durable.member.consensus;
-  await until(() => roster.reachableVoters === 2);
   assert.match(await client.call("SET", "a", "3"), /^-NOREPLICAS 3 voters are required/);
   client.writeQuorum = 0;
   assert.equal(await client.call("SET", "a", "4"), "+OK\r\n");
-  await cluster.close();
 });
 
 test("a write refused for lack of voters is also refused through a follower, and uses only a sequence number", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 600 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 600 });
   const leader = await cluster.leader();
   const [follower, silent] = [...cluster.nodes.keys()].filter((id) => id !== leader);
   const client = cluster.nodes.get(follower!)!.client();
@@ -133,11 +125,10 @@ test("a write refused for lack of voters is also refused through a follower, and
     other.readMode = "stale";
     assert.equal(await other.call("MGET", "a", "b"), `*2\r\n$1\r\n${applied + 1}\r\n$1\r\n1\r\n`);
   }
-  await cluster.close();
 });
 
 test("quorum reads need no leader, stale reads no other member, and linearizable reads fail without a leader", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 400 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 400 });
   const leader = await cluster.leader();
   await cluster.nodes.get(leader)!.client().call("SET", "a", "1");
   await cluster.settled();
@@ -156,11 +147,10 @@ test("quorum reads need no leader, stale reads no other member, and linearizable
   cluster.kill(third!);
   client.readMode = "quorum";
   assert.match(await client.call("GET", "a"), /^-CLUSTERDOWN too few voters have answered/);
-  await cluster.close();
 });
 
 test("messages that are lost, late and repeated change no count: each write is applied once", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const random = new Prng(5);
   await cluster.leader();
   cluster.delays = () => Array.from({ length: random.pick([0, 1, 1, 1, 1, 2]) }, () => random.below(20));
@@ -173,22 +163,21 @@ test("messages that are lost, late and repeated change no count: each write is a
   cluster.delays = undefined;
   await cluster.settled();
   assert.equal(new Set([...cluster.nodes.values()].map(({ engine }) => stateHash(engine))).size, 1);
-  await cluster.close();
 });
 
 test("KEYS sees what was acknowledged elsewhere, on any node", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   let keys = 0;
   for (const writer of cluster.nodes.values()) {
     assert.equal(await writer.client().call("SET", `key${++keys}`, "1"), "+OK\r\n");
     for (const reader of cluster.nodes.values())
       assert.match(await reader.client().call("KEYS", "*"), new RegExp(`^\\*${keys}\r\n`));
   }
-  await cluster.close();
 });
 
 test("a read of large sets, which is answered in slices, sees what was acknowledged elsewhere, on any node", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  using _ = lowerLimits({ elementsAtOnce: 50, readMsPerTurn: 0 });
   let members = limits.elementsAtOnce * 5;
   const first = cluster.nodes.get(await cluster.leader())!.client();
   await first.call("SADD", "large", ...Array.from({ length: members }, (_, i) => `m${i}`));
@@ -197,11 +186,10 @@ test("a read of large sets, which is answered in slices, sees what was acknowled
     for (const reader of cluster.nodes.values())
       assert.equal(await reader.client().call("SINTERCARD", "2", "large", "large"), `:${members}\r\n`);
   }
-  await cluster.close();
 });
 
 test("membership changes go through the leader, one at a time, and each refusal says what to do", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeQuorum: 3 }, patientRaft);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeQuorum: 3 }, patientRaft);
   const leader = await cluster.leader();
   const { durable } = cluster.nodes.get(leader)!;
   const client = cluster.nodes.get(leader)!.client();
@@ -226,11 +214,10 @@ test("membership changes go through the leader, one at a time, and each refusal 
   assert.equal(durable.member.placed.configuration.members.filter(({ isVoter }) => isVoter).length, 4);
   await durable.member.changeMembers({ type: "remove", id: other });
   assert.equal(await joined.client().call("GET", "a"), "$1\r\n1\r\n");
-  await cluster.close();
 });
 
 test("a change whose leader is cut off has an unknown outcome after the write timeout", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 600 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 600 });
   const leader = await cluster.leader();
   const { member } = cluster.nodes.get(leader)!.durable;
   await cluster.nodes.get(leader)!.client().call("SET", "a", "1");
@@ -239,11 +226,10 @@ test("a change whose leader is cut off has an unknown outcome after the write ti
   await assert.rejects(member.changeMembers({ type: "remove", id: other }), { code: "UNKNOWN_OUTCOME" });
   await until(() => member.status.role !== "leader");
   await assert.rejects(member.changeMembers({ type: "remove", id: other }), { code: "CLUSTERDOWN" });
-  await cluster.close();
 });
 
 test("a membership change fails when another entry has overwritten it", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 60_000 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 60_000 });
   const next = await cluster.leader();
   const other = [...cluster.nodes.keys()].find((id) => id !== next)!;
   const successor = cluster.nodes.get(next)!.durable.member;
@@ -263,11 +249,10 @@ test("a membership change fails when another entry has overwritten it", async ()
   await displaced;
   await cluster.settled();
   assert.equal(successor.placed.configuration.members.length, 3);
-  await cluster.close();
 });
 
 test("leadership is transferred to the named member or the next best, and waiting clients see no error", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const first = await cluster.leader();
   const client = cluster.nodes.get(first)!.client();
   await client.call("SET", "a", "1");
@@ -282,11 +267,10 @@ test("leadership is transferred to the named member or the next best, and waitin
   await assert.rejects(member.transferLeadership("n9"), { code: "ERR", message: /is not a voter/ });
   await member.transferLeadership();
   assert.notEqual(await cluster.leader(), to);
-  await cluster.close();
 });
 
 test("a lagging transfer target gets only a short time to catch up", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const leader = await cluster.leader();
   const { member } = cluster.nodes.get(leader)!.durable;
   const client = cluster.nodes.get(leader)!.client();
@@ -302,29 +286,27 @@ test("a lagging transfer target gets only a short time to catch up", async () =>
   cluster.loses = () => false;
   await handing;
   assert.equal(await cluster.leader(), to);
-  await cluster.close();
 });
 
 test("a leader whose transfer message does not reach the target stays the leader, and reports that", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const leader = await cluster.leader();
   const { member } = cluster.nodes.get(leader)!.durable;
   await cluster.nodes.get(leader)!.client().call("SET", "a", "1");
   cluster.loses = (message) => message.type === "consensus" && message.message.type === "timeoutNow";
   await assert.rejects(member.transferLeadership(), { code: "CLUSTERDOWN", message: /still leads/ });
   assert.equal(await cluster.nodes.get(leader)!.client().call("SET", "a", "2"), "+OK\r\n");
-  await cluster.close();
 });
 
 /** Resolves when the learner has caught up and votes. */
 async function promoted(member: Member, id: string): Promise<void> {
-  for (;;) {
+  await until(async () => {
     try {
       await member.changeMembers({ type: "promote", id });
-      return;
+      return true;
     } catch (error) {
       assert.equal((error as KvorumError).code, "BUSY");
-      await new Promise((resolve) => setTimeout(resolve, 10));
+      return false;
     }
-  }
+  });
 }

@@ -1,9 +1,9 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
 import { activity } from "../../src/platform/activity.ts";
+import { sleep } from "../../src/platform/clock.ts";
 import { tickMs } from "../../src/replica/tick.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
@@ -40,8 +40,7 @@ test("a follower applies the last write without the help of a heartbeat, and get
   for (let i = 0; i < 10; i++) equal(await client.call("INCR", "n"), `:${i + 1}\r\n`);
   await cluster.settled();
   const count = (type: string): number => sent.filter((message) => message.type === type).length;
-  // A forward is repeated, and then gets a reply, only if this process stalls.
-  equal(count("forwardReply"), count("forward") - 10);
+  deepEqual([count("forward"), count("forwardReply")], [10, 0]);
 });
 
 test("a follower tells the leader whether it has subscribers, listeners, blocked clients or readers", async (t) => {
@@ -85,10 +84,7 @@ test("a write wakes a sleeping member only if it leaves a deadline", async (t) =
     await client.call("SET", "k", "v", ...options);
     return wakeups() - before;
   };
-  // A stall of this process also ends a sleep, because the write is then overdue.
-  let plain = 1;
-  for (let attempts = 0; plain > 0 && attempts < 10; attempts++) plain = await wakeupsBy("EX", "3600");
-  deepEqual([plain, await wakeupsBy("PX", "50")], [0, 1]);
+  deepEqual([await wakeupsBy("EX", "3600"), await wakeupsBy("PX", "50")], [0, 1]);
 });
 
 test("a follower that sleeps between its ticks starts an election as early as one that does not", async (t) => {
@@ -103,29 +99,25 @@ test("a follower that sleeps between its ticks starts an election as early as on
   };
   // The loop is synchronous, so that no message and no other tick comes in between.
   const startMs = consensus.pauses.awakeMs();
-  // A stall of this process during the start extends the election timeout.
-  let marginMs = 0;
   let sleptMs = 0;
   t.mock.method(consensus.pauses, "awakeMs", () => startMs + sleptMs);
   while (!hasAsked && sleptMs < 60_000) {
     consensus.sleep(sleepMs);
     sleptMs += sleepMs;
     consensus.tick();
-    marginMs = Math.max(marginMs, consensus.marginMs);
   }
   ok(
-    sleptMs > (electionTicksMin * tickMs) / 2 && sleptMs <= electionTicksMax * tickMs + marginMs + sleepMs,
+    sleptMs > (electionTicksMin * tickMs) / 2 && sleptMs <= electionTicksMax * tickMs + sleepMs,
     `${sleptMs}`,
   );
 });
 
 test("members without clients announce no command, so that their liveness threads can sleep", async (t) => {
-  await start(t);
-  await until(async () => {
-    const listener = t.mock.fn();
-    activity.beforeNextCommand(listener);
-    await setTimeout(1_000);
-    activity.removeListener(listener);
-    return listener.mock.callCount() === 0;
-  });
+  const { cluster } = await start(t);
+  await cluster.settled();
+  const listener = t.mock.fn();
+  activity.beforeNextCommand(listener);
+  await sleep(cluster.time, 1_000);
+  activity.removeListener(listener);
+  equal(listener.mock.callCount(), 0);
 });

@@ -4,8 +4,10 @@ import { limits } from "../../src/base/limits.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
+const defaultSizes = { segmentBytes: limits.logSegmentBytesMax, ballastBytes: limits.logBallastBytes };
+
 test("a leader whose disk is full transfers leadership, and the cluster continues without its disk", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], defaultSizes);
   const full = await cluster.leader();
   const disk = cluster.disks.get(full)!;
   const { member } = cluster.nodes.get(full)!.durable;
@@ -26,13 +28,12 @@ test("a leader whose disk is full transfers leadership, and the cluster continue
   disk.capacityBytes = Number.POSITIVE_INFINITY;
   await until(() => member.unavailability === undefined && member.appliedIndex >= appliedIndex);
   assert.equal(await client.call("GET", "first"), "$1\r\n1\r\n");
-  await cluster.close();
 });
 
 for (const hasBallast of [true, false]) {
   const room = hasBallast ? "the ballast" : "the next segment";
   test(`on full copy-on-write disks a new leader is elected using the space of ${room}`, async () => {
-    const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+    await using cluster = await ClusterRun.start(["n1", "n2", "n3"], defaultSizes);
     const old = await cluster.leader();
     assert.equal(await cluster.nodes.get(old)!.client().call("SET", "key", "value"), "+OK\r\n");
     // The first segment, the next one, and the ballast.
@@ -47,6 +48,5 @@ for (const hasBallast of [true, false]) {
     const leader = cluster.nodes.get(await cluster.leader())!;
     assert.equal(await leader.client().call("GET", "key"), "$5\r\nvalue\r\n");
     assert.equal(await leader.client().call("DEL", "key"), ":1\r\n");
-    await cluster.close();
   });
 }

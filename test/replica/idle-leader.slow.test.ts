@@ -7,7 +7,7 @@ import { until } from "../support/until.ts";
 
 test("an idle leader skips heartbeats, but not with a member of an earlier release or after a write", async () => {
   const ids = ["n1", "n2", "n3"];
-  const cluster = new ClusterRun(ids, {}, patientRaft);
+  await using cluster = new ClusterRun(ids, {}, patientRaft);
   for (const id of ids) await cluster.startNode(id);
   const leader = cluster.nodes.get(await cluster.leader())!;
   const { consensus } = leader.durable.member;
@@ -19,5 +19,4 @@ test("an idle leader skips heartbeats, but not with a member of an earlier relea
   await until(skips);
   assert.equal(await leader.client().call("SET", "key", "value"), "+OK\r\n");
   assert.equal(skips(), false);
-  await cluster.close();
 });

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { limits } from "../../src/base/limits.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import type { DurableRun } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
-const calls = 40;
+const calls = 16;
+const elementsAtOnce = 50;
 const script = "return redis.call('INCR', KEYS[1])";
 
 function burst(node: DurableRun, key: string): Promise<string>[] {
@@ -15,13 +16,12 @@ function burst(node: DurableRun, key: string): Promise<string>[] {
 
 /** Starts a cluster whose members admit a whole burst at once, and interrupt it after each script. */
 async function start(t: TestContext, ...others: string[]) {
-  const { entryWorkMsMax } = limits;
+  const lowered = lowerLimits({ entryWorkMsMax: 0, elementsAtOnce });
   const cluster = new ClusterRun(["n1"], {}, patientRaft);
   t.after(() => {
-    Object.assign(limits, { entryWorkMsMax });
+    lowered[Symbol.dispose]();
     return cluster.close();
   });
-  Object.assign(limits, { entryWorkMsMax: 0 });
   const leader = await cluster.startNode("n1");
   for (const id of others) {
     await leader.durable.member.changeMembers({ type: "addLearner", id, about: "" });
@@ -107,7 +107,7 @@ test("a client that sends the number of an interrupted batch gets a reply", asyn
   assert.match(reply, /^\*1\r\n-/);
 });
 
-for (const members of [10, 2 * limits.elementsAtOnce])
+for (const members of [10, 2 * elementsAtOnce])
   test(`a burst of SORT STORE on ${members} members is interrupted alike on all nodes`, async (t) => {
     const { cluster, leader } = await start(t, "n2");
     const sorts = () => [1, 2, 3, 4].map(() => leader.client().call("SORT", "s", "STORE", "sorted"));

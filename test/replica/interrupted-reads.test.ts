@@ -5,22 +5,18 @@ import { engineVersionMax } from "../../src/engine/version.ts";
 import { CommandObserver } from "../../src/protocol/command-observer.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 for (const place of ["a batch", "the read queue"])
-  test(`a member that stops applying entries completes the reply of a read from ${place}`, async (context) => {
-    const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
-    const { applyMsPerTurn, readMsPerTurn } = limits;
-    Object.assign(limits, { applyMsPerTurn: 0, readMsPerTurn: 0 });
-    context.after(() => {
-      Object.assign(limits, { applyMsPerTurn, readMsPerTurn });
-      return cluster.close();
-    });
+  test(`a member that stops applying entries completes the reply of a read from ${place}`, async () => {
+    using _ = lowerLimits({ applyMsPerTurn: 0, readMsPerTurn: 0 });
+    await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
     const node = cluster.nodes.get(await cluster.leader())!;
     await until(() => node.engine.version === engineVersionMax);
     const reader = node.client();
     reader.out.observer = new CommandObserver();
     reader.out.observer.wrapSlices = (_command, _args, slice) => {
-      setImmediate(() => {
+      cluster.time.nextTurn(() => {
         node.durable.member.install();
         assert.equal(reader.isWaiting, false, "the read has ended before the data is replaced");
       });

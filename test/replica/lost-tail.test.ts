@@ -24,7 +24,7 @@ async function loseTailFromNow(cluster: ClusterRun): Promise<() => void> {
 for (const hasSnapshots of [false, true]) {
   const where = hasSnapshots ? "after a snapshot" : "in the log alone";
   test(`a replica whose master lost the end of its log takes the master's state, ${where}`, async () => {
-    const cluster = new ClusterRun(["n1", "n2"], { fsync: "interval" });
+    await using cluster = new ClusterRun(["n1", "n2"], { fsync: "interval" });
     const master = await cluster.startNode("n1", first);
     let replica = await cluster.startNode("n2", first);
     const client = master.client();
@@ -46,12 +46,11 @@ for (const hasSnapshots of [false, true]) {
     const reader = replica.client();
     assert.equal(await reader.call("MGET", "kept", "lost"), "*2\r\n$1\r\n6\r\n$-1\r\n");
     assert.equal(await reader.call("SET", "a", "1"), "+OK\r\n");
-    await cluster.close();
   });
 }
 
 test("a replica that was killed before it resynced does so later", async () => {
-  const cluster = new ClusterRun(["n1", "n2"], { fsync: "interval" });
+  await using cluster = new ClusterRun(["n1", "n2"], { fsync: "interval" });
   const master = await cluster.startNode("n1", first);
   const replica = await cluster.startNode("n2", first);
   const stopMaster = await loseTailFromNow(cluster);
@@ -69,5 +68,4 @@ test("a replica that was killed before it resynced does so later", async () => {
   const last = isMarked ? next : await cluster.startAgain("n2");
   await cluster.settled();
   assert.equal(await last.client().call("GET", "lost"), "$-1\r\n");
-  await cluster.close();
 });

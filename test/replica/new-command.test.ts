@@ -14,17 +14,16 @@ test("a new command does not wait if all members know it, and may be the very fi
   assert.equal(await alone.nodes.get("n1")!.client().call("SHOUT", "k"), "$-1\r\n");
   await alone.close();
 
-  const cluster = await ClusterRun.start(ids);
+  await using cluster = await ClusterRun.start(ids);
   const calls = [...cluster.nodes.values()].flatMap((node) => [
     node.client().call("SHOUT", "k"),
     node.client().call(...inTransaction),
   ]);
   assert.deepEqual(new Set(await Promise.all(calls)), new Set(["$-1\r\n", "*1\r\n$-1\r\n"]));
-  await cluster.close();
 });
 
 test("while a member does not know a command, no form of it enters the log, and other commands work", async () => {
-  const cluster = new ClusterRun(ids);
+  await using cluster = new ClusterRun(ids);
   // Two of them, so that each leader sees an older one.
   for (const id of ["n2", "n3"]) cluster.engineVersions.set(id, introducedIn.collections - 1);
   for (const id of ids) await cluster.startNode(id);
@@ -50,11 +49,10 @@ test("while a member does not know a command, no form of it enters the log, and 
   cluster.engineVersions.clear();
   assert.equal(await client.call(...numbered, "SHOUT", "k"), ":1\r\n");
   assert.equal(await client.call("GET", "k"), "$1\r\nV\r\n");
-  await cluster.close();
 });
 
 test("a new command waits, up to the write timeout, for a member that has not reported its release", async () => {
-  const cluster = new ClusterRun(ids, { writeTimeoutMs: 1_000 });
+  await using cluster = new ClusterRun(ids, { writeTimeoutMs: 1_000 });
   cluster.engineVersions.set("n3", undefined);
   // n3 starts after the election, because as the leader it would know its own release.
   for (const id of ["n1", "n2"]) await cluster.startNode(id);
@@ -80,5 +78,4 @@ test("a new command waits, up to the write timeout, for a member that has not re
   await until(() =>
     [...cluster.nodes.values()].every(({ engine }) => engine.version >= introducedIn.collections),
   );
-  await cluster.close();
 });

@@ -1,11 +1,12 @@
 import { equal, notEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
+import { sleep } from "../../src/platform/clock.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
+import { VirtualTime } from "../support/virtual-time.ts";
 
 /** Expiry while there is no leader or no quorum. Time without a leader does not count toward the TTL of a lease. */
 
@@ -37,7 +38,7 @@ test("a lease outlasts an outage, even if the first new leader fails to replicat
   await cluster.settled();
   cluster.loses = () => true;
   await until(() => [...cluster.nodes.values()].every(({ durable }) => !durable.member.leads));
-  await sleep(ttlMs);
+  await sleep(cluster.time, ttlMs);
 
   let failing: string | undefined;
   cluster.loses = (message) => {
@@ -52,8 +53,7 @@ test("a lease outlasts an outage, even if the first new leader fails to replicat
 });
 
 test("a lease outlasts the restart of a single node, and a key's TTL does not", async (t) => {
-  const keepsAlive = setInterval(() => {}, 1_000);
-  t.after(() => clearInterval(keepsAlive));
+  using _ = new VirtualTime();
   const disk = new SimDisk({ seed: 1 });
   const before = await DurableRun.start(disk);
   const lease = await grant(before, 60_000);
@@ -73,9 +73,8 @@ test("a lease that is not renewed expires although the leader changes more often
   const firstTerm = node.durable.member.status.term;
   while (node.engine.leases.all().length > 0) {
     const { member } = cluster.nodes.get(await cluster.leader())!.durable;
-    // A transfer fails if an election interferes, which changes the leader just as well.
-    await member.transferLeadership().catch(() => {});
-    await sleep(200);
+    await member.transferLeadership();
+    await sleep(cluster.time, 200);
   }
   ok(node.durable.member.status.term > firstTerm);
   equal(await node.client().call("GET", "leased"), gone);
@@ -103,11 +102,11 @@ test("a leader whose entries do not commit logs few of them for an expired key",
   const { member } = leader.durable;
   await leader.client().call("SET", "k", "v", "PX", "100");
   cluster.loses = (sent) => sent.type === "consensus" && sent.message.type === "appendReply";
-  const [before, startMs] = [member.status.lastIndex, performance.now()];
-  await sleep(1_000);
+  const before = member.status.lastIndex;
+  await sleep(cluster.time, 1_000);
   // Up to 11 entries in the first 100 ms, and then one in every 100 ms.
   const added = member.status.lastIndex - before;
-  ok(added <= 15 + (performance.now() - startMs) / 100, `${added} entries`);
+  ok(added <= 25, `${added} entries`);
   cluster.loses = () => false;
   equal(await leader.client().call("GET", "k"), gone);
 });

@@ -14,7 +14,7 @@ test("the engine version is raised once all members know a higher one, learners 
   await until(() => versions().every((version) => version === engineVersionMax));
   await cluster.close();
 
-  const mixed = new ClusterRun(["n1", "n2", "n3"]);
+  await using mixed = new ClusterRun(["n1", "n2", "n3"]);
   mixed.engineVersions.set("n2", 1).set("n3", 1);
   for (const id of ["n1", "n2", "n3"]) await mixed.startNode(id);
   const client = mixed.nodes.get(await mixed.leader())!.client();
@@ -23,11 +23,10 @@ test("the engine version is raised once all members know a higher one, learners 
   for (const { engine } of mixed.nodes.values()) assert.equal(engine.version, 1);
   mixed.engineVersions.clear();
   await until(() => [...mixed.nodes.values()].every(({ engine }) => engine.version === engineVersionMax));
-  await mixed.close();
 });
 
 test("an engine version that was proposed but not committed locks out no member of an older release", async () => {
-  const cluster = new ClusterRun(["n1", "n2", "n3"]);
+  await using cluster = new ClusterRun(["n1", "n2", "n3"]);
   const ids = ["n1", "n2", "n3"];
   for (const id of ids) cluster.engineVersions.set(id, 1);
   for (const id of ids) await cluster.startNode(id);
@@ -43,18 +42,16 @@ test("an engine version that was proposed but not committed locks out no member 
   await until(() => member.status.leaderId !== undefined && member.status.leaderId !== old);
   await cluster.settled();
   await until(() => member.engineVersion === 1);
-  await cluster.close();
 });
 
 test("a single node serves its first client with the newest engine version", async () => {
-  const cluster = new ClusterRun(["n1"]);
+  await using cluster = new ClusterRun(["n1"]);
   const node = await cluster.startNode("n1");
   assert.equal(node.engine.version, engineVersionMax);
-  await cluster.close();
 });
 
 test("snapshots have the format that members of the old release read until all know the new one", async () => {
-  const cluster = new ClusterRun(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
+  await using cluster = new ClusterRun(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
   cluster.engineVersions.set("n1", 1).set("n2", 1).set("n3", 1);
   for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
   const { leader, late } = await cluster.leaveBehind();
@@ -71,11 +68,10 @@ test("snapshots have the format that members of the old release read until all k
   await leader.client().call("SET", "point", "v", "PXAT", "4000000000000");
   await leader.durable.save(true);
   assert.equal(formatOf(), String(snapshotFormat));
-  await cluster.close();
 });
 
 test("all members correct wall time at the same entry when the leader's clock was set, and keys expire by it", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const nodes = [...cluster.nodes.values()];
   await until(() => nodes.every(({ engine }) => engine.version >= introducedIn.calendarDeadlines));
   const client = nodes[0]!.client();
@@ -88,5 +84,4 @@ test("all members correct wall time at the same entry when the leader's clock wa
   assert.equal(await client.call("EXISTS", "span"), ":1\r\n");
   await cluster.settled();
   assert.equal(new Set(nodes.map(({ engine }) => stateHash(engine))).size, 1);
-  await cluster.close();
 });

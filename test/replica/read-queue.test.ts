@@ -3,7 +3,7 @@ import { type TestContext, test } from "node:test";
 import { microtasks, SimDisk } from "../../sim/disk/disk.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { catchUp } from "../../src/replica/caller.ts";
-import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -11,7 +11,7 @@ const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 /** Starts a cluster with the key "flag". Between `hang` and `resume`, no disk completes a call. */
 async function start(context: TestContext) {
-  const cluster = new ClusterRun(ids, {}, patientRaft);
+  const cluster = new ClusterRun(ids);
   let hung: (() => void)[] | undefined;
   const nextTurn = (task: () => void): void => void (hung?.push(task) ?? queueMicrotask(task));
   for (const id of ids) cluster.disks.set(id, new SimDisk({ turns: { ...microtasks, nextTurn } }));

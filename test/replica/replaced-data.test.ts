@@ -6,7 +6,7 @@ import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
 test("listeners are notified once when the leader's snapshot replaces the data, and then of later changes", async () => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
+  await using cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
   const { leader, late } = await cluster.leaveBehind();
   const installed = leader.engine.revision;
   cluster.loses = ({ to }) => to === late;
@@ -29,5 +29,4 @@ test("listeners are notified once when the leader's snapshot replaces the data, 
     calls.slice(1).map((each) => each.map(({ event, key }) => `${event} ${key}`)),
     [["set next"]],
   );
-  await cluster.close();
 });

@@ -3,7 +3,6 @@ import { type TestContext, test } from "node:test";
 import { stepsPerMs } from "../../src/engine/costs.ts";
 import { Executor } from "../../src/engine/executor/executor.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { systemClock } from "../../src/platform/clock.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { type DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
@@ -31,8 +30,8 @@ async function start(t: TestContext, ...ids: string[]) {
     if (command.name === "eval" && speed.isSlow && speed.isCounted) this.costlySteps += scriptMs * stepsPerMs;
     return execute.call(this, command, ...rest);
   };
-  MortalClock.prototype.monotonicMs = () => systemClock.monotonicMs() + elapsedMs;
-  MortalClock.prototype.wallMs = () => systemClock.wallMs() + elapsedMs;
+  MortalClock.prototype.monotonicMs = () => cluster.time.monotonicMs() + elapsedMs;
+  MortalClock.prototype.wallMs = () => cluster.time.wallMs() + elapsedMs;
   MortalClock.prototype.every = function (intervalMs, task) {
     if (intervalMs === scriptMs) periodic.push(() => this.nextTurn(task));
     return every.call(this, intervalMs, task);

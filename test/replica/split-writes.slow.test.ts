@@ -47,7 +47,7 @@ async function start(cluster: ClusterRun = new ClusterRun(ids, {}, patientRaft))
 
 /** Resolves in the first event loop iteration in which the member holds some parts of a write. */
 async function receivesParts({ engine }: DurableRun): Promise<void> {
-  while (engine.longArguments.all().length === 0) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => engine.longArguments.all().length > 0, 0);
 }
 
 async function assertMembersAgree(cluster: ClusterRun): Promise<void> {
@@ -120,13 +120,7 @@ test("a transaction whose leader dies during replication is applied exactly once
   const reply = node.client().call(...increments);
   await receivesParts(node);
   cluster.kill(leader);
-  const answer = await reply;
-  // The election may take longer than a write waits for a leader.
-  if (answer.includes("this was not applied")) {
-    await cluster.leader();
-    while (!(await node.client().call("SET", "first", "2")).startsWith("+"));
-    assert.equal(await node.client().call(...increments), incrementsReply);
-  } else assert.equal(answer, incrementsReply);
+  assert.equal(await reply, incrementsReply);
   await cluster.startNode(leader);
   assert.equal(await node.client().call("GET", "n"), `$4\r\n${count}\r\n`);
   await cluster.settled();

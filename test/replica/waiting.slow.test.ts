@@ -4,6 +4,7 @@ import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import type { DurableRun, TestClient } from "../support/replica/durable-run.ts";
+import { nextTurn } from "../support/test-clock.ts";
 import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -46,7 +47,7 @@ async function sameEverywhere(cluster: ClusterRun): Promise<void> {
 }
 
 test("clients of all members get elements in the order in which they began to wait", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const waiting: Waiting[] = [];
   for (const id of ["n2", "n1", "n3", "n1"]) waiting.push(await wait(cluster, id, "BLPOP", "l", "0"));
   for (const [i, id] of ids.entries()) {
@@ -58,11 +59,10 @@ test("clients of all members get elements in the order in which they began to wa
     [popped("0"), popped("1"), popped("2"), undefined],
   );
   await sameEverywhere(cluster);
-  await cluster.close();
 });
 
 test("XREAD blocks on any member, and needs the log only with BLOCK", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const waiting = await wait(cluster, "n3", "XREAD", "BLOCK", "0", "STREAMS", "block", "$");
   const { durable } = cluster.nodes.get("n2")!;
   const client = cluster.nodes.get("n2")!.client();
@@ -73,11 +73,10 @@ test("XREAD blocks on any member, and needs the log only with BLOCK", async () =
   await until(() => waiting.reply !== undefined);
   assert.match(waiting.reply!, /1-1/);
   await sameEverywhere(cluster);
-  await cluster.close();
 });
 
 test("nothing that is pushed after the leader's death goes to its clients", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const leader = await cluster.leader();
   const others = ids.filter((id) => id !== leader);
   const waiting: Waiting[] = [];
@@ -91,11 +90,10 @@ test("nothing that is pushed after the leader's death goes to its clients", asyn
   assert.deepEqual([waiting[1]!.reply, waiting[3]!.reply].sort(), others.map(popped).sort());
   await sameEverywhere(cluster);
   assert.equal(nodesOf(cluster)[0]!.engine.waiters.count, 0);
-  await cluster.close();
 });
 
 test("a member that was partitioned blocks its clients again, and gives them what it missed", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const leader = await cluster.leader();
   const [cutOff, other] = ids.filter((id) => id !== leader) as [string, string];
   const first = await wait(cluster, cutOff, "BLPOP", "l", "0");
@@ -115,11 +113,10 @@ test("a member that was partitioned blocks its clients again, and gives them wha
   await until(() => first.reply !== undefined);
   assert.equal(first.reply, popped("b"));
   await sameEverywhere(cluster);
-  await cluster.close();
 });
 
 test("a member that is cut off for long answers that the outcome is unknown", async () => {
-  const cluster = await ClusterRun.start(ids, { writeTimeoutMs: 300 });
+  await using cluster = await ClusterRun.start(ids, { writeTimeoutMs: 300 });
   await until(() => nodesOf(cluster).every(({ engine }) => engine.version === engineVersionMax));
   const leader = await cluster.leader();
   const cutOff = ids.find((id) => id !== leader)!;
@@ -134,11 +131,10 @@ test("a member that is cut off for long answers that the outcome is unknown", as
   assert.equal(await cluster.nodes.get(leader)!.client().call("RPUSH", "l", "a"), ":1\r\n");
   await until(() => patient.reply !== undefined);
   assert.equal(patient.reply, popped("a"));
-  await cluster.close();
 });
 
 test("an element for a client that has just disconnected goes back", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const cases: readonly (readonly [readonly string[], readonly string[], readonly string[]])[] = [
     [
       ["BLPOP", "l", "0"],
@@ -191,11 +187,10 @@ test("an element for a client that has just disconnected goes back", async () =>
     assert.equal(await client.call(...shows), all, waits.join(" "));
     await client.call("DEL", "l");
   }
-  await cluster.close();
 });
 
 test("a node that starts again removes the clients of its former process", async () => {
-  const disks = new ClusterRun(["n1"]);
+  await using disks = new ClusterRun(["n1"]);
   const node = await disks.startNode("n1");
   await wait(disks, "n1", "BLPOP", "l", "0");
   await node.durable.save(true);
@@ -205,11 +200,10 @@ test("a node that starts again removes the clients of its former process", async
   assert.equal(await again.client().call("RPUSH", "l", "a"), ":1\r\n");
   assert.equal(await again.client().call("LLEN", "l"), ":1\r\n");
   assert.equal(again.engine.waiters.count, 0);
-  await disks.close();
 });
 
 test("a reply waits for as many voters as the command requires", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const leader = await cluster.leader();
   const [silent, other] = ids.filter((id) => id !== leader) as [string, string];
   for (const id of [leader, other]) {
@@ -223,17 +217,16 @@ test("a reply waits for as many voters as the command requires", async () => {
     cluster.loses = ({ from, to }) => from === silent || to === silent;
     assert.equal(await cluster.nodes.get(leader)!.client().call("RPUSH", "l", id), ":1\r\n");
     await until(() => cluster.nodes.get(id)!.engine.waiters.count === 0);
-    for (let i = 0; i < 10; i++) await new Promise((resolve) => setImmediate(resolve));
+    for (let i = 0; i < 10; i++) await nextTurn();
     assert.equal(reply, undefined, "two of three hold it");
     cluster.loses = () => false;
     await until(() => reply !== undefined);
     assert.equal(reply, popped(id));
   }
-  await cluster.close();
 });
 
 test("one push serves the clients of all members in order", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const waiting: Waiting[] = [];
   for (const id of [...ids, ...ids]) waiting.push(await wait(cluster, id, "BLPOP", "l", "0"));
   await cluster.nodes
@@ -246,11 +239,10 @@ test("one push serves the clients of all members in order", async () => {
     [..."abcdef"].map(popped),
   );
   await sameEverywhere(cluster);
-  await cluster.close();
 });
 
 test("a client of any member is served by the push itself", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const leader = await cluster.leader();
   const follower = ids.find((id) => id !== leader)!;
   const call = (...words: string[]) =>
@@ -265,11 +257,10 @@ test("a client of any member is served by the push itself", async () => {
     await until(() => waiting.reply === popped("a"));
     await cluster.settled();
   }
-  await cluster.close();
 });
 
 test("a member that answers heartbeats but confirms nothing does not stop a queue", async () => {
-  const cluster = await start();
+  await using cluster = await start();
   const leader = await cluster.leader();
   const stalled = ids.find((id) => id !== leader)!;
   const first = await wait(cluster, stalled, "BLPOP", "l", "0");
@@ -282,7 +273,6 @@ test("a member that answers heartbeats but confirms nothing does not stop a queu
   await producer.call("RPUSH", "l", "b");
   await until(() => first.reply !== undefined);
   assert.deepEqual([second.reply, first.reply], [popped("a"), popped("b")]);
-  await cluster.close();
 });
 
 test("a member that confirms nothing does not keep an element from clients that poll", async (t) => {
@@ -310,7 +300,7 @@ for (const phase of ["before", "after"])
       cluster.loses = ({ type, from }) => {
         if (type !== "forward" || from !== departing) return false;
         cluster.loses = () => false;
-        const soon = () => setImmediate(() => resolve(remove()));
+        const soon = () => cluster.time.nextTurn(() => resolve(remove()));
         if (phase === "before") queueMicrotask(soon);
         else soon();
         return false;

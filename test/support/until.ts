@@ -1,16 +1,53 @@
-import { setTimeout as sleep } from "node:timers/promises";
+import { testClock } from "./test-clock.ts";
+import { testSize } from "./test-size.ts";
 
-/**
- * Polls `condition` every `intervalMs` until it is true. It has no timeout of its own and relies on that of
- * the test file.
- */
+const defaultTimeoutMs = testSize(60_000, 240_000);
+
+/** The timeout of a wait for a whole workload, which can take minutes on a busy machine. */
+export const workloadTimeoutMs: number = 5 * defaultTimeoutMs;
+
+/** Polls `condition` until it is true. See `poll` for the interval and the timeout. */
 export async function until(
   condition: () => boolean | Promise<boolean>,
-  intervalMs: number = 5,
+  intervalMs?: number,
+  timeoutMs?: number,
 ): Promise<void> {
-  for (;;) {
-    const result = condition();
-    if (typeof result === "boolean" ? result : await result) return;
-    await sleep(intervalMs);
+  await poll(condition, intervalMs, timeoutMs);
+}
+
+/**
+ * Resolves with the first truthy result of `read`, which it calls every `intervalMs` on the test's clock, or in every
+ * event loop iteration if that is 0. Rejects after `timeoutMs`, even if `read` hangs, with its source text and the
+ * caller's stack.
+ */
+export function poll<T>(
+  read: () => T | false | undefined | Promise<T | false | undefined>,
+  intervalMs: number = 5,
+  timeoutMs: number = defaultTimeoutMs,
+): Promise<T> {
+  const clock = testClock();
+  const timeout = new Error(`timed out after ${timeoutMs} ms waiting for ${read}`);
+  let isExpired = false;
+
+  async function repeat(): Promise<T> {
+    while (!isExpired) {
+      const result = await read();
+      if (result) return result;
+      await new Promise<void>((resolve) =>
+        intervalMs === 0 ? clock.nextTurn(resolve) : clock.after(intervalMs, resolve),
+      );
+    }
+    throw timeout;
   }
+
+  return new Promise((resolve, reject) => {
+    const expire = (): void => {
+      isExpired = true;
+      reject(timeout);
+    };
+    const timer = clock.after(timeoutMs, expire, true);
+    repeat()
+      .finally(() => timer.cancel())
+      .then(resolve, reject);
+  });
 }

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { basename } from "node:path";
-import { after, type TestContext, test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { ClusterRun } from "../../../test/support/replica/cluster-run.ts";
 import { DurableRun } from "../../../test/support/replica/durable-run.ts";
 import { until } from "../../../test/support/until.ts";
+import { VirtualTime } from "../../../test/support/virtual-time.ts";
 import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { type ArchiveFile, decodeArchive } from "../../log/archive/archive-file.ts";
 import { silentLogger } from "../../platform/logger.ts";
@@ -12,8 +13,6 @@ import { LogArchiver } from "./log-archiver.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 
 const options = { segmentBytes: 262_144, isArchived: true };
-const keepsAlive = setInterval(() => {}, 1000);
-after(() => clearInterval(keepsAlive));
 
 /** Archives a member's log into a simulated disk. */
 class Archiving {
@@ -89,6 +88,7 @@ async function start(t: TestContext, data: SimDisk = new SimDisk(), archive?: Si
 }
 
 test("an idle member extends the coverage without adding files, and a shutdown archives the rest", async (t) => {
+  using _time = new VirtualTime();
   const one = await start(t);
   const before = one.files;
   await one.complete();
@@ -100,6 +100,7 @@ test("an idle member extends the coverage without adding files, and a shutdown a
 });
 
 test("the archive continues after a crash, and after its last file was damaged", async (t) => {
+  using _time = new VirtualTime();
   let data = new SimDisk();
   let one = await start(t, data);
   for (const value of ["crashed", "damaged"]) {
@@ -115,6 +116,7 @@ test("the archive continues after a crash, and after its last file was damaged",
 });
 
 test("compaction waits for an unavailable archive", async (t) => {
+  using _time = new VirtualTime();
   using _ = lowerLimits({ archiveFileBytes: 300_000 });
   const one = await start(t);
   await one.outage(6);
@@ -123,6 +125,7 @@ test("compaction waits for an unavailable archive", async (t) => {
 });
 
 test("beyond the limit, a gap causes a new backup, and files are pruned with the backups", async (t) => {
+  using _time = new VirtualTime();
   using _ = lowerLimits({ archiveBacklogBytes: 0 });
   const one = await start(t);
   await one.run.client().call("SET", "key", "early".padEnd(200_000));
@@ -140,6 +143,7 @@ test("beyond the limit, a gap causes a new backup, and files are pruned with the
 
 for (const isCompacted of [false, true])
   test(`a deleted file is a gap, which ${isCompacted ? "causes a backup" : "is filled from the log"}`, async (t) => {
+    using _time = new VirtualTime();
     using _ = lowerLimits({ archiveScanMsMin: 500 });
     const one = await start(t);
     await one.run.client().call("SET", "key", "deleted");

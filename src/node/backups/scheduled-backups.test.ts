@@ -3,8 +3,9 @@ import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { ClusterRun, flipBit } from "../../../test/support/replica/cluster-run.ts";
 import { DurableRun } from "../../../test/support/replica/durable-run.ts";
+import { testClock } from "../../../test/support/test-clock.ts";
 import { until } from "../../../test/support/until.ts";
-import { type Clock, systemClock } from "../../platform/clock.ts";
+import type { Clock } from "../../platform/clock.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import type { DurableMember } from "../../replica/durable-member.ts";
@@ -40,7 +41,9 @@ class Schedule {
       },
     });
     const clock: Clock = {
-      ...systemClock,
+      monotonicMs: () => testClock().monotonicMs(),
+      every: (intervalMs, task) => testClock().every(intervalMs, task),
+      nextTurn: (task) => testClock().nextTurn(task),
       wallMs: () => this.nowMs,
       after: (delayMs, task) => {
         [this.delayMs, this.#check] = [delayMs, task];

@@ -1,11 +1,12 @@
-import { SimDisk } from "../../../sim/disk/disk.ts";
+import { microtasks, SimDisk } from "../../../sim/disk/disk.ts";
 import { Prng } from "../../../sim/prng.ts";
 import { bytesOf, valueStart } from "../../../src/engine/storage/memory/record.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { PeerListener, Peers } from "../../../src/peers/contract.ts";
 import type { PeerMessage } from "../../../src/peers/message.ts";
 import type { Configuration } from "../../../src/raft/configuration.ts";
-import { until } from "../until.ts";
+import { poll, until } from "../until.ts";
+import { VirtualTime } from "../virtual-time.ts";
 import { DurableRun, MortalClock, type RunOptions } from "./durable-run.ts";
 
 /** Raft timing in ticks of 10 ms. Elections can be fast, since all members run in one process. */
@@ -16,7 +17,7 @@ export const quickRaft = {
   electionTicksMax: 60,
 };
 
-/** Raft timing for tests that need a stable leader. The long timeouts prevent elections on a busy machine. */
+/** Raft timing for tests whose leader must keep its role through a second of silence. */
 export const patientRaft: typeof quickRaft = {
   ...quickRaft,
   checkQuorumTicks: 150,
@@ -31,8 +32,12 @@ export function flipBit({ engine }: DurableRun): void {
   bytesOf(keyspace.arena, handle)[valueStart(keyspace.arena, handle)]! ^= 1;
 }
 
-/** A cluster in one process, on simulated disks. By default each message takes one event loop iteration. */
-export class ClusterRun {
+/**
+ * A cluster in one process, on simulated disks and virtual time, so that every run is the same. By default each
+ * message takes one event loop iteration.
+ */
+export class ClusterRun implements AsyncDisposable {
+  readonly time: VirtualTime = new VirtualTime();
   readonly nodes: Map<string, DurableRun> = new Map();
   readonly disks: Map<string, SimDisk> = new Map();
   /** Decides whether a message is dropped. */
@@ -54,8 +59,6 @@ export class ClusterRun {
   #starts = 0;
   readonly #options: RunOptions;
   readonly #raft: typeof quickRaft;
-  /** A timer that keeps the process alive, since the members' timers do not. */
-  readonly #keepsAlive = setInterval(() => {}, 1000);
 
   constructor(ids: readonly string[], options: RunOptions = {}, raft: typeof quickRaft = quickRaft) {
     this.#raft = raft;
@@ -79,12 +82,16 @@ export class ClusterRun {
    * one for a node that learns the members from the leader.
    */
   async startNode(id: string, first: Configuration = this.#first): Promise<DurableRun> {
-    const disk = this.disks.get(id) ?? new SimDisk({ seed: 1 });
+    const turns = { ...microtasks, after: this.time.after.bind(this.time) };
+    const disk = this.disks.get(id) ?? new SimDisk({ turns });
     this.disks.set(id, disk);
     const node = await DurableRun.start(disk, {
       random: new Prng(Number.parseInt(id.slice(1), 10) + 100 * this.#starts++),
-      // A request that spans a restart and an election must not time out on a busy machine.
+      // A request that spans a restart and an election must not time out.
       writeTimeoutMs: 30_000,
+      // Preallocating files of the default sizes would take longer than most tests.
+      segmentBytes: 131_072,
+      ballastBytes: 196_608,
       ...this.#options,
       nodeId: id,
       clock: new MortalClock(),
@@ -129,15 +136,13 @@ export class ClusterRun {
   }
 
   /** Waits until a running node is the leader of the highest term, and returns its ID. */
-  async leader(): Promise<string> {
-    for (;;) {
-      for (const [id, node] of this.nodes) {
-        const { role, term } = node.durable.member.status;
-        if (role === "leader" && [...this.nodes.values()].every((n) => n.durable.member.status.term <= term))
-          return id;
-      }
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
+  leader(): Promise<string> {
+    return poll(() => {
+      const statuses = [...this.nodes.values()].map(({ durable }) => durable.member.status);
+      return statuses.find(
+        ({ role, term }) => role === "leader" && statuses.every((other) => other.term <= term),
+      )?.id;
+    });
   }
 
   /** Resolves when all running nodes have applied the whole log. */
@@ -157,7 +162,11 @@ export class ClusterRun {
 
   async close(): Promise<void> {
     for (const node of this.nodes.values()) node.die();
-    clearInterval(this.#keepsAlive);
+    this.time[Symbol.dispose]();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #peersOf(from: string): Peers {
@@ -167,8 +176,8 @@ export class ClusterRun {
         const arrive = (): void => {
           if (this.nodes.has(from)) this.#listeners.get(message.to)?.received(message);
         };
-        if (this.delays === undefined) setImmediate(arrive);
-        else for (const delayMs of this.delays(message)) setTimeout(arrive, delayMs);
+        if (this.delays === undefined) this.time.nextTurn(arrive);
+        else for (const delayMs of this.delays(message)) this.time.after(delayMs, arrive);
       },
       setMembers() {},
       syncsLate: () => this.#options.fsync === "interval",

@@ -5,7 +5,7 @@ import type { PagePool } from "../../../src/engine/storage/memory/pages.ts";
 import { DataDirectory } from "../../../src/log/directory/data-directory.ts";
 import type { ClusterIdentity } from "../../../src/log/directory/identity.ts";
 import type { RetentionSettings } from "../../../src/log/retention/retention.ts";
-import { type Clock, systemClock, type Timer } from "../../../src/platform/clock.ts";
+import type { Clock, Timer } from "../../../src/platform/clock.ts";
 import type { Disk } from "../../../src/platform/disk/disk.ts";
 import { type Logger, silentLogger } from "../../../src/platform/logger.ts";
 import type { Random } from "../../../src/platform/random.ts";
@@ -21,6 +21,7 @@ import {
 import { DurableMember } from "../../../src/replica/durable-member.ts";
 import type { DurableOptions } from "../../../src/replica/durable-options.ts";
 import { HOLD, Hold } from "../../../src/replica/hold.ts";
+import { nextTurn, testClock } from "../test-clock.ts";
 
 export interface RunOptions extends Partial<DurableOptions> {
   readonly retention?: RetentionSettings;
@@ -118,7 +119,7 @@ export class TestClient implements Origin {
    */
   async call(...words: readonly (string | Buffer)[]): Promise<string> {
     const reply = await this.#send(words);
-    await new Promise((resolve) => setImmediate(resolve));
+    await nextTurn();
     return reply;
   }
 
@@ -169,33 +170,34 @@ export class TestClient implements Origin {
 }
 
 /**
- * The system clock for one simulated process. `die` cancels its timers and callbacks, and `jump` shifts its
+ * The test's clock for one simulated process. `die` cancels its timers and callbacks, and `jump` shifts its
  * wall time.
  */
 export class MortalClock implements Clock {
+  readonly #base = testClock();
   #isAlive = true;
   #offsetMs = 0;
   movedMs: number = Number.NEGATIVE_INFINITY;
   readonly #timers: Timer[] = [];
 
   wallMs(): number {
-    return systemClock.wallMs() + this.#offsetMs;
+    return this.#base.wallMs() + this.#offsetMs;
   }
 
   monotonicMs(): number {
-    return systemClock.monotonicMs();
+    return this.#base.monotonicMs();
   }
 
   after(delayMs: number, task: () => void, keepsAlive?: boolean): Timer {
-    return this.#keep(systemClock.after(delayMs, () => this.#isAlive && task(), keepsAlive));
+    return this.#keep(this.#base.after(delayMs, () => this.#isAlive && task(), keepsAlive));
   }
 
   every(intervalMs: number, task: () => void): Timer {
-    return this.#keep(systemClock.every(intervalMs, () => this.#isAlive && task()));
+    return this.#keep(this.#base.every(intervalMs, () => this.#isAlive && task()));
   }
 
   nextTurn(task: () => void): void {
-    systemClock.nextTurn(() => this.#isAlive && task());
+    this.#base.nextTurn(() => this.#isAlive && task());
   }
 
   jump(ms: number): void {
