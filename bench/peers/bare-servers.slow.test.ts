@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout } from "node:timers/promises";
+import { until } from "../../test/support/until.ts";
 import { DataFolders } from "../data-folders.ts";
 import { closedLoad } from "../load/closed-load.ts";
 import { keyOf, valueBytes } from "../load/set-batch.ts";
@@ -24,7 +24,7 @@ test("all bare members execute the writes of both protocols", async () => {
   // A follower executes an entry when the next one arrives.
   for (const key of ["first", "second"]) await ask(cluster.specs[1]!.port, "SET", key, "value");
   for (const { port } of cluster.specs) {
-    for (let i = 0; i < 500 && (await ask(port, "GET", "first")) === null; i++) await setTimeout(10);
+    await until(async () => (await ask(port, "GET", "first")) !== null);
     assert.equal(await ask(port, "GET", "first"), "value");
     assert.equal(await ask(port, "GET", keyOf(99)), "x".repeat(valueBytes));
   }

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { requireProgram } from "../../test/support/programs.ts";
 import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
+import { until } from "../../test/support/until.ts";
 import { limits } from "../base/limits.ts";
 import { LossyOutput } from "./lossy-output.ts";
 
@@ -41,10 +42,10 @@ class Pipe {
   /** Reads until the output matches `pattern`. */
   async readUntil(pattern: RegExp): Promise<string> {
     let text = "";
-    for (const endMs = Date.now() + 20_000; !pattern.test(text); text += this.read()) {
-      assert.ok(Date.now() < endMs, `waited in vain for ${pattern}`);
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
+    await until(() => {
+      text += this.read();
+      return pattern.test(text);
+    });
     return text;
   }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../test/support/until.ts";
 import { systemClock } from "./clock.ts";
 import { type LoopWatch, systemProcess } from "./process.ts";
 
@@ -11,10 +12,11 @@ function block(ms: number): void {
 /** Blocks the loop until the watch has seen it. */
 async function blockSeenBy(watch: LoopWatch): Promise<void> {
   const timer = systemClock.every(10, () => {});
-  while (watch.delayMsMax < 60) {
+  await until(() => {
+    if (watch.delayMsMax >= 60) return true;
     block(80);
-    await new Promise((resolve) => setTimeout(resolve, 15));
-  }
+    return false;
+  }, 15);
   timer.cancel();
 }
 

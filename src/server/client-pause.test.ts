@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { LiveServer } from "../../test/support/server/live-server.ts";
 import { RawClient } from "../../test/support/server/raw-client.ts";
 import { testBesideRedis } from "../../test/support/server-harness.ts";
+import { until } from "../../test/support/until.ts";
 
 testBesideRedis({
   "CLIENT PAUSE with wrong arguments, and a short one": [
@@ -65,6 +66,6 @@ test("keys are removed at their deadline during a pause", async () => {
   await client.call("set", "a", "1", "px", "20");
   await client.call("client", "pause", "600000", "write");
   await client.call("exec");
-  while ((await client.call("get", "a")) !== null);
+  await until(async () => (await client.call("get", "a")) === null, 0);
   assert.match(String(await client.call("info", "stats")), /^expired_keys:1\r$/m);
 });

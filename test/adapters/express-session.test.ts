@@ -8,6 +8,7 @@ import session, { type SessionData } from "express-session";
 import { KvorumStore, type StoredSession } from "../../src/adapters/express-session.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 import { gather } from "./gather.ts";
 
 declare module "express-session" {
@@ -130,7 +131,7 @@ test("an expired session is no longer logged in", async () => {
   await app.get("/login?user=dan");
   const key = await onlySession();
   await client.expire(key, 1);
-  while (await client.has(key)) await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(async () => !(await client.has(key)));
   assert.equal(await app.get("/who"), "nobody");
 });
 

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import KeyvRedis from "@keyv/redis";
 import { createCache } from "cache-manager";
 import { Keyv } from "keyv";
+import { until } from "../support/until.ts";
 import { type Application, stores } from "./stores.ts";
 
 const program: Application = async ({ address, loseLeader }) => {
@@ -29,10 +30,10 @@ const program: Application = async ({ address, loseLeader }) => {
       { key: "a", value: 1, ttl: 600_000 },
       { key: "b", value: 2, ttl: 50 },
     ]);
-    while ((await other.get("b")) !== undefined) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(async () => (await other.get("b")) === undefined, 10);
     assert.deepEqual(await cache.mget(["a", "b"]), [1, undefined]);
-    const until = await cache.ttl("a");
-    assert.ok(until! > Date.now() + 300_000 && until! <= Date.now() + 600_000, String(until));
+    const expiry = await cache.ttl("a");
+    assert.ok(expiry! > Date.now() + 300_000 && expiry! <= Date.now() + 600_000, String(expiry));
     await cache.mdel(["a", "page:2"]);
     assert.equal(await other.get("a"), undefined);
     await cache.clear();

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { type Program, requireProgram, requirePythonModule } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 import { type Store, threeMembers } from "./stores.ts";
 
 const backlog = 200_000;
@@ -57,7 +57,7 @@ for (const { name, file, interpreter } of queues)
       const exited = worker.output.then((output) => assert.fail(`the worker exited: ${output}`));
       const processes = async () => {
         const goal = (await done()) + jobsPerPhase;
-        await Promise.race([exited, until(async () => (await done()) >= goal, 50)]);
+        await Promise.race([exited, until(async () => (await done()) >= goal, 50, workloadTimeoutMs)]);
       };
       try {
         await processes();

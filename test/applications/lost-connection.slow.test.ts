@@ -21,7 +21,7 @@ import { io } from "socket.io-client";
 import type { Address } from "../../src/base/address.ts";
 import { killAsLeader, patientCluster } from "../support/clients/leader.ts";
 import { ids, sentinelOf, startSentinels } from "../support/clients/sentinels.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 import { allowPendingSubscriptions } from "./pending-subscriptions.ts";
 
 allowPendingSubscriptions();
@@ -214,7 +214,9 @@ test("applications recover when they lose their connections to the leader", {
   );
   // The leader dies once, when each program is ready for that or has failed.
   const ready = new Set<number>();
-  const lost = until(() => ready.size === cases.length).then(() => killAsLeader(cluster, leader));
+  const lost = until(() => ready.size === cases.length, 5, workloadTimeoutMs).then(() =>
+    killAsLeader(cluster, leader),
+  );
   const runs = cases.map(({ title, program, way }, i) =>
     t.test(title, async () => {
       const clients: (Redis | Cluster)[] = [];

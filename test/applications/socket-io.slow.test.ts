@@ -8,6 +8,7 @@ import { createAdapter as createStreamsAdapter } from "@socket.io/redis-streams-
 import { Redis } from "ioredis";
 import { Server } from "socket.io";
 import { io, type Socket } from "socket.io-client";
+import { until } from "../support/until.ts";
 import { allowPendingSubscriptions } from "./pending-subscriptions.ts";
 import { type Application, stores } from "./stores.ts";
 
@@ -51,9 +52,9 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
       }
       // The servers must discover each other before a request can reach all of them.
       for (const server of servers)
-        while ((await server.fetchSockets().catch(() => [])).length < 3) await pause();
+        await until(async () => (await server.fetchSockets().catch(() => [])).length >= 3, 10);
       const expectMessages = async (expected: readonly string[][]): Promise<void> => {
-        while (received.some((messages, i) => messages.length < expected[i]!.length)) await pause();
+        await until(() => received.every((messages, i) => messages.length >= expected[i]!.length), 10);
         assert.deepEqual(received, expected);
       };
       servers[2]!.emit("said", "to all");
@@ -64,9 +65,9 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
       const answers = await servers[1]!.timeout(60_000).emitWithAck("question");
       assert.deepEqual(answers.sort(), [0, 1, 2]);
       await servers[1]!.in("cellar").socketsJoin("hall");
-      while ((await servers[0]!.in("hall").fetchSockets()).length < 3) await pause();
+      await until(async () => (await servers[0]!.in("hall").fetchSockets()).length >= 3, 10);
       for (let i = 0; i < 50; i++) servers[i % 3]!.to("hall").emit("said", String(i));
-      while (received.some((messages) => !messages.includes("49") || messages.length < 51)) await pause();
+      await until(() => received.every((messages) => messages.includes("49") && messages.length >= 51), 10);
       for (const messages of received)
         assert.equal(new Set(messages).size, messages.length, "nothing comes twice");
     } finally {
@@ -81,8 +82,4 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
   };
   for (const { where, options, lend } of stores)
     test(`socket.io with ${name} reaches visitors of all servers ${where}`, options, () => lend(program));
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, 10));
 }

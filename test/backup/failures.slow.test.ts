@@ -9,6 +9,7 @@ import { type Ending, runKvorum, startKvorum } from "../support/command-line.ts"
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 /** Ways in which a node can fail during a backup. None of them may leave a file behind. */
 
@@ -91,7 +92,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     using server = await Impostor.start(begun, bulk(piece));
     const file = join(folder.path, "file");
     const running = startKvorum(["backup", file, "-c", `127.0.0.1:${server.port}`]);
-    while (!existsSync(`${file}.partial`)) await new Promise((resolve) => setImmediate(resolve));
+    await until(() => existsSync(`${file}.partial`), 0);
     running.process.kill(signal);
     const { code, stderr } = await running.ended;
     assert.deepEqual([code, stderr], [1, "kvorum: interrupted: no file was created\n"]);

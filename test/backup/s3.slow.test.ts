@@ -9,6 +9,7 @@ import { S3Server, s3Server } from "../support/s3-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 test(
   "backups are uploaded to an S3 bucket, the oldest are removed, and a cluster is restored from there",
@@ -33,8 +34,7 @@ test(
       await client.call("SET", "long", long);
       await node.running.sees(/backup n1-\S+\.kvorum: 1 keys/, "stderr");
       const first = own();
-      while (own().some((name) => first.includes(name)))
-        await new Promise((resolve) => setTimeout(resolve, 50));
+      await until(() => !own().some((name) => first.includes(name)), 50);
       assert.match(String(await client.call("INFO", "persistence")), /^backup_last_status:ok\r$/m);
     }
     for (const name of ["notes.txt", ...empty]) assert.ok(readdirSync(kept).includes(name), name);

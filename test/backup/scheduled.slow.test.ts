@@ -7,6 +7,7 @@ import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 const everySecond = ["--backup-interval", "1", "--backup-keep", "2"];
 
@@ -26,8 +27,7 @@ test("a node writes backups on a schedule, keeps the newest, and leaves other fi
     for (const name of ["notes.txt", "n2-2020-01-01T00-00-00.000Z.kvorum"])
       writeFileSync(join(backups, name), "of somebody else");
     // The first backups have been replaced by later ones.
-    while (files().some((name) => seen.has(name)) || files().length > 5)
-      await new Promise((resolve) => setTimeout(resolve, 50));
+    await until(() => !files().some((name) => seen.has(name)) && files().length <= 5, 50);
   }
   const left = files();
   assert.ok(left.includes("notes.txt") && left.includes("n2-2020-01-01T00-00-00.000Z.kvorum"));

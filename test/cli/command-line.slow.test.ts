@@ -9,6 +9,7 @@ import { type Ending, runKvorum, startAtTerminal, startKvorum } from "../support
 import { reservePort } from "../support/ports.ts";
 import { type ProgramName, requireProgram } from "../support/programs.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { until } from "../support/until.ts";
 
 const script = requireProgram("script" as ProgramName);
 const folder = mkdtempSync(join(tmpdir(), "kvorum-command-line-"));
@@ -477,8 +478,8 @@ test("a port in use and an unknown host are each reported in one line", async ()
 
 /** Resolves when a client of this Redis waits in a blocking command. */
 async function waitUntilBlocked(port: number): Promise<void> {
-  for (;;) {
+  await until(async () => {
     const { stdout } = await runKvorum(["call", "INFO", "clients", "-c", `127.0.0.1:${port}`]);
-    if (/blocked_clients:[1-9]/.test(stdout)) return;
-  }
+    return /blocked_clients:[1-9]/.test(stdout);
+  });
 }

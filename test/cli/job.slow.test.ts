@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { readProcessTable } from "../../src/platform/process-table.ts";
 import { program, Running } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 
 /** What happens to the processes of a command that `kvorum lock` runs. */
 const script = requireProgram("script");
@@ -83,7 +83,7 @@ test("a job ends when kvorum is killed", { ...setsid, timeout: 60_000 }, async (
   const lock = withoutTerminal("killed", stubborn);
   const count = await counterOf(lock);
   lock.process.kill("SIGKILL");
-  while (count() > 0) await setTimeout(10);
+  await until(() => count() === 0, 10);
 });
 
 test("a job at a terminal ends when kvorum is killed", { ...script, timeout: 60_000 }, async () => {
@@ -94,7 +94,7 @@ test("a job at a terminal ends when kvorum is killed", { ...script, timeout: 60_
   const lock = new Running(script.path, ["-qec", `${words.join(" ")}; read line`, "/dev/null"], {});
   const count = await counterOf(lock);
   process.kill(Number(/by (\d+)\./.exec(await lock.sees(/by \d+\./))![1]), "SIGKILL");
-  while (count() > 0) await setTimeout(10);
+  await until(() => count() === 0, 10);
   lock.process.stdin!.write("\r");
   await lock.ended;
 });

@@ -7,23 +7,20 @@ import { program, Running } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { poll, until } from "../support/until.ts";
 
 /** A failure to write log output has no effect: the node keeps serving, and its snapshots succeed. */
 
 /** Connects as soon as the port is open. */
-async function reach(port: number, running: Running): Promise<RawClient> {
-  for (;;) {
-    try {
-      return await RawClient.connect(port);
-    } catch {
-      assert.equal(running.process.exitCode, null, "the node runs");
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-  }
+function reach(port: number, running: Running): Promise<RawClient> {
+  return poll(() => {
+    assert.equal(running.process.exitCode, null, "the node runs");
+    return RawClient.connect(port).catch(() => undefined);
+  }, 20);
 }
 
 async function savesOn(client: RawClient): Promise<void> {
-  while (/^-LOADING/.test(String(await client.call("PING"))));
+  await until(async () => !/^-LOADING/.test(String(await client.call("PING"))), 0);
   assert.equal(await client.call("SET", "key", "1"), "OK");
   assert.equal(await client.call("SAVE"), "OK");
   assert.match(String(await client.call("INFO", "persistence")), /rdb_last_bgsave_status:ok/);

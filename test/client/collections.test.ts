@@ -5,6 +5,7 @@ import { KvClient } from "../../src/client/api/client.ts";
 import { BadServer } from "../support/clients/bad-server.ts";
 import type { MockReply } from "../support/clients/replies.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 
 /** The client's hashes, lists, sets and sorted sets, against a real node. */
@@ -208,7 +209,7 @@ test("a pop whose reply was lost gives the same element again, and takes no othe
     proxy.begin("hold");
     const popped = pop();
     popped.catch(() => {});
-    while ((await size()) !== left) await new Promise(setImmediate);
+    await until(async () => (await size()) === left, 0);
     proxy.begin("kill");
     proxy.begin("none");
     await popped.finally(() => assert.ok(other.stats.retries > retries, "it was sent again"));
@@ -359,7 +360,7 @@ test("consumers share the entries of a stream, and claim those that one of them 
     }
   };
   const workers = [work(), work()];
-  while (done.length < 30) await new Promise((resolve) => setTimeout(resolve, 10));
+  await until(() => done.length >= 30, 10);
   await mails.add({ to: "later" });
   await Promise.all(workers);
   assert.deepEqual(new Set(done), new Set([...Array.from({ length: 30 }, (_, i) => `${i}`), "later"]));

@@ -17,6 +17,7 @@ import { Fleet } from "../chaos/fleet.ts";
 import { type Begun, HistoryLog } from "../chaos/history-log.ts";
 import { type StrikeName, strikes } from "../chaos/strikes.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 const workload: WorkloadOptions = {
@@ -237,7 +238,7 @@ test("the history is linearizable and has no errors while leaders are killed, pa
       await strikes[name].strike(fleet, random);
       await fleet.leader();
       const before = history.counts.known;
-      while (history.counts.known < before + 100) await new Promise((resolve) => setTimeout(resolve, 10));
+      await until(() => history.counts.known >= before + 100, 10);
     }
     for (const caller of callers) caller.leave();
     await calling;

@@ -8,7 +8,7 @@ import { Running } from "../support/command-line.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { ShardedCluster } from "../support/shards.ts";
 import { testSize } from "../support/test-size.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 import type { Counting } from "./worker-program.ts";
 import { startWorker } from "./workers.ts";
@@ -45,16 +45,16 @@ test("10,000 jobs survive killed workers and leaders, and each finishing write h
     for (let round = 1; round <= rounds; round++) {
       const [first, share] = [next, total / rounds];
       const producing = Promise.all(Array.from({ length: 50 }, () => produce(round * share)));
-      await until(async () => (await counts.size()) > first + share / 5, 20);
+      await until(async () => (await counts.size()) > first + share / 5, 20, workloadTimeoutMs);
       await workers.splice(1, 1)[0]!.kill();
       workers.push(spawnWorker(addresses, options));
-      await until(async () => (await counts.size()) > first + share / 3, 20);
+      await until(async () => (await counts.size()) > first + share / 3, 20, workloadTimeoutMs);
       const leader = await cluster.leader("n1");
       await cluster.kill(leader);
       cluster.start(leader);
       await Promise.all([producing, cluster.serving(leader)]);
     }
-    await until(async () => (await jobs.size()) === 0, 50);
+    await until(async () => (await jobs.size()) === 0, 50, workloadTimeoutMs);
     process.kill(workers[0]!.pid, "SIGCONT");
     await workers[0]!.sees(/another worker finished 0\n/);
 
@@ -141,10 +141,7 @@ test("a worker that is cut off learns that its claim expired, and a resent finis
     "cut",
     async (job) => {
       proxy.begin("hold");
-      const finishing = sleep(0).then(async () => {
-        await until(() => job.signal.aborted);
-        return job.done((tx) => tx.increment("count"));
-      });
+      const finishing = until(() => job.signal.aborted).then(() => job.done((tx) => tx.increment("count")));
       await until(() => direct.has("count"));
       proxy.begin("kill");
       proxy.begin("none");

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { KvClient } from "../../src/client/index.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { until } from "../support/until.ts";
@@ -232,7 +231,8 @@ test("a worker runs `concurrency` jobs, and when stopped, finishes them and take
   const worker = startWorker(client, "limited", () => ++started && until(() => mayEnd), { concurrency: 3 });
   await until(() => started === 3);
   const stopping = worker[Symbol.asyncDispose]();
-  await sleep(30);
+  // Whatever the worker sends when it stops has been executed after this round trip.
+  assert.equal(await Promise.race([stopping, client.jobs("limited").size()]), 5);
   mayEnd = true;
   await stopping;
   assert.deepEqual([started, await client.jobs("limited").size()], [3, 2]);

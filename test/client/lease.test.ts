@@ -5,6 +5,7 @@ import { KvClient } from "../../src/client/api/client.ts";
 import type { Lease } from "../../src/client/api/lease.ts";
 import { BadServer } from "../support/clients/bad-server.ts";
 import { status } from "../support/clients/replies.ts";
+import { until } from "../support/until.ts";
 
 /**
  * A dedicated connection to a server that has stopped responding. Neither a heartbeat nor a silence timeout
@@ -88,10 +89,10 @@ test("only the borrower sends on a borrowed connection, and a pooled one is heal
   const lease = await client.acquire();
   await lease.call("GET", "a");
   // The shared connection has meanwhile been health-checked as often as this one would have been.
-  while (![...pings.values()].some((count) => count >= 3)) await new Promise(setImmediate);
+  await until(() => [...pings.values()].some((count) => count >= 3), 0);
   assert.equal(pings.get(lent!), undefined);
   lease.release();
-  while (!pings.has(lent!)) await new Promise(setImmediate);
+  await until(() => pings.has(lent!), 0);
 });
 
 test("a connection is borrowed from the named node, even if it is not the leader", async () => {
@@ -177,7 +178,7 @@ test("neither close nor destroy waits for an unresponsive server", async () => {
     const waiting = assert.rejects(client.acquire({ node: server.address, timeout: 2 ** 40 }), {
       code: "CLOSED",
     });
-    while (server.connections === 0) await new Promise(setImmediate);
+    await until(() => server.connections > 0, 0);
     await client[end]();
     await waiting;
   }
@@ -195,7 +196,7 @@ test("a lazily connecting client contacts no server until its first call, then b
   assert.deepEqual([server.connections, other.connections], [1, 0]);
   assert.equal(client.leader, undefined);
   await client.get("a");
-  while (client.leader !== server.address) await new Promise(setImmediate);
+  await until(() => client.leader === server.address, 0);
 });
 
 test("a node that was recently unreachable reports the reason", async () => {

@@ -1,5 +1,6 @@
 import type { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientError } from "../../src/client/errors.ts";
+import { until } from "../support/until.ts";
 
 /** Callers that run until they are stopped, and the outcomes of their operations. */
 export class Load {
@@ -19,9 +20,8 @@ export class Load {
 
   /** Resolves when the given number of further operations have completed. */
   async progresses(operations: number): Promise<void> {
-    const until = this.#done + operations;
-    while (this.#done < until && this.errors.length === 0)
-      await new Promise((resolve) => setTimeout(resolve, 5));
+    const goal = this.#done + operations;
+    await until(() => this.#done >= goal || this.errors.length !== 0);
   }
 
   async stop(): Promise<void> {

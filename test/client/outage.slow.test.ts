@@ -8,6 +8,7 @@ import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientError } from "../../src/client/errors.ts";
 import { Cluster } from "../support/cluster.ts";
 import { reservePort } from "../support/ports.ts";
+import { until } from "../support/until.ts";
 
 const entryPoint = join(import.meta.dirname, "../../src/client/index.js");
 
@@ -49,6 +50,8 @@ test("config and consume report an outage at startup once", async () => {
     client.consume("q", "g", options("loop")).next(),
     client.consume("q", "g", () => {}, options("worker")),
   ]);
+  await until(() => reports.length >= 3);
+  // The outage lasts for several more retries, which must not be reported.
   await sleep(1_500);
   client.destroy();
   await calls;
@@ -62,8 +65,10 @@ test("without a quorum, errors name the missing leader and connect() finds the r
   await using earlier = new KvClient({ addresses });
   await earlier.set("k", "v");
   const leader = await cluster.leader("n1");
-  for (const id of [leader, ids.find((one) => one !== leader)!]) await cluster.kill(id);
-  await sleep(3_000);
+  const [follower, survivor] = ids.filter((id) => id !== leader) as [string, string];
+  for (const id of [leader, follower]) await cluster.kill(id);
+  using probe = await cluster.client(survivor);
+  await until(async () => /^-CLUSTERDOWN no leader/.test(String(await probe.call("GET", "k"))));
   await using client = new KvClient({ addresses });
   await using single = new KvClient({ addresses: addresses.toReversed() });
   const blamesLeader = ({ message, cause }: KvClientError): boolean => {

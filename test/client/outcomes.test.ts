@@ -260,7 +260,7 @@ test("a read does not wait for a slow write", () =>
     (words, socket) => (words[0] === "GET" ? "value" : leader()(words, socket)),
     async (client, server) => {
       const write = client.increment("n");
-      while (numbersOf(server).length === 0) await new Promise(setImmediate);
+      await until(() => numbersOf(server).length > 0, 0);
       assert.equal(await client.get("a", { timeout: 10_000 }), "value");
       client.destroy();
       await assert.rejects(write, { code: "CLOSED" });
@@ -306,7 +306,7 @@ test("an aborted write says whether it may have been applied", () =>
   having(leader(), async (client, server) => {
     const sent = new AbortController();
     const operation = client.increment("n", 1, { signal: sent.signal });
-    while (numbersOf(server).length === 0) await new Promise(setImmediate);
+    await until(() => numbersOf(server).length > 0, 0);
     sent.abort(new Error("enough"));
     await assert.rejects(operation, { code: "ABORTED", applied: "maybe" });
     await assert.rejects(client.increment("n", 1, { signal: AbortSignal.abort() }), {
@@ -370,7 +370,7 @@ test("a transiently refused write never blocks other writes", async () => {
   };
   await having(answer, async (client, server) => {
     const stuck = client.increment("stuck");
-    while (numbersOf(server).length === 0) await new Promise(setImmediate);
+    await until(() => numbersOf(server).length > 0, 0);
     const others = Array.from({ length: 2 * limits.sessionRepliesMax }, () => client.increment("n"));
     assert.deepEqual(new Set(await Promise.all(others)), new Set([1]));
     isRefused = false;
@@ -388,7 +388,7 @@ test("a session that is slow to open fails no write before the write's own timeo
     answer,
     async (client) => {
       const patient = client.increment("n", 1, { timeout: 60_000 });
-      while (client.stats.retries === 0) await new Promise(setImmediate);
+      await until(() => client.stats.retries > 0, 0);
       const late = { code: "TIMEOUT", applied: "no", message: /last error: CLUSTERDOWN no leader/ };
       await assert.rejects(client.increment("n"), late);
       // By now, opening the session would have failed if it used the default write timeout.
@@ -419,7 +419,7 @@ test("no session is opened once all writes have settled, so close does not wait 
 test("destroy() fails all pending operations and reports which may have been applied", () =>
   having(leader(), async (client, server) => {
     const sent = client.increment("n");
-    while (numbersOf(server).length === 0) await new Promise(setImmediate);
+    await until(() => numbersOf(server).length > 0, 0);
     const read = client.get("a");
     client.destroy("enough");
     await assert.rejects(sent, { code: "CLOSED", applied: "maybe", message: /^enough \(/ });

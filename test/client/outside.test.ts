@@ -14,6 +14,7 @@ import type { OperationMessage } from "../../src/client/operations/telemetry.ts"
 import { importsOf } from "../layers.ts";
 import { certificate, privateKey } from "../support/certificate.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 
 /** The client in its environment: the package, the process, threads, TLS and listeners. */
 let node: SpawnedNode;
@@ -220,7 +221,7 @@ test("event callbacks can be removed, and their errors do not propagate", async 
   end();
   await client.close();
   assert.deepEqual(new Set(events), new Set([`connect ${address()}`, `topology ${address()}`]));
-  while (warnings.length < 2) await new Promise(setImmediate);
+  await until(() => warnings.length >= 2, 0);
   process.off("warning", warned);
   const text = warnings.join("\n");
   assert.match(text, /a listener of "connect" threw: .*a listener that throws/);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { type MockReply, status } from "../support/clients/replies.ts";
+import { until } from "../support/until.ts";
 
 /** Read-your-writes for stale reads, against mock servers that report how far they have applied. */
 
@@ -177,7 +178,7 @@ test("a stale read that reaches its member after a restart is retried", async ()
   await client.get("k", { consistency: "stale" });
   const lease = await client.acquire();
   const read = client.get("k", { consistency: "stale", maxLag: 1_000 });
-  while (opened.length === 0) await new Promise(setImmediate);
+  await until(() => opened.length > 0, 0);
   boot = 2;
   await assert.rejects(lease.call("BREAK"), { code: "CLOSED" });
   opened[0]!();
@@ -228,11 +229,7 @@ test("after revisions are reset, stale reads return to the members instead of go
   server.cut();
   await client.set("k", 2);
   assert.equal(await client.get("k"), "asked the leader", "nobody is known to have it");
-  const untilMs = performance.now() + 15_000;
-  while ((await client.get("k")) !== "stale") {
-    assert.ok(performance.now() < untilMs, "it goes elsewhere for ever");
-    await new Promise(setImmediate);
-  }
+  await until(async () => (await client.get("k")) === "stale", 0);
 });
 
 test("a revision reported while the continuity of revisions is in doubt still counts", async () => {
@@ -262,7 +259,7 @@ test("a revision reported while the continuity of revisions is in doubt still co
   server.cut();
   await broken;
   const read = client.get("k", stale);
-  while (held.length === 0) await new Promise(setImmediate);
+  await until(() => held.length > 0, 0);
   assert.deepEqual(await client.call("GETREV", "k"), ["value", 7]);
   held[0]!();
   await read;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/index.ts";
 import { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -35,10 +36,10 @@ test("a subscription continues on another member when its own dies", async () =>
   })();
   await throughDeaths(cluster, async () => {
     const before = said;
-    while (received <= before) {
+    await until(async () => {
       await speaker.publish("news", ++said).catch((error) => assert.equal(error.code, "UNKNOWN_OUTCOME"));
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
+      return received > before;
+    });
   });
   await client.close();
   await listening;

@@ -51,7 +51,7 @@ test("a subscription that the server refuses, and a loop that is too slow, fail 
   const slow = reader.subscribe("news");
   await slow.ready;
   const long = Buffer.alloc(7_000_000, "x");
-  while ((await client.publish("news", long)) > 0);
+  await until(async () => (await client.publish("news", long)) === 0, 0);
   const error = await (async () => {
     for await (const { message } of slow) assert.equal(message.length, long.length);
   })().then(
@@ -129,10 +129,10 @@ test("with `cache`, a value is fetched once, until it changes", async () => {
   }
   await untilKept();
   await other.set("k", "theirs");
-  while ((await client.get("k")) !== "theirs");
+  await until(async () => (await client.get("k")) === "theirs", 0);
   assert.deepEqual(await client.get("k", { as: "bytes" }), Buffer.from("theirs"));
   await other.call("FLUSHALL");
-  while ((await client.get("k")) !== null);
+  await until(async () => (await client.get("k")) === null, 0);
 });
 
 test("a node that refuses new connections still gets operations on the open ones", async () => {

@@ -5,6 +5,7 @@ import type { KvClientOptions, ReadPolicy } from "../../src/client/options/optio
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { status } from "../support/clients/replies.ts";
 import { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 
 /** How operations are routed in a healthy cluster. */
 const ids = ["n1", "n2", "n3"];
@@ -233,7 +234,7 @@ test("a leader with a lower term is ignored, and one with a higher term is follo
     readFrom: "leader",
     refreshInterval: 100,
   });
-  while (client.leader !== newer.address) await new Promise((resolve) => setTimeout(resolve, 10));
+  await until(() => client.leader === newer.address, 10);
   const questions = older.commands.length;
   while (newer.commands.length < questions + 20) await client.get("k");
   assert.equal(client.leader, newer.address);

@@ -7,6 +7,7 @@ import { KvClientError } from "../../src/client/errors.ts";
 import { Cluster } from "../support/cluster.ts";
 import { fc } from "../support/fast-check.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 import { Everything } from "./everything.ts";
 import { FaultProxy, type ProxyFault } from "./fault-proxy.ts";
 
@@ -57,8 +58,8 @@ test("every operation settles exactly once, and numbered increments are applied 
       };
       const all = Array.from({ length: callers }, call);
       for (const fault of list) {
-        const until = over + operationsBetween;
-        while (over < until) await new Promise(setImmediate);
+        const goal = over + operationsBetween;
+        await until(() => over >= goal, 0);
         proxy.begin(fault);
         // Long enough for the client to drop a connection and try the next one.
         await new Promise((resolve) => setTimeout(resolve, 200));

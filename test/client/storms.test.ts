@@ -11,11 +11,11 @@ import { status } from "../support/clients/replies.ts";
  */
 const callers = 500;
 
-/** Calls repeatedly for one second and ignores the results. */
+/** Makes five calls per caller, each of which fails after 200 ms. */
 async function troubled(client: KvClient): Promise<void> {
-  const untilMs = performance.now() + 1_000;
   const call = async (i: number): Promise<void> => {
-    while (performance.now() < untilMs) await client.get(`k${i}`, { timeout: 200 }).catch(() => {});
+    for (let count = 0; count < 5; count++)
+      await assert.rejects(client.get(`k${i}`, { timeout: 200 }), { code: "TIMEOUT" });
   };
   await Promise.all(Array.from({ length: callers }, (_, i) => call(i)));
 }

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientError } from "../../src/client/errors.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 
 /** Watches and listings of the client, and what is built on them. Each test has a database that nobody has watched before. */
 let node: SpawnedNode;
@@ -80,7 +81,10 @@ test("many watches share a connection, and one that reads slowly misses nothing"
   for (const [i, watch] of watches.entries()) assert.equal((await take(watch, 1))[0]!.value, String(i));
   using connection = await client.acquire();
   // The client has cancelled the unread watch instead of buffering all its changes.
-  while (!String(await connection.call("INFO", "commandstats")).includes("cmdstat_unwatchkeys"));
+  await until(
+    async () => String(await connection.call("INFO", "commandstats")).includes("cmdstat_unwatchkeys"),
+    0,
+  );
   assert.equal((await take(slow, 8)).map(({ key }) => key.at(-1)).join(""), "01234567");
 });
 

@@ -5,6 +5,7 @@ import { createCluster } from "redis";
 import { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
+import { until } from "../support/until.ts";
 
 const redisCli = requireProgram("redis-cli");
 const ids = ["n1", "n2", "n3"];
@@ -42,7 +43,7 @@ describe("in a cluster with redirect: moved", () => {
     try {
       assert.equal(await client.set("{a}1", "v"), "OK");
       // Data on replicas may be slightly stale.
-      while ((await client.get("{a}1")) !== "v");
+      await until(async () => (await client.get("{a}1")) === "v", 0);
       assert.equal(await gets(leader), before);
       assert.deepEqual(await client.multi().set("{a}1", "w").get("{a}1").exec(), [
         [null, "OK"],
@@ -64,7 +65,7 @@ describe("in a cluster with redirect: moved", () => {
       const before = await readElsewhere();
       assert.equal(await client.set("{b}2", "v"), "OK");
       // It uses the nodes round-robin, including the leader.
-      while ((await client.get("{b}2")) !== "v" || (await readElsewhere()) === before);
+      await until(async () => (await client.get("{b}2")) === "v" && (await readElsewhere()) !== before, 0);
       assert.deepEqual(await client.multi().set("{b}2", "w").get("{b}2").exec(), ["OK", "w"]);
     } finally {
       client.destroy();

@@ -6,6 +6,7 @@ import { createClient, createCluster } from "redis";
 import { patientCluster } from "../support/clients/leader.ts";
 import { Cluster } from "../support/cluster.ts";
 import { requireProgram } from "../support/programs.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 const redisCli = requireProgram("redis-cli");
@@ -93,15 +94,19 @@ test("subscribers of every library keep receiving when the leader is killed", re
   /** Publishes until these have received a new message. */
   const untilReceived = async (those: readonly Subscriber[]): Promise<void> => {
     const from = sent;
-    while (!those.every(({ received }) => (received.at(-1) ?? -1) >= from)) {
+    await until(async () => {
       await speaker.publish("news", `#${sent++}`);
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
+      return those.every(({ received }) => (received.at(-1) ?? -1) >= from);
+    });
   };
   try {
     await untilReceived(subscribers);
     // The leader learns the counts of the other members a moment later.
-    while (String(await cluster.call(leader, "PUBSUB", "NUMSUB", "news")) !== `news,${subscribers.length}`);
+    await until(
+      async () =>
+        String(await cluster.call(leader, "PUBSUB", "NUMSUB", "news")) === `news,${subscribers.length}`,
+      0,
+    );
     assert.deepEqual(await countsByNode(cluster), [subscribers.length, subscribers.length]);
     await cluster.kill(leader);
     const since = performance.now();

@@ -3,6 +3,7 @@ import { after, before, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum, startKvorum } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
+import { until } from "../support/until.ts";
 
 /**
  * Checks that `kvorum bench` prints valid numbers and cleans up. The values of the numbers are not checked.
@@ -52,8 +53,7 @@ test("kvorum bench prints four human-readable latency values", async () => {
 
 test("an interrupted kvorum bench prints partial results and deletes its keys", async () => {
   const running = startKvorum(["bench", "-c", at, "--seconds", "60", "--keys", "50"]);
-  while (Number(await cluster.call("n1", "DBSIZE")) < 50)
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(async () => Number(await cluster.call("n1", "DBSIZE")) >= 50, 20);
   running.process.kill("SIGINT");
   const { code, stdout } = await running.ended;
   assert.equal(code, 0);

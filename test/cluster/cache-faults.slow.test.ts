@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { flood } from "../support/server/cache-load.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 const policy = ["--maxmemory-policy", "volatile-lru", "--write-quorum", "3"];
@@ -20,7 +20,7 @@ test("a full cache does not answer OOM during faults", { timeout: 60_000 }, asyn
 
   await t.test("the configured write quorum is out of reach, but that of the client is not", async () => {
     await cluster.kill(first);
-    while (!/^-NOREPLICAS/.test(String(await client.call("DEL", "none")))) await pause(10);
+    await until(async () => /^-NOREPLICAS/.test(String(await client.call("DEL", "none"))), 10);
     assert.equal(await client.call("CONSISTENCY", "WRITE", "2"), "OK");
     assert.deepEqual(await flood(client, 20, (i) => set(`b:${i}`)), []);
   });

@@ -105,7 +105,10 @@ test("CLUSTER NODES, SHARDS and INFO tell of one shard, and so do INFO and HELLO
   await cluster.kill(gone);
   // The current leader notices the silence after a second.
   const lost = `${cluster.clientsOf(gone)}@16379 slave,fail `;
-  while (!String(await cluster.call(await cluster.leader(other), "CLUSTER", "NODES")).includes(lost));
+  await until(
+    async () => String(await cluster.call(await cluster.leader(other), "CLUSTER", "NODES")).includes(lost),
+    0,
+  );
   const shards = (await cluster.call(await cluster.leader(other), "CLUSTER", "SHARDS")) as unknown as Shards;
   const health = new Map(shards[0][3].map((pairs) => [pairs[5], pairs[13]]));
   assert.equal(health.get(cluster.hostOf(gone)), "fail");
@@ -154,14 +157,14 @@ test("a slots request waits for an election to end, and gets an error without a 
     if (reply[0]![2]![0] !== cluster.hostOf(leader)) break;
   }
   await cluster.kill(second);
-  while (!String(await client.call("CLUSTER", "INFO")).startsWith("cluster_state:fail"));
+  await until(async () => String(await client.call("CLUSTER", "INFO")).startsWith("cluster_state:fail"), 0);
   assert.equal(await client.call("CLUSTER", "SLOTS"), "-CLUSTERDOWN no leader is known");
   const askedMs = performance.now();
   assert.match(String(await client.call("CLUSTER", "INFO")), /^cluster_state:fail/);
   assert.ok(performance.now() - askedMs > 500, "CLUSTER INFO waits for a leader, too");
   assert.match(String(await client.call("CLUSTER", "NODES")), /myself,slave - /);
   cluster.start(second);
-  while (!Array.isArray(await client.call("CLUSTER", "SLOTS")));
+  await until(async () => Array.isArray(await client.call("CLUSTER", "SLOTS")), 0);
 });
 
 test("in a cluster there are databases, and keys of several slots go together", async () => {

@@ -12,6 +12,7 @@ import { runKvorum } from "../support/command-line.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 /** Exceeds each limit of a cluster's leader once. It must stay the leader and keep serving another client. */
 const password = "sesame";
@@ -88,7 +89,10 @@ async function statusOf(client: RawClient, field: string): Promise<string> {
 function excess(name: string, play: () => Promise<void>): void {
   test(name, async () => {
     // Clients of the previous test may still occupy connection slots.
-    while (!/^connected_clients:1\r/m.test(String(await neighbour.call("INFO", "clients"))));
+    await until(
+      async () => /^connected_clients:1\r/m.test(String(await neighbour.call("INFO", "clients"))),
+      0,
+    );
     let isPlaying = true;
     const playing = play().finally(() => {
       isPlaying = false;
@@ -269,7 +273,7 @@ excess("readers that do not read, and requests under way beyond the memory of cl
     client.send(Buffer.concat([Buffer.from(`*2\r\n$4\r\nECHO\r\n$${8 * mib}\r\n`), Buffer.alloc(6 * mib)]));
   }
   const evicted = /^evicted_clients:[1-9]/m;
-  while (!evicted.test(String(await watcher.call("INFO", "stats"))));
+  await until(async () => evicted.test(String(await watcher.call("INFO", "stats"))), 0);
   leave(clients);
 });
 
@@ -302,8 +306,8 @@ excess("more handshakes of TLS than a host may begin at a follower", async () =>
   await cluster.serving(id);
   const clients = await Promise.all(Array.from({ length: 55 }, () => cluster.client(id)));
   for (const client of clients) client.send("\x16");
-  while ((await endedAt(id, "clients-per-address")) < 5);
+  await until(async () => (await endedAt(id, "clients-per-address")) >= 5, 0);
   leave(clients);
-  while ((await endedAt(id, "tls handshake")) < 50);
+  await until(async () => (await endedAt(id, "tls handshake")) >= 50, 0);
   assert.equal(await endedAt(id, "clients-per-address"), 5);
 });

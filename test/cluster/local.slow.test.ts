@@ -6,6 +6,7 @@ import { type Ending, Running, type RunOptions, runKvorum, startKvorum } from ".
 import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 /** `kvorum cluster`: nodes of one machine as child processes. */
 
@@ -46,16 +47,13 @@ class Local {
 
   /** Retries a call until the node replies. */
   async call(node: number, ...words: readonly string[]): Promise<unknown> {
-    const client = await RawClient.connect(this.base + node - 1);
-    try {
-      for (;;) {
-        const reply = await client.call(...words);
-        if (!/^-(CLUSTERDOWN|LOADING|NOREPLICAS)/.test(String(reply))) return reply;
-        await new Promise((resolve) => setTimeout(resolve, 20));
-      }
-    } finally {
-      client.socket.destroy();
-    }
+    using client = await RawClient.connect(this.base + node - 1);
+    let reply: unknown;
+    await until(async () => {
+      reply = await client.call(...words);
+      return !/^-(CLUSTERDOWN|LOADING|NOREPLICAS)/.test(String(reply));
+    }, 20);
+    return reply;
   }
 
   pidOf(id: string): number {
@@ -213,7 +211,7 @@ test("nodes do not outlive the process that runs them", async () => {
   await local.start("--nodes", "1", "--base-port", String(local.base)).sees(serving);
   const pid = local.pidOf("n1");
   await local.stop("SIGKILL");
-  while (isThere(pid)) await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(() => !isThere(pid), 20);
 });
 
 function isThere(pid: number): boolean {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { etcdPort, ids, startMembers } from "../support/etcd/members.ts";
+import { until } from "../support/until.ts";
 
 /** LOCK on three members. */
 let cluster: Cluster;
@@ -34,7 +34,7 @@ async function hold(name: string): Promise<number> {
 }
 
 async function untilWaiting(name: string, count: number): Promise<void> {
-  while (((await call("LOCK", "HOLDER", name)) as Reply[]).at(-1) !== count) await setTimeout(5);
+  await until(async () => ((await call("LOCK", "HOLDER", name)) as Reply[]).at(-1) === count);
 }
 
 test("one lease holds a lock, and a failed try or wait leaves nothing behind", async () => {

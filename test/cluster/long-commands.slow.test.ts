@@ -6,6 +6,7 @@ import { bundled } from "../support/bundled.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum, startKvorum } from "../support/command-line.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 /** Longer than the write timeout, the leases below, the election timeout with any margin, and the silence of peers. */
@@ -131,7 +132,7 @@ test("a leader that hangs outside commands is replaced, and so is one that is st
   const other = ids.find((id) => id !== first)!;
   const blocked = await cluster.client(first);
   blocked.send("*2\r\n$3\r\nGET\r\n$10\r\nblock:3000\r\n");
-  while ((await pausedMsAt(cluster, other)) < 250 && blocked.bytesReceived === 0);
+  await until(async () => (await pausedMsAt(cluster, other)) >= 250 || blocked.bytesReceived !== 0, 0);
   cluster.pause(first);
   await cluster.leader(other, first);
   cluster.resume(first);

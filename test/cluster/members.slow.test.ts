@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { poll, until } from "../support/until.ts";
 
 /**
  * Manual administration of members and leader: `kvorum status`, `member` and `transfer`, against real
@@ -41,11 +41,11 @@ async function status(cluster: Cluster, at: string): Promise<Shown> {
 }
 
 /** Polls, as an operator would. */
-async function until(cluster: Cluster, at: string, isSo: (shown: Shown) => boolean): Promise<Shown> {
-  for (;;) {
+function untilStatus(cluster: Cluster, at: string, isSo: (shown: Shown) => boolean): Promise<Shown> {
+  return poll(async () => {
     const shown = await status(cluster, at);
-    if (isSo(shown)) return shown;
-  }
+    return isSo(shown) && shown;
+  });
 }
 
 test("members that have all moved find each other where --cluster says, and remember it", async () => {
@@ -64,7 +64,7 @@ test("members that have all moved find each other where --cluster says, and reme
   };
   const moved = ids.map((id) => cluster.peersOf(id));
   // The leader records the addresses one member at a time and replicates them to the others.
-  for (const id of ids) while (String(await places(id)) !== String(moved));
+  for (const id of ids) await until(async () => String(await places(id)) === String(moved), 0);
   await Promise.all(ids.map((id) => cluster.stop(id)));
   for (const id of ids) cluster.start(id, "--write-quorum", "0");
   assert.equal(await cluster.call("n3", "GET", "a"), "1");
@@ -97,7 +97,7 @@ test("status shows all members from any node, and transfer moves leadership to t
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.call("n1", "SET", "a", "1");
   // A machine that is busy may see an election at any time.
-  const before = await until(cluster, "n2", ({ members }) => {
+  const before = await untilStatus(cluster, "n2", ({ members }) => {
     const roles = members.map(({ report }) => report?.role).sort();
     return String(roles) === "follower,follower,leader";
   });
@@ -112,11 +112,11 @@ test("status shows all members from any node, and transfer moves leadership to t
   const next = before.members.find(({ id }) => id !== before.leader)!.id;
   assert.equal(await done(kvorum(cluster, "n3", "transfer", next)), `${next} is the leader\n`);
   assert.equal(await done(kvorum(cluster, "n3", "transfer", next)), `${next} is the leader\n`);
-  const after = await until(cluster, "n1", ({ leader }) => leader !== "");
+  const after = await untilStatus(cluster, "n1", ({ leader }) => leader !== "");
   assert.equal(after.leader, next);
   assert.ok(after.term > before.term);
   await done(kvorum(cluster, "n1", "transfer"));
-  await until(cluster, "n1", ({ leader }) => leader !== next && leader !== "");
+  await untilStatus(cluster, "n1", ({ leader }) => leader !== next && leader !== "");
   let text: string;
   do text = await done(kvorum(cluster, "n1", "status"));
   while (text.includes("No leader is known"));
@@ -129,11 +129,11 @@ test("status shows all members from any node, and transfer moves leadership to t
 test("a member that is down shows lag in entries, bytes and ms until it is back", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.call("n1", "SET", "a", "1");
-  const { leader } = await until(cluster, "n1", (shown) => shown.leader !== "");
+  const { leader } = await untilStatus(cluster, "n1", (shown) => shown.leader !== "");
   const [away] = ["n1", "n2", "n3"].filter((id) => id !== leader);
   await cluster.kill(away!);
   for (let i = 0; i < 5; i++) await cluster.call(leader, "SET", "a", "x".repeat(1000));
-  const shown = await until(cluster, leader, ({ members }) => {
+  const shown = await untilStatus(cluster, leader, ({ members }) => {
     const { lag, problem } = members.find(({ id }) => id === away)!;
     return problem !== undefined && lag !== undefined && lag.bytes > 5000;
   });
@@ -145,7 +145,7 @@ test("a member that is down shows lag in entries, bytes and ms until it is back"
   const caughtUp = (one: Shown): boolean => one.members.every((member) => (member.lag?.entries ?? 0) === 0);
   cluster.start(away!);
   await cluster.serving(away!);
-  await until(cluster, leader, caughtUp);
+  await untilStatus(cluster, leader, caughtUp);
 });
 
 test("a member is added, joins, is promoted and removed, and then exits by itself", async () => {
@@ -165,7 +165,9 @@ test("a member is added, joins, is promoted and removed, and then exits by itsel
   cluster.start("n4", "--replica-of", cluster.clientsOf("n1"));
   assert.equal(await cluster.call("n4", "GET", "a"), "1");
   await done(kvorum(cluster, "n4", "member", "promote", "n4"));
-  const { members } = await until(cluster, "n1", (shown) => shown.members.some((one) => one.id === "n4"));
+  const { members } = await untilStatus(cluster, "n1", (shown) =>
+    shown.members.some((one) => one.id === "n4"),
+  );
   assert.equal(members.find(({ id }) => id === "n4")!.kind, "voter");
   await done(kvorum(cluster, "n1", "member", "remove", "n4"));
   const { code, stderr } = await cluster.ended("n4");
@@ -177,7 +179,7 @@ test("a member is added, joins, is promoted and removed, and then exits by itsel
 test("a leader that is removed hands over first, and the last voter is not removed", async () => {
   await using cluster = await Cluster.start("n1", "n2");
   await cluster.call("n1", "SET", "a", "1");
-  const { leader } = await until(cluster, "n1", (shown) => shown.leader !== "");
+  const { leader } = await untilStatus(cluster, "n1", (shown) => shown.leader !== "");
   const other = leader === "n1" ? "n2" : "n1";
   await done(kvorum(cluster, other, "member", "remove", leader));
   assert.equal((await cluster.ended(leader)).code, 1);
@@ -209,10 +211,10 @@ test("with --rejoin-marker, a removed member stays removed until the marker is d
   const start = (): unknown =>
     cluster.start("n2", "--join", cluster.clientsOf("n1"), "--rejoin-marker", marker);
   const joined = async (): Promise<void> => {
-    await until(cluster, "n1", ({ members }) =>
+    await untilStatus(cluster, "n1", ({ members }) =>
       members.some(({ id, kind }) => id === "n2" && kind === "voter"),
     );
-    while (!existsSync(marker)) await sleep(20);
+    await until(() => existsSync(marker), 20);
     assert.equal(await cluster.call("n2", "GET", "a"), "1");
   };
   const remove = (): Promise<string> => done(kvorum(cluster, "n1", "member", "remove", "n2"));
@@ -251,7 +253,11 @@ test("--rejoin-marker erases nothing unless another member confirms the removal"
   // The ID joins again with a new directory, and then the old one is put back.
   cluster.loseDisk(removed);
   cluster.start(removed, "--join", cluster.clientsOf(other));
-  await until(cluster, other, ({ members }) => members.filter(({ kind }) => kind === "voter").length === 2);
+  await untilStatus(
+    cluster,
+    other,
+    ({ members }) => members.filter(({ kind }) => kind === "voter").length === 2,
+  );
   await cluster.kill(removed);
   cluster.loseDisk(removed);
   cluster.copyDisk("n9", removed);

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setImmediate, setTimeout } from "node:timers/promises";
+import { setTimeout } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -57,8 +58,7 @@ test("CLIENT UNBLOCK ends a command that is still on its way through the log", a
   for (let round = 0; round < 20; round++) {
     await worker.call("PING");
     const popped = worker.call("BLPOP", "jobs", "0");
-    while (!String(await operator.call("CLIENT", "LIST", "ID", id)).includes("cmd=blpop"))
-      await setImmediate();
+    await until(async () => String(await operator.call("CLIENT", "LIST", "ID", id)).includes("cmd=blpop"), 0);
     assert.equal(await operator.call("CLIENT", "UNBLOCK", id), 1);
     assert.equal(await popped, null);
   }
@@ -70,10 +70,10 @@ test("CLIENT UNBLOCK returns an error without a majority, and works when the maj
   using operator = await cluster.client("n1");
   const id = String(await worker.call("CLIENT", "ID"));
   const popped = worker.call("BLPOP", "jobs", "0");
-  while (!/blocked_clients:1/.test(String(await operator.call("INFO", "clients")))) await setImmediate();
+  await until(async () => /blocked_clients:1/.test(String(await operator.call("INFO", "clients"))), 0);
   await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
   // Once the member knows that it has no leader, it appends no write to a log.
-  while (!/^-CLUSTERDOWN/.test(String(await operator.call("SET", "probe", "1")))) await setImmediate();
+  await until(async () => /^-CLUSTERDOWN/.test(String(await operator.call("SET", "probe", "1"))), 0);
   assert.match(String(await operator.call("CLIENT", "UNBLOCK", id)), /^-CLUSTERDOWN [^\r\n]+$/);
   cluster.start("n2");
   assert.equal(await cluster.call("n1", "CLIENT", "UNBLOCK", id), 1);
@@ -87,12 +87,8 @@ test("a partitioned member counts a key's TTL down to the last ms, and keeps the
   await client.call("SET", "session", "1", "PX", "4000");
   await client.call("CONSISTENCY", "READ", "STALE");
   await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
-  let leftMs = Number.POSITIVE_INFINITY;
-  while (leftMs > 1) {
-    await setTimeout(50);
-    leftMs = Number(await client.call("PTTL", "session"));
-  }
-  assert.equal(leftMs, 1);
+  await until(async () => Number(await client.call("PTTL", "session")) <= 1, 50);
+  assert.equal(await client.call("PTTL", "session"), 1);
   assert.equal(await client.call("GET", "session"), "1");
   const lastingMs = await client.call("PTTL", "lasting");
   await setTimeout(50);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -99,7 +100,7 @@ test("without a leader, the other members report that they have none", async () 
   await cluster.kill("n2");
   await cluster.kill("n3");
   using client = await cluster.client("n1");
-  while (((await client.call("ROLE")) as unknown[])[3] !== "connect");
+  await until(async () => ((await client.call("ROLE")) as unknown[])[3] === "connect", 0);
   const info = await infoOf(client);
   assert.deepEqual([info.get("role"), info.get("master_link_status")], ["slave", "down"]);
   assert.equal(info.get("master_host"), "");

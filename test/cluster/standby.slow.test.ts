@@ -6,7 +6,7 @@ import { type Running, type RunOptions, runKvorum, startKvorum } from "../suppor
 import { RawClient } from "../support/server/raw-client.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 
 const page = readFileSync(new URL("../../../docs/operations/standby.md", import.meta.url), "utf8");
 const password = "a password";
@@ -95,10 +95,14 @@ test("a planned switch to the standby's region loses no write", async () => {
   await regions.startPrimary();
   await regions.follow("Start the standby");
   let [count, isSwitched] = [0, false];
-  const writes = until(async () => {
-    assert.equal(await regions.call(standby, ["INCR", "counter"]), ++count);
-    return isSwitched;
-  }, 20);
+  const writes = until(
+    async () => {
+      assert.equal(await regions.call(standby, ["INCR", "counter"]), ++count);
+      return isSwitched;
+    },
+    20,
+    workloadTimeoutMs,
+  );
   const switched = regions.follow("Planned switch").finally(() => {
     isSwitched = true;
   });

@@ -7,6 +7,7 @@ import { engineVersionMax } from "../../src/engine/version.ts";
 import { bundled } from "../support/bundled.ts";
 import { Cluster } from "../support/cluster.ts";
 import { firstRelease, oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
+import { until } from "../support/until.ts";
 
 /** This release with one more command: SHOUT. */
 const laterProgram = bundled([join(import.meta.dirname, "new-command-program.js")]);
@@ -41,8 +42,7 @@ class Counter {
   /** Resolves when the counter has advanced. */
   async progresses(): Promise<void> {
     const from = this.count;
-    while (this.count < from + 20)
-      await Promise.race([this.#done, new Promise((resolve) => setTimeout(resolve, 10))]);
+    await Promise.race([this.#done, until(() => this.count >= from + 20, 10)]);
   }
 
   async close(): Promise<void> {

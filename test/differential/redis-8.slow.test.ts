@@ -4,6 +4,7 @@ import { type RedisServer, redis8, startRedis8 } from "../support/redis-server.t
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../support/server-harness.ts";
+import { until } from "../support/until.ts";
 import {
   claimCommands,
   claimQuestions,
@@ -117,7 +118,7 @@ test("a blocked XREADGROUP gets the error of Redis when its stream or group is r
       [theirs, ours].map(async ({ port }) => {
         await converse(port, ["del s", "xgroup create s g $ mkstream"]);
         const read = converse(port, ["xreadgroup group g c block 0 streams s >"]);
-        while (!(await converse(port, ["info clients"])).includes("blocked_clients:1"));
+        await until(async () => (await converse(port, ["info clients"])).includes("blocked_clients:1"), 0);
         await converse(port, [removal]);
         return read;
       }),

@@ -1,5 +1,6 @@
 import type { Reply } from "../../src/protocol/reply.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 import type { Address } from "./link.ts";
 
 /** One for each member of a cluster. */
@@ -26,7 +27,11 @@ export class Subscribers {
     for (const { host, port } of addresses) {
       using observer = await RawClient.connect(port, host);
       for (const question of ["NUMSUB", "SHARDNUMSUB"])
-        while (String(await observer.call("PUBSUB", question, channel)) !== `${channel},${subscribers}`);
+        await until(
+          async () =>
+            String(await observer.call("PUBSUB", question, channel)) === `${channel},${subscribers}`,
+          0,
+        );
     }
     return new Subscribers(clients);
   }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { systemDisk } from "../../src/platform/disk/disk-system.ts";
 import { container, containers, killChildren } from "../support/container.ts";
+import { until } from "../support/until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kvorum-lock-"));
 /** Processes that a failed test has left would keep this one waiting. */
@@ -138,9 +139,9 @@ if (process.platform === "linux") {
     try {
       const pid = Number(await nextLine(parent));
       // Wait until `sleep` has taken the place of the shell: a parent that never waits for its child.
-      while (!stat(parent.pid!).includes("(sleep)")) await new Promise(setImmediate);
+      await until(() => stat(parent.pid!).includes("(sleep)"), 0);
       process.kill(pid, "SIGKILL");
-      while (!/^\d+ \(.*\) Z/.test(stat(pid))) await new Promise(setImmediate);
+      await until(() => /^\d+ \(.*\) Z/.test(stat(pid)), 0);
       const lock = await systemDisk.lock(root);
       const text = readFileSync(join(root, "LOCK"), "utf8");
       await lock.release();

@@ -14,6 +14,7 @@ import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { dump } from "../support/engine/dump.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 /**
  * Complete data directories as nodes left them, with the state that they held. They pin the meaning of logged
@@ -299,7 +300,7 @@ async function writeGolden(folder: string): Promise<void> {
   await client.call("KVORUM", "SCRIPTTIME", "20");
   assert.match(await client.call(...tooMuchWork), /^-EXECABORT /);
   if (folder.endsWith("-released")) await writeFragileEntries(run);
-  while ((await client.call("EXISTS", "due")) === ":1\r\n");
+  await until(async () => (await client.call("EXISTS", "due")) !== ":1\r\n", 0);
   const files = new Map(disk.snapshotFiles());
   files.set(`/data/${stateFile}`, Buffer.from(JSON.stringify(await stateOf(run), undefined, 1)));
   await run.close();

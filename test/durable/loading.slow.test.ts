@@ -9,6 +9,7 @@ import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { poll } from "../support/until.ts";
 import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
 
 /** The observable behaviour of a slow start. */
@@ -30,14 +31,8 @@ function starting(port: number): ReturnType<typeof startKvorum> {
   return startKvorum(["start", "--data", data, "--listen", `127.0.0.1:${port}`, "--loglevel", "info"]);
 }
 
-async function connected(port: number): Promise<RawClient> {
-  for (;;) {
-    try {
-      return await RawClient.connect(port);
-    } catch {
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
-  }
+function connected(port: number): Promise<RawClient> {
+  return poll(() => RawClient.connect(port).catch(() => undefined));
 }
 
 test("a loading node replies LOADING, reports its progress, and then serves everything", async () => {

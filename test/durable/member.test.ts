@@ -9,6 +9,7 @@ import { entryKinds } from "../../src/log/entry.ts";
 import type { Timer } from "../../src/platform/clock.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 // Unlike a node, a member without a server has no socket that keeps the process alive while it waits for a timer.
 const keepsAlive = setInterval(() => {}, 1000);
@@ -81,7 +82,7 @@ test("a key expires at its deadline, and a restart does not bring it back", asyn
   const client = run.client();
   await client.call("SET", "mortal", "v", "PX", "30");
   await client.call("SET", "other", "v");
-  while ((await client.call("EXISTS", "mortal")) === ":1\r\n");
+  await until(async () => (await client.call("EXISTS", "mortal")) !== ":1\r\n", 0);
   const after = await DurableRun.start(disk.crash("all-lost"));
   run.die();
   assert.equal(await after.client().call("EXISTS", "mortal"), ":0\r\n");
@@ -99,7 +100,7 @@ test("a wall clock jump in either direction neither revives a key nor expires it
   clock.jump(86_400_000);
   assert.equal(await client.call("EXISTS", "long"), ":1\r\n");
   clock.jump(-2 * 86_400_000);
-  while ((await client.call("EXISTS", "short")) === ":1\r\n");
+  await until(async () => (await client.call("EXISTS", "short")) !== ":1\r\n", 0);
   assert.match(await client.call("TTL", "long"), /^:(999|1000)\r\n$/);
   await run.close();
 });
@@ -167,7 +168,7 @@ test("a disk without space for the next segment refuses growth, lets data shrink
   assert.equal(await client.call("DEL", "big"), ":1\r\n");
   assert.equal(run.durable.diskState, "ENOSPC");
   disk.capacityBytes = Number.POSITIVE_INFINITY;
-  while (member.unavailability !== undefined) await new Promise(setImmediate);
+  await until(() => member.unavailability === undefined, 0);
   assert.equal(run.durable.diskState, "ok");
   assert.equal(await client.call("SET", "a", "2"), "+OK\r\n");
   await run.close();

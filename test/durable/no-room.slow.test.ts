@@ -4,6 +4,7 @@ import { crashKinds } from "../../sim/disk/crash.ts";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { limits } from "../../src/base/limits.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 /** The calls that fail on a full volume. */
 const volumes = {
@@ -28,7 +29,7 @@ async function filled(): Promise<readonly [SimDisk, DurableRun]> {
     assert.equal(await client.call("SET", `k${i}`, "v".repeat(1_000)), "+OK\r\n");
   // The first segment, the next one, and the ballast.
   const roomBytes = 3 * limits.logSegmentBytesMin + limits.logBallastBytes;
-  while (disk.usedBytes < roomBytes) await new Promise(setImmediate);
+  await until(() => disk.usedBytes >= roomBytes, 0);
   return [disk, run];
 }
 
@@ -87,8 +88,7 @@ for (const [kind, refusals] of Object.entries(volumes)) {
     assert.equal(size, `:${keys - 1 + written}\r\n`);
     next.capacityBytes = Number.POSITIVE_INFINITY;
     next.isOutOfInodes = false;
-    while (again.durable.member.unavailability !== undefined)
-      await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => again.durable.member.unavailability === undefined, 20);
     assert.equal(await again.client().call("SET", "k0", "back"), "+OK\r\n");
     await again.close();
   });

@@ -23,6 +23,7 @@ import { newWriteQueue } from "../support/replica/write-queue.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 /** Sessions and the engine version in the log and in snapshots. */
 
@@ -56,7 +57,7 @@ test("an idle session expires, and a restart does not bring it back", async () =
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   await run.client().call("SESSION", "OPEN", "30");
-  while (run.engine.sessions.size > 0) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => run.engine.sessions.size === 0, 0);
   const after = await DurableRun.start(disk.crash("all-lost"));
   run.die();
   assert.equal(after.engine.sessions.size, 0);

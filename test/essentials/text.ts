@@ -1,4 +1,5 @@
 import type { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 
 /** Sends a text protocol line to a running node and resolves with the reply. */
 export async function say(cluster: Cluster, id: string, line: string): Promise<string> {
@@ -10,5 +11,5 @@ export async function say(cluster: Cluster, id: string, line: string): Promise<s
 
 /** Repeats the line until it gets this reply, because replication is asynchronous. */
 export async function becomes(cluster: Cluster, id: string, line: string, reply: string): Promise<void> {
-  while ((await say(cluster, id, line)) !== reply) await new Promise((resolve) => setTimeout(resolve, 10));
+  await until(async () => (await say(cluster, id, line)) === reply, 10);
 }

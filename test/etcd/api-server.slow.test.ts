@@ -2,6 +2,7 @@ import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { endpoints, startMembers } from "../support/etcd/members.ts";
 import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
+import { until } from "../support/until.ts";
 import { type Answer, ApiServer, apiServer, memberFlags, type WatchEvent } from "./api-server.ts";
 
 /** Kubernetes' API server on three members, compared with one on a real etcd. */
@@ -70,10 +71,10 @@ async function converse(server: ApiServer): Promise<unknown[]> {
   // Events expire with their lease.
   const about = { kind: "ConfigMap", namespace: "default", name: "a" };
   await say(server.call("POST", events, { metadata: { name: "told" }, involvedObject: about }));
-  while ((await server.call("GET", `${events}/told`)).code !== 404);
+  await until(async () => (await server.call("GET", `${events}/told`)).code === 404, 0);
   // Old versions are gone when the server has compacted them.
   const exact = `${selected}&resourceVersionMatch=Exact&resourceVersion=${resourceVersion}`;
-  while ((await server.call("GET", exact)).code !== 410);
+  await until(async () => (await server.call("GET", exact)).code === 410, 0);
   await say(server.call("GET", exact));
   return said;
 }

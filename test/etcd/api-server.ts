@@ -5,10 +5,10 @@ import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Running } from "../support/command-line.ts";
 import { findProgram, requireRight } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 
 const program = findProgram("kube-apiserver");
 /** Debian has no such package, so the program may legitimately be missing. */
@@ -152,18 +152,22 @@ export class ApiServer implements AsyncDisposable {
   }
 
   async #ready(): Promise<void> {
-    for (;;) {
-      const { exitCode, signalCode } = this.#running.process;
-      if (exitCode !== null || signalCode !== null) throw new Error(this.log);
-      try {
-        this.#agent.destroy();
-        this.#agent = new Agent({ ca: readFileSync(this.#certificate), keepAlive: true });
-        if ((await this.#send("GET", "/readyz")).resume().statusCode === 200) return;
-      } catch {
-        // The API server creates its certificate before it listens.
-      }
-      await sleep(50);
-    }
+    await until(
+      async () => {
+        const { exitCode, signalCode } = this.#running.process;
+        if (exitCode !== null || signalCode !== null) throw new Error(this.log);
+        try {
+          this.#agent.destroy();
+          this.#agent = new Agent({ ca: readFileSync(this.#certificate), keepAlive: true });
+          return (await this.#send("GET", "/readyz")).resume().statusCode === 200;
+        } catch {
+          // The API server creates its certificate before it listens.
+          return false;
+        }
+      },
+      50,
+      workloadTimeoutMs,
+    );
   }
 
   async #kill(): Promise<void> {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { endpoint, ids } from "../support/etcd/members.ts";
 import { oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { poll } from "../support/until.ts";
 
 /** The setting `etcd-database` in clusters of real processes. */
 
@@ -25,15 +25,15 @@ async function etcd(
   request: object,
 ): Promise<{ kvs?: unknown }> {
   await cluster.serving(id);
-  for (;;) {
+  return poll(async () => {
     const url = `http://${endpoint(cluster, id)}/v3/kv/${method}`;
     const headers = { connection: "close" };
     const response = await fetch(url, { method: "POST", headers, body: JSON.stringify(request) });
     const body = await response.text();
     if (response.ok) return JSON.parse(body);
     assert.equal(response.status, 503, body);
-    await pause(20);
-  }
+    return undefined;
+  }, 20);
 }
 
 async function read(cluster: Cluster, id: string): Promise<unknown> {

@@ -6,6 +6,7 @@ import { GrpcClient } from "../support/etcd/grpc.ts";
 import { endpoint, endpoints, etcdPort, ids, startMembers } from "../support/etcd/members.ts";
 import { requireProgram } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 /** Three members, used with etcdctl. */
 
@@ -83,7 +84,11 @@ test("a lock has one holder at a time, even while the leader is killed", etcdctl
   const first = start(["lock", "door", "--ttl", "20", ...at]);
   await first.sees(/door\//);
   const second = start(["lock", "door", "--ttl", "20", ...at]);
-  while ((await run("get", "--prefix", "--keys-only", "door/", ...at)).output.match(/^door/gm)?.length !== 2);
+  await until(
+    async () =>
+      (await run("get", "--prefix", "--keys-only", "door/", ...at)).output.match(/^door/gm)?.length === 2,
+    0,
+  );
   await cluster.kill(leader);
   equal((await run("put", "after", "1", ...at)).output, "OK\n");
   equal(second.stdout, "");

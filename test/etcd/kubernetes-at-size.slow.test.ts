@@ -8,7 +8,7 @@ import { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
 import { endpoint, endpoints, ids } from "../support/etcd/members.ts";
 import { findProgram } from "../support/programs.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 import { type Answer, ApiServer, apiServer } from "./api-server.ts";
 
 const maps = "/api/v1/namespaces/default/configmaps";
@@ -93,7 +93,7 @@ async function follow(server: ApiServer, path: string) {
     failure = error;
   });
   return async function assertSees(expected: readonly string[]): Promise<void> {
-    await until(() => failure !== undefined || names.length >= expected.length);
+    await until(() => failure !== undefined || names.length >= expected.length, 5, workloadTimeoutMs);
     assert.ifError(failure);
     assert.deepEqual(names.toSorted(), expected.toSorted());
   };
@@ -190,7 +190,7 @@ test(
     };
 
     await survives(async () => {
-      await until(() => objects.secrets.length >= secretCount / 2);
+      await until(() => objects.secrets.length >= secretCount / 2, 5, workloadTimeoutMs);
       await killAsLeader(cluster, "n1");
       await startMember(cluster, "n1");
     }, secretCount * 0.75);

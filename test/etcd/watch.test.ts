@@ -4,6 +4,7 @@ import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 let front: Front;
 let client: GrpcClient;
@@ -156,7 +157,7 @@ test("a watch whose client does not read blocks no one, and receives the compact
   await using idle = await GrpcClient.connect(front.port, "127.0.0.1", 0);
   const slow = idle.open("Watch/Watch", "WatchRequest", "WatchResponse");
   slow.send({ create_request: { key: bytes("s") } });
-  while (watches.size < 1) await new Promise(setImmediate);
+  await until(() => watches.size >= 1, 0);
   const { call, next } = await watch({ key: bytes("s") });
   const changes = 20;
   let last = 0n;
@@ -173,7 +174,7 @@ test("a watch whose client does not read blocks no one, and receives the compact
   deepEqual([end.canceled, end.compact_revision], [true, last]);
   slow.cancel();
   call.cancel();
-  while (watches.size > 0) await new Promise(setImmediate);
+  await until(() => watches.size === 0, 0);
 });
 
 test("watches end with their stream, however it ends", async () => {
@@ -183,13 +184,13 @@ test("watches end with their stream, however it ends", async () => {
   const http = await fetch(`http://127.0.0.1:${front.port}/v3/watch`, {
     ...{ method: "POST", body: '{"create_request":{"key":"ZQ=="}}' },
   });
-  while (watches.size < 3) await new Promise(setImmediate);
+  await until(() => watches.size >= 3, 0);
   call.cancel();
   // More than the maximum message size.
   broken.call.send({ create_request: { key: Buffer.alloc(3_000_000) } });
   await rejects(broken.call.next(), { code: 8 });
   await http.body!.cancel();
-  while (watches.size > 0) await new Promise(setImmediate);
+  await until(() => watches.size === 0, 0);
 });
 
 test("a long message is fragmented only if the client accepts fragments", async () => {
@@ -225,7 +226,7 @@ test("the first in the queue holds the lock, and the next one gets it on release
   // The second one has joined the queue.
   const line = { key: bytes("door/"), range_end: bytes("door0") };
   const inLine = async () => client.call("KV/Range", ["RangeRequest", line], "RangeResponse");
-  while ((await inLine()).count < 2n);
+  await until(async () => (await inLine()).count >= 2n, 0);
   equal(isSecondThere, false);
   await client.call("v3lockpb.Lock/Unlock", ["UnlockRequest", { key: first.key }], "HeaderOnly");
   equal((await inLine()).count, 1n);
@@ -245,16 +246,16 @@ test("a lock waiter that gives up or disconnects leaves the queue", async () => 
   const count = async (): Promise<bigint> =>
     (await client.call("KV/Range", ["RangeRequest", line], "RangeResponse")).count;
   const waiting = wait(client);
-  while ((await count()) < 2n);
+  await until(async () => (await count()) >= 2n, 0);
   waiting.cancel();
-  while ((await count()) > 1n);
+  await until(async () => (await count()) <= 1n, 0);
   const mortal = await GrpcClient.connect(front.port);
   wait(mortal)
     .next()
     .catch(() => {});
-  while ((await count()) < 2n);
+  await until(async () => (await count()) >= 2n, 0);
   await mortal[Symbol.asyncDispose]();
-  while ((await count()) > 1n);
+  await until(async () => (await count()) <= 1n, 0);
 });
 
 test("a waiter that gives up and immediately retries with the same lease keeps the lock that it gets", async () => {
@@ -271,7 +272,7 @@ test("a waiter that gives up and immediately retries with the same lease keeps t
   waiting.endRequests();
   const line = { key: bytes("hatch/"), range_end: bytes("hatch0") };
   const inLine = async () => (await client.call("KV/Range", ["RangeRequest", line], "RangeResponse")).kvs;
-  while ((await inLine()).length < 2);
+  await until(async () => (await inLine()).length >= 2, 0);
   // Both commands reach the server together.
   waiting.cancel();
   const again = client.call("v3lockpb.Lock/Lock", ["LockRequest", { name, lease }], "LockResponse");

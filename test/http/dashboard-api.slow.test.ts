@@ -7,6 +7,7 @@ import type { CommandsResponse, ConsoleLine, Overview, Refusal } from "../../src
 import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 
 class Served {
   readonly node: SpawnedNode;
@@ -86,9 +87,9 @@ test("a long request and its long response arrive intact, and a blocking command
   await using client = await RawClient.connect(served.node.port);
   const pages = async (): Promise<number> =>
     String(await client.call("CLIENT", "LIST")).split("name=page").length - 1;
-  while ((await pages()) === 0);
+  await until(async () => (await pages()) > 0, 0);
   asked.destroy();
-  while ((await pages()) > 0);
+  await until(async () => (await pages()) === 0, 0);
 });
 
 test("cross-site requests and DNS rebinding are refused", async () => {

@@ -9,6 +9,7 @@ import { Front } from "../support/etcd/front.ts";
 import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
 import { reservePort } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 import { EtcdKeys } from "./etcd-source.ts";
 
 test("an etcd with TLS, certificates for clients and a password", etcd, async () => {
@@ -60,13 +61,13 @@ test("a killed import resumes, even while the cluster loses its leader and etcd 
   const survivor = ids.find((id) => id !== leader)!;
 
   const killed = startKvorum(words);
-  while ((await size()) < 1_000);
+  await until(async () => (await size()) >= 1_000, 0);
   killed.process.kill("SIGKILL");
   await killed.ended;
   const before = await size();
   ok(before < names.length, "it was killed in the middle");
   const running = startKvorum([...words, "--json"]);
-  while ((await size()) < before + 1_000);
+  await until(async () => (await size()) >= before + 1_000, 0);
   const gone = cluster.kill(leader);
   await theirs.fill(["new", ...names.slice(5_000, 5_050)], "changed");
   await theirs.delete(names[0]!);

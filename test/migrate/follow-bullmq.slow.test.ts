@@ -6,7 +6,7 @@ import { parseAddress } from "../../src/base/address.ts";
 import { Cluster } from "../support/cluster.ts";
 import { redis } from "../support/redis-server.ts";
 import { testSize } from "../support/test-size.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 import { Following, Store } from "./following.ts";
 import { failOver, startPair } from "./redis-pair.ts";
 
@@ -37,7 +37,11 @@ class Application {
 
   drain(store: Store): Promise<void> {
     return this.#withWorker(store, (queue) =>
-      until(async () => (await queue.getJobCountByTypes("wait", "active", "delayed")) === 0, 50),
+      until(
+        async () => (await queue.getJobCountByTypes("wait", "active", "delayed")) === 0,
+        50,
+        workloadTimeoutMs,
+      ),
     );
   }
 
@@ -80,7 +84,7 @@ test("a BullMQ application moves to kvorum and back, with failovers at both ends
   const catchUp = async (following: Following): Promise<void> => {
     const startMs = performance.now();
     const { running } = following;
-    await until(() => running.stderr.includes("caught up") || !running.isAlive, 100);
+    await until(() => running.stderr.includes("caught up") || !running.isAlive, 100, workloadTimeoutMs);
     await following.caughtUp();
     context.diagnostic(`caught up after ${((performance.now() - startMs) / 1_000).toFixed(1)} s`);
   };

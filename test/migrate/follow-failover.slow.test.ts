@@ -11,6 +11,7 @@ import { until } from "../support/until.ts";
 import { Following, Store } from "./following.ts";
 import { startCluster } from "./redis-cluster.ts";
 import { type RedisPair, startPair } from "./redis-pair.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** Defines a test with a primary and its replica, and another Redis. All have the same key. */
 function pairTest(name: string, body: (pair: RedisPair, other: Store) => Promise<void>): void {
@@ -68,10 +69,13 @@ describe("import --follow", { ...redis, concurrency: true }, () => {
         await replica.call("REPLICAOF NO ONE");
         await primary.call("MSET b 2 later 1");
         await running.sees(/are both primaries/, "stderr");
-        // Allow one more poll of the primary, and then exceed the time after which it counts as down.
-        await sleep(2_000);
+        // The second poll of the primary begins only after the first has seen the write.
+        using monitor = await RawClient.connect(servers[0].port);
+      await monitor.call("MONITOR");
+      for (const _ of [1, 2]) await until(async () => String(await monitor.reply()).endsWith('"INFO"'), 0);
         servers[0].process.kill(signal);
         void following.finish();
+        // Exceed the time after which the primary counts as down.
         await sleep(15_000);
         assert.deepEqual(
           [running.isAlive, String(await other.call("MGET b later"))],

@@ -1,11 +1,10 @@
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { testSize } from "../support/test-size.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 import { Following, Load, Store } from "./following.ts";
 
 const keys = testSize(10_000, 1_000_000);
@@ -27,15 +26,15 @@ for (const source of ["Redis", "kvorum"])
     const startMs = performance.now();
     await using following = new Following(from, to);
     const { running } = following;
-    await until(() => running.stderr.includes("caught up") || !running.isAlive, 100);
+    await until(() => running.stderr.includes("caught up") || !running.isAlive, 100, workloadTimeoutMs);
     const copySeconds = (performance.now() - startMs) / 1_000;
     const { commands } = load;
-    const loadSeconds = testSize(0.5, 5);
-    await sleep(loadSeconds * 1_000);
+    for (let count = 0; count < testSize(5, 50); count++) await load.progress();
+    const loadSeconds = (performance.now() - startMs) / 1_000 - copySeconds;
     const peak = /VmHWM:\s+(.*)/.exec(readFileSync(`/proc/${running.process.pid}/status`, "latin1"))![1];
     await load.stop();
     const pauseMs = await following.finishAndVerify();
     context.diagnostic(
-      `from ${source}: caught up after ${copySeconds.toFixed(0)} s, ${(load.commands - commands) / loadSeconds} writes/s, pause ${pauseMs.toFixed(0)} ms, peak memory ${peak}`,
+      `from ${source}: caught up after ${copySeconds.toFixed(0)} s, ${Math.round((load.commands - commands) / loadSeconds)} writes/s, pause ${pauseMs.toFixed(0)} ms, peak memory ${peak}`,
     );
   });

@@ -4,6 +4,7 @@ import { Prng } from "../../sim/prng.ts";
 import { RedisNodes } from "../../src/migrate/redis/redis-nodes.ts";
 import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { type Ending, type Running, runKvorum, startKvorum } from "../support/command-line.ts";
+import { until } from "../support/until.ts";
 
 const runMsMax = 600_000;
 
@@ -97,7 +98,8 @@ export class Load {
 
   /** Resolves after several more rounds of writes. */
   async progress(): Promise<void> {
-    for (const goal = this.rounds + 10; this.rounds < goal; ) await Promise.race([this.#done, sleep(20)]);
+    const goal = this.rounds + 10;
+    await Promise.race([this.#done, until(() => this.rounds >= goal, 20)]);
   }
 
   async stop(): Promise<void> {

@@ -9,6 +9,7 @@ import { runKvorum, startKvorum } from "../support/command-line.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 import { startCluster } from "./redis-cluster.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
 
@@ -66,7 +67,7 @@ test("an import that is interrupted says so in one line", redis, async () => {
     "-c",
     `127.0.0.1:${target.port}`,
   ]);
-  while ((await ours.dbsize()) < 1_000) await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(async () => (await ours.dbsize()) >= 1_000);
   running.process.kill("SIGTERM");
   const { code, stdout, stderr } = await running.ended;
   const expectedMessage =
@@ -127,7 +128,7 @@ test("a killed import resumes, and picks up concurrent writes", redis, async () 
     await theirs.mset(Array.from({ length: 1_000 }, (_, j) => [`k${i + j}`, `v${i + j}`]).flat());
   const args = ["import", `redis://127.0.0.1:${source.port}`, "-c", `127.0.0.1:${target.port}`];
   const killed = startKvorum(args);
-  while ((await ours.dbsize()) < 2_000) await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(async () => (await ours.dbsize()) >= 2_000);
   killed.process.kill("SIGKILL");
   await killed.ended;
   const before = await ours.dbsize();

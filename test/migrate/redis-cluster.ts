@@ -1,5 +1,6 @@
 import { reservePort } from "../support/ports.ts";
 import { type RedisServer, startRedisFrom } from "../support/redis-server.ts";
+import { until } from "../support/until.ts";
 import { connect } from "./source-keys.ts";
 
 /** Two nodes of a Redis cluster with half of the slots each. */
@@ -27,7 +28,6 @@ export async function startCluster(
   await second.call("CLUSTER", "SET-CONFIG-EPOCH", 2);
   await first.call("CLUSTER", "MEET", "127.0.0.1", nodes[1].port, buses[1]);
   for (const client of [first, second])
-    while (!String(await client.call("CLUSTER", "INFO")).includes("cluster_state:ok"))
-      await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(async () => String(await client.call("CLUSTER", "INFO")).includes("cluster_state:ok"), 10);
   return nodes;
 }

@@ -4,16 +4,13 @@ import net from "node:net";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
 /** Polls, because members announce their subscribers to each other only after replying to them. */
 async function becomes(client: RawClient, words: readonly string[], wanted: unknown): Promise<void> {
-  for (;;) {
-    const reply = await client.call(...words);
-    if (JSON.stringify(reply) === JSON.stringify(wanted)) return;
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+  await until(async () => JSON.stringify(await client.call(...words)) === JSON.stringify(wanted));
 }
 
 test("messages reach the subscribers of all members, also after the leader is killed", async () => {

@@ -4,6 +4,7 @@ import { Chance } from "../support/chance.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 import { Scene, type Words } from "./scene.ts";
 
@@ -114,7 +115,7 @@ test("a client that has disconnected has no subscriptions", async () => {
   gone[Symbol.dispose]();
   await killed.call("quit");
   await killed.rest();
-  while (Number(await me.call("publish", "a", "x")) > 0);
+  await until(async () => Number(await me.call("publish", "a", "x")) === 0, 0);
   assert.deepEqual(await me.call("pubsub", "channels"), []);
   assert.deepEqual(await me.call("pubsub", "shardchannels"), []);
   assert.equal(await me.call("pubsub", "numpat"), 0);

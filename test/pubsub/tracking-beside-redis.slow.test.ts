@@ -4,6 +4,7 @@ import { limits } from "../../src/base/limits.ts";
 import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 import { invalidatesLikeRedis } from "./tracking-beside-redis.ts";
 
 /** `tracking.slow.test.ts` has the other modes. */
@@ -23,7 +24,7 @@ test("a client is notified when its redirect target has disconnected", redis8, a
     await client.call("client", "tracking", "on", "redirect", id);
     await client.call("get", "k");
     other[Symbol.dispose]();
-    while (!/^$/.test(String(await client.call("client", "list", "id", id))));
+    await until(async () => /^$/.test(String(await client.call("client", "list", "id", id))), 0);
     client.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n1\r\n");
     const replies = await client.replies(2);
     assert.deepEqual(replies, ["OK", ["tracking-redir-broken", id]]);

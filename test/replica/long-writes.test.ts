@@ -6,10 +6,11 @@ import { Engine } from "../../src/engine/engine.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { MemoryReplica } from "../../src/replica/memory.ts";
 import { DurableRun, MortalClock, TestClient } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 /** Resolves in the first event loop iteration in which an entry is partly applied. */
 async function halfway({ durable }: DurableRun): Promise<void> {
-  while (durable.member.isBetweenEntries) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => !durable.member.isBetweenEntries, 0);
 }
 
 /**
@@ -97,7 +98,7 @@ test("if the disk fails while a long write is applied, its entry is still applie
   run.durable.failed(new Error("the disk is gone"));
   const answers = await Promise.all(replies);
   for (const reply of answers.slice(1)) assert.match(reply, /^-UNKNOWN_OUTCOME/);
-  while (!member.isBetweenEntries) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => member.isBetweenEntries, 0);
   client.readMode = "stale";
   assert.equal(await client.call("GET", "n"), "$1\r\n2\r\n");
   assert.equal(await client.call("SCARD", "t"), unionCount);

@@ -4,6 +4,7 @@ import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 let node: LiveServer;
 before(async () => {
@@ -114,7 +115,7 @@ test("a client whose script or message is held by CLIENT PAUSE counts as blocked
     using client = await connect();
     await operator.call("CLIENT", "PAUSE", 60_000, "WRITE");
     client.send(encodeRequest(words));
-    while (!/blocked_clients:1\r/.test(String(await operator.call("INFO", "clients"))));
+    await until(async () => /blocked_clients:1\r/.test(String(await operator.call("INFO", "clients"))), 0);
     await operator.call("CLIENT", "UNPAUSE");
     assert.equal(await client.reply(), 0);
   }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { ids, sentinelOf, startSentinels } from "../support/clients/sentinels.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const question = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"];
 
@@ -23,7 +24,7 @@ test("a leader that was paused names its successor, and no leader when all other
     assert.ok(answer === null || String(answer) === `${cluster.hostOf(successor)},6379`, String(answer));
 
   for (const id of others) await cluster.kill(id);
-  while ((await client.call(...question)) !== null);
+  await until(async () => (await client.call(...question)) === null, 0);
   const state = (await client.call("SENTINEL", "MASTER", "mymaster")) as string[];
   assert.equal(state[state.indexOf("flags") + 1], "master,s_down,o_down,disconnected");
   assert.equal(state[state.indexOf("ip") + 1], "");

@@ -1,15 +1,16 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
+import { mock, test } from "node:test";
 import { HttpServer } from "../../src/http/http-server.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import type { Replica } from "../../src/replica/contract.ts";
 import { loading } from "../../src/replica/errors.ts";
 import { SentinelServer } from "../../src/sentinel/server.ts";
+import type { ClientPause } from "../../src/server/client-pause.ts";
 import type { ServerSettings } from "../../src/settings/settings.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 /** Each admission rule on each port. */
 
@@ -79,9 +80,19 @@ async function startNode(settings: Partial<ServerSettings> = {}) {
   };
 }
 
-/** Asserts that none of the requests completes within 200 ms. */
-async function assertHeld(requests: readonly Promise<unknown>[]): Promise<void> {
-  assert.equal(await Promise.race([...requests, sleep(200, "held")]), "held");
+/**
+ * Asserts that no request completes before the pause holds `count` of them. The others are queued after those on
+ * their connections.
+ */
+async function assertHeld(
+  pause: ClientPause,
+  requests: readonly Promise<unknown>[],
+  count: number,
+): Promise<void> {
+  const holds = mock.method(pause, "holds").mock;
+  const allHeld = until(() => holds.calls.filter(({ result }) => result).length >= count);
+  assert.equal(await Promise.race([...requests, allHeld.then(() => "held")]), "held");
+  holds.restore();
 }
 
 test("CLIENT PAUSE WRITE holds the writes of every port until UNPAUSE, and no reads", async () => {
@@ -96,7 +107,7 @@ test("CLIENT PAUSE WRITE holds the writes of every port until UNPAUSE, and no re
     etcd.call("Lease/LeaseGrant", ["LeaseGrantRequest", { TTL: 60n }], "LeaseGrantResponse"),
     etcd.call("v3lockpb.Lock/Lock", ["LockRequest", { name: bytes("mutex") }], "LockResponse"),
   ];
-  await assertHeld(held);
+  await assertHeld(node.server.pause, held, Object.keys(node.writes).length);
   assert.equal(
     (await etcd.call("KV/Range", ["RangeRequest", { key: bytes("old") }], "RangeResponse")).count,
     1n,
@@ -122,7 +133,7 @@ test("CLIENT PAUSE ALL holds etcd reads, but neither lease renewals nor Sentinel
     node.writes.grpc!(),
     etcd.call("KV/Range", ["RangeRequest", { key: bytes("a") }], "RangeResponse"),
   ];
-  await assertHeld(held);
+  await assertHeld(node.server.pause, held, held.length);
   const renewal = ["LeaseKeepAliveRequest", { ID: 77n }] as const;
   assert.equal((await etcd.call("Lease/LeaseKeepAlive", renewal, "LeaseKeepAliveResponse")).TTL, 60n);
   assert.equal(await resp.call("LEASE", "RENEW", lease), 60_000);
@@ -146,8 +157,9 @@ test("etcd calls that are canceled during a pause leave no key behind", async ()
   for (const call of [put, lock]) call.cancel();
   await read();
   await operator.call("CLIENT", "UNPAUSE");
-  await sleep(100);
-  assert.equal(await operator.call("DBSIZE"), 0);
+  // A later call takes the same steps as the canceled ones would, so it finishes after them.
+  await etcd.call("v3lockpb.Lock/Lock", ["LockRequest", { name: bytes("later") }], "LockResponse");
+  assert.match(String(await operator.call("KEYS", "*")), /^later\/\w+$/);
 });
 
 test("every port refuses writes over maxmemory", async () => {

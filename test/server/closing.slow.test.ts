@@ -13,6 +13,7 @@ import { fill } from "../support/server/fill.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 /** How connections are closed, and how the node shuts down. */
@@ -201,7 +202,7 @@ test("a client that never closes its end is dropped after a timeout", async () =
   const failed = once(socket, "error");
   socket.write("SET a b\nQUIT\n");
   assert.equal((await text(socket)).toString(), "OK\n");
-  while (live.server.clients.size > 0) await new Promise(setImmediate);
+  await until(() => live.server.clients.size === 0, 0);
   // Its further input is discarded until the server closes the socket.
   const talk = setInterval(() => socket.write("GET a\n"), 20);
   await failed;

@@ -4,6 +4,7 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { info, shareOfLimit } from "../support/server/cache-load.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const value = "v".repeat(1_000);
 
@@ -91,7 +92,7 @@ test("a lowered limit evicts no more than it has to", async () => {
   await fill(client, "before", 16_000);
   await client.call("CONFIG", "SET", "maxmemory", "8000000", "maxmemory-policy", "allkeys-lru");
   assert.equal(await fill(client, "after", 1_000), undefined);
-  while ((await shareOfLimit(client)) > 1.3 && (await client.call("DBSIZE")) !== 0);
+  await until(async () => (await shareOfLimit(client)) <= 1.3 || (await client.call("DBSIZE")) === 0, 0);
   const left = Number(await client.call("DBSIZE"));
   assert.ok(left > 6_500, `${left} keys fit in 8 MB`);
 });

@@ -3,6 +3,7 @@ import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/index.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 /** Users' key patterns also apply to commands that access keys without naming each one. */
 let live: LiveServer;
@@ -96,7 +97,7 @@ test("a user locks and watches within its prefix", async () => {
   await using client = new KvClient({ addresses: `127.0.0.1:${live.port}`, username: "joe", password: "x" });
   const first = await client.lock("app/lock");
   const second = client.lock("app/lock");
-  while (!/ cmd=(changes|watchkeys) /.test(String(await admin.call("CLIENT", "LIST"))));
+  await until(async () => / cmd=(changes|watchkeys) /.test(String(await admin.call("CLIENT", "LIST"))), 0);
   await first[Symbol.asyncDispose]();
   await (await second)[Symbol.asyncDispose]();
   await assert.rejects(client.watch("other/")[Symbol.asyncIterator]().next(), /No permissions/);
@@ -107,7 +108,10 @@ test("watchers are disconnected when their user loses keys", async () => {
     using joe = await joeWith("+@all ~app/*");
     const id = String(await joe.call("CLIENT", "ID"));
     joe.send(`HELLO 3\r\n${command} PREFIX app/\r\n`);
-    while (!String(await admin.call("CLIENT", "LIST", "ID", id)).includes(` cmd=${command} `));
+    await until(
+      async () => String(await admin.call("CLIENT", "LIST", "ID", id)).includes(` cmd=${command} `),
+      0,
+    );
     await admin.call("ACL", "SETUSER", "joe", "resetkeys");
     await joe.rest();
   }

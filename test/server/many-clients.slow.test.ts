@@ -4,6 +4,7 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Neighbour } from "../support/server/neighbour.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 
 /**
  * Many clients that each stay within the per-client limit but together would exhaust the machine's memory.
@@ -74,7 +75,7 @@ for (const { name, clients, sends } of mischiefs) {
     assert.ok(most - before < limitBytes + slackBytes, `the node grew by ${most - before} bytes`);
     for (const client of crowd) client[Symbol.dispose]();
     await neighbour.moveOut();
-    while (fieldOf(await watcher.call("INFO", "clients"), "connected_clients") > 1);
+    await until(async () => fieldOf(await watcher.call("INFO", "clients"), "connected_clients") <= 1, 0);
     assert.ok(fieldOf(await watcher.call("INFO", "memory"), "mem_clients_normal") < mib, "all is given back");
     evicted = fieldOf(await watcher.call("INFO", "stats"), "evicted_clients");
     const { stdout, stderr } = node.running;

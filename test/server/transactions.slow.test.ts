@@ -13,6 +13,7 @@ import {
 } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 import { lowerLimits, withLimits } from "../support/with-limits.ts";
 
 /** MULTI, EXEC and WATCH between connections, with a replica that answers at once and with a late one. */
@@ -140,7 +141,7 @@ for (const [name, makeReplica] of replicas) {
     using one = await RawClient.connect(live.port);
     using other = await RawClient.connect(live.port);
     await say(one, ["SET k 1 PX 300", "WATCH k"]);
-    while ((await other.call("EXISTS", "k")) !== 0);
+    await until(async () => (await other.call("EXISTS", "k")) === 0, 0);
     await say(one, ["MULTI", "SET done 1"]);
     assert.equal(await one.call("EXEC"), null);
   });
@@ -149,7 +150,7 @@ for (const [name, makeReplica] of replicas) {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     await say(one, ["SET k 1 PX 1"]);
-    while ((await one.call("EXISTS", "k")) !== 0);
+    await until(async () => (await one.call("EXISTS", "k")) === 0, 0);
     await say(one, ["WATCH k", "MULTI", "SET done 1"]);
     assert.deepEqual(await one.call("EXEC"), ["OK"]);
   });

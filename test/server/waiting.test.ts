@@ -5,10 +5,14 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, late, local, openDurably } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 /** Resolves when the given number of clients are blocked. */
 async function blocked(client: RawClient, count: number): Promise<void> {
-  while (!String(await client.call("INFO", "clients")).includes(`blocked_clients:${count}\r\n`));
+  await until(
+    async () => String(await client.call("INFO", "clients")).includes(`blocked_clients:${count}\r\n`),
+    0,
+  );
 }
 
 function pipeline(...commands: readonly string[]): Buffer {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
@@ -10,6 +9,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -102,7 +102,10 @@ test(
     assert.equal(await client.call("SELECT", 63), "OK");
     assert.match(String(await client.call("SET", "b", "2")), /needs a newer release/);
     for (const id of ["n2", "n3"]) await upgrade(id);
-    while (/newer release|CLUSTERDOWN/.test(String(await client.call("SET", "b", "2")))) await sleep(20);
+    await until(
+      async () => !/newer release|CLUSTERDOWN/.test(String(await client.call("SET", "b", "2"))),
+      20,
+    );
     assert.deepEqual(await client.call("MGET", "a", "b"), [null, "2"]);
   },
 );

@@ -31,13 +31,10 @@ export class CounterLoad {
   /** Waits until every counter has been incremented again, then checks all replies so far. */
   async check(): Promise<void> {
     const before = [...this.#acknowledged];
-    const endMs = performance.now() + progressMsMax;
     const stalled = (): number =>
       this.#acknowledged.findIndex((count, counter) => count <= before[counter]! + 1);
-    await until(() => stalled() < 0 || performance.now() > endMs, 20);
-    assert.ok(
-      stalled() < 0,
-      `counter ${stalled()} has stalled after ${inspect(this.#lastReplies[stalled()])}`,
+    await until(() => stalled() < 0, 20, progressMsMax).catch(() =>
+      assert.fail(`counter ${stalled()} has stalled after ${inspect(this.#lastReplies[stalled()])}`),
     );
     assert.deepEqual(this.#violations, []);
   }

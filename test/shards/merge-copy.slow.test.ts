@@ -11,7 +11,7 @@ import { Directory } from "../../src/shards/directory.ts";
 import { ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { testSize } from "../support/test-size.ts";
-import { until } from "../support/until.ts";
+import { poll, until } from "../support/until.ts";
 
 /** Starts two shards. Shard 1 has `keys` keys with the hash tag {a}, and a list of as many elements. */
 async function startShards(members: number, keys: number): Promise<ShardedCluster> {
@@ -69,10 +69,10 @@ function beforeEachBatch(t: TestContext, task: () => Promise<void>): void {
 async function controlMerge(cluster: ShardedCluster, token: string, force = false): Promise<string> {
   const shards = cluster.nodes.get("n1")!.shards!;
   await shards.ask(0, "start-merge", { token, force });
-  for (; ; await sleep(20)) {
+  return poll(async () => {
     const { state, error } = (await shards.ask(0, "operation")).operation as ShardOperation;
-    if (state !== "running") return `${state} ${error}`.trim();
-  }
+    return state !== "running" && `${state} ${error}`.trim();
+  }, 20);
 }
 
 test("pipelines and blocked clients at both shards continue through a merge", async (t) => {

@@ -9,5 +9,5 @@ test("the soak load succeeds, even while a node restarts", async () => {
     found.filter((line) => line.startsWith("no ")),
     [],
   );
-  assert.match(lines.at(-1)!, / [1-9] restarts$/);
+  assert.match(lines.at(-1)!, / 2 restarts$/);
 });

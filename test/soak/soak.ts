@@ -51,13 +51,15 @@ export async function soak({ seconds, rate, restartSeconds, print }: SoakOptions
   const taken: Sample[] = [];
   let restarts = 0;
   const beginMs = performance.now();
+  const pauseUntil = (second: number): Promise<void> =>
+    pause(Math.max(0, beginMs + second * 1_000 - performance.now()));
   for (let i = 1; i <= samples; i++) {
-    const untilMs = beginMs + (i * seconds * 1_000) / samples;
-    while (performance.now() < untilMs) {
-      const isDue = performance.now() - beginMs > (restarts + 1) * restartSeconds * 1_000;
-      if (isDue) await restart(cluster, cluster.specs[1 + (restarts++ % 2)]!);
-      await pause(Math.max(0, Math.min(500, untilMs - performance.now())));
+    const sampleSeconds = (i * seconds) / samples;
+    while ((restarts + 1) * restartSeconds < sampleSeconds) {
+      await pauseUntil((restarts + 1) * restartSeconds);
+      await restart(cluster, cluster.specs[1 + (restarts++ % 2)]!);
     }
+    await pauseUntil(sampleSeconds);
     const sample = sampleOf(first!);
     taken.push(sample);
     const minutes = ((performance.now() - beginMs) / 60_000).toFixed(1);

@@ -1,12 +1,12 @@
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Address } from "../../src/base/address.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { type Ending, type Running, startKvorum } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { reserveSubnet } from "./subnet.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
+import { poll, until } from "./until.ts";
 
 /**
  * The time after which a node is killed. It allows for the longest tests, which replay long command sequences
@@ -14,6 +14,8 @@ import { TemporaryFolder } from "./temporary-folder.ts";
  */
 const runMsMax = 900_000;
 const clientPort = 6379;
+/** How long a member may be unavailable, which includes loading its data. */
+const recoveryTimeoutMs = 120_000;
 const peerPort = 16379;
 
 /**
@@ -158,16 +160,17 @@ export class Cluster {
   /** Sends a command, and retries while the cluster is unavailable, such as during an election. */
   async call(id: string, ...words: readonly string[]): Promise<Reply> {
     await this.serving(id);
-    const client = await this.client(id);
-    try {
-      for (;;) {
-        const reply = await client.call(...words);
-        if (!/^-(CLUSTERDOWN|LOADING|NOREPLICAS)/.test(String(reply))) return reply;
-        await sleep(20);
-      }
-    } finally {
-      client.socket.destroy();
-    }
+    using client = await this.client(id);
+    let reply: Reply = null;
+    await until(
+      async () => {
+        reply = await client.call(...words);
+        return !/^-(CLUSTERDOWN|LOADING|NOREPLICAS)/.test(String(reply));
+      },
+      20,
+      recoveryTimeoutMs,
+    );
+    return reply;
   }
 
   /**
@@ -176,17 +179,17 @@ export class Cluster {
    */
   async leader(id: string, before?: string): Promise<string> {
     await this.serving(id);
-    const client = await this.client(id);
-    for (;;) {
-      client.send("WHO_IS_LEADER\n");
-      const [word, address] = (await client.line()).split(" ");
-      const leader = [...this.#nodes.keys()].find((one) => this.clientsOf(one) === address);
-      if (word === "LEADER" && leader !== undefined && leader !== before) {
-        client.socket.destroy();
-        return leader;
-      }
-      await sleep(10);
-    }
+    using client = await this.client(id);
+    return await poll(
+      async () => {
+        client.send("WHO_IS_LEADER\n");
+        const [word, address] = (await client.line()).split(" ");
+        const leader = [...this.#nodes.keys()].find((one) => this.clientsOf(one) === address);
+        return word === "LEADER" && leader !== before && leader;
+      },
+      10,
+      recoveryTimeoutMs,
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -167,16 +167,15 @@ export class ShardedProcesses {
     }, 100);
   }
 
-  /** Polls a condition until it is true. On timeout, rejects with the state of the shards and the machines' logs. */
-  until(condition: () => boolean | Promise<boolean>, intervalMs: number = 50): Promise<void> {
-    const endMs = performance.now() + waitMsMax;
-    return until(async () => {
-      if (await condition()) return true;
-      if (performance.now() < endMs) return false;
+  /** Polls a condition until it is true. On failure, rejects with the state of the shards and the machines' logs. */
+  async until(condition: () => boolean | Promise<boolean>, intervalMs: number = 50): Promise<void> {
+    try {
+      await until(condition, intervalMs, waitMsMax);
+    } catch (cause) {
       const state = await Promise.all([this.list().catch(String), this.control("STATUS").catch(String)]);
       const logs = [...this.machines].map(([id, running]) => `${id}:\n${running.recentOutput()}`);
-      throw new Error([`timed out waiting for ${condition}`, JSON.stringify(state), ...logs].join("\n"));
-    }, intervalMs);
+      throw new Error([String(cause), JSON.stringify(state), ...logs].join("\n"), { cause });
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Address } from "../../src/base/address.ts";
 import type { ClusterLinkConfig } from "../../src/node/cluster-link.ts";
 import { readConfig } from "../../src/node/config.ts";
@@ -12,7 +11,7 @@ import type { ShardInfo } from "../../src/protocol/shard-map.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { reserveSubnet } from "./subnet.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
-import { until } from "./until.ts";
+import { poll, until, workloadTimeoutMs } from "./until.ts";
 
 type Flags = Readonly<Record<string, string>>;
 
@@ -101,12 +100,8 @@ export class ShardedCluster {
     return shards.map;
   }
 
-  async leaderOf(shard: number): Promise<string> {
-    for (;;) {
-      const leader = this.idsOf(shard).find((id) => this.nodes.get(id)?.replica.leads);
-      if (leader !== undefined) return leader;
-      await sleep(5);
-    }
+  leaderOf(shard: number): Promise<string> {
+    return poll(() => this.idsOf(shard).find((id) => this.nodes.get(id)?.replica.leads));
   }
 
   /** Starts the learners for a split of `parent`, by default in the middle of its slots. */
@@ -120,14 +115,18 @@ export class ShardedCluster {
   }
 
   /** Drives a split until the parent has released the slots or canceled it. */
-  async runSplit(parent: number, plan: SplitPlan): Promise<SplitProgress> {
-    for (; ; await sleep(20)) {
-      const shards = this.nodes.get(await this.leaderOf(parent))?.shards;
-      const progress = (await shards?.ask(parent, "split", plan).catch(() => undefined)) as
-        | SplitProgress
-        | undefined;
-      if (progress?.phase === "released" || progress?.phase === "canceled") return progress;
-    }
+  runSplit(parent: number, plan: SplitPlan): Promise<SplitProgress> {
+    return poll(
+      async () => {
+        const shards = this.nodes.get(await this.leaderOf(parent))?.shards;
+        const progress = (await shards?.ask(parent, "split", plan).catch(() => undefined)) as
+          | SplitProgress
+          | undefined;
+        return (progress?.phase === "released" || progress?.phase === "canceled") && progress;
+      },
+      20,
+      workloadTimeoutMs,
+    );
   }
 
   /** Splits a shard, and resolves with the new one's number once all of its members serve. */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadServer } from "../../../test/support/clients/bad-server.ts";
 import type { MockReply } from "../../../test/support/clients/replies.ts";
+import { until } from "../../../test/support/until.ts";
 import { parseAddress } from "../../base/address.ts";
 import type { Target } from "../../remote/target.ts";
 import { ShellConnection } from "./connection.ts";
@@ -17,7 +18,7 @@ function targetOf(...servers: readonly BadServer[]): Target {
 }
 
 async function came(server: BadServer, name: string): Promise<void> {
-  while (!server.commands.some(([first]) => first === name)) await new Promise(setImmediate);
+  await until(() => server.commands.some(([first]) => first === name), 0);
 }
 
 test("interrupting a command discards its transaction", async () => {
@@ -49,10 +50,10 @@ test("a command interrupted during a reconnect is not sent", async () => {
   await connection.connect();
   greets = false;
   server.cut();
-  while (connection.prompt !== "not connected> ") await new Promise(setImmediate);
+  await until(() => connection.prompt === "not connected> ", 0);
   const before = server.connections;
   const flush = connection.run(words("FLUSHALL"));
-  while (server.connections === before) await new Promise(setImmediate);
+  await until(() => server.connections !== before, 0);
   connection.interrupt();
   await assert.rejects(flush, { code: "ABORTED", message: "interrupted" });
   greets = true;
@@ -73,7 +74,7 @@ test("a reconnect uses the credentials of HELLO … AUTH, and none after RESET",
   /** Drops the connection, runs a command, and returns the first command of the new connection. */
   const greetingFor = async (command: string): Promise<string> => {
     server.cut();
-    while (connection.prompt !== "not connected> ") await new Promise(setImmediate);
+    await until(() => connection.prompt === "not connected> ", 0);
     await connection.run(words(command));
     return greeting;
   };

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { SpawnedNode } from "../../../test/support/server/spawned-node.ts";
+import { until } from "../../../test/support/until.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDialer } from "../../platform/net/net-connect.ts";
 import { ConnectionError } from "../errors.ts";
@@ -91,7 +92,7 @@ test("warm-up opens the minimum, and idle connections are closed down to that mi
   assert.deepEqual([pool.size, pool.idle], [2, 2]);
   for (const connection of await acquireAll(pool, 4)) pool.release(connection);
   assert.equal(pool.idle, 4);
-  while (pool.idle > 2) await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(() => pool.idle <= 2, 20);
   assert.equal(pool.size, 2);
   await pool.close();
 });
@@ -132,7 +133,7 @@ test("a partly failed warm-up keeps the opened connections and opens the rest la
   });
   await assert.rejects(pool.warmUp(), { code: "UNREACHABLE" });
   assert.deepEqual([pool.size, pool.idle], [2, 2]);
-  while (pool.idle < 3) await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(() => pool.idle >= 3, 20);
   (await pool.acquire()).destroy(new ConnectionError("CLOSED", "broken"));
   await pool.close();
 });

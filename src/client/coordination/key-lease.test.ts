@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../test/support/until.ts";
 import { limits } from "../../base/limits.ts";
 import { KvClientError } from "../errors.ts";
 import { grantLease } from "./key-lease.ts";
@@ -25,7 +26,7 @@ test("a lease that cannot be renewed is given up before its keys can be deleted"
     },
   };
   const lease = await grantLease(client as Coordinator, { ttl: 10_000 });
-  while (!lease.signal.aborted) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => lease.signal.aborted, 0);
   const clusterMs = nowMs * (1 + limits.clusterTimeSlew);
   assert.ok(clusterMs <= 10_000 + 1, `given up after ${nowMs} ms, up to ${clusterMs} ms of cluster time`);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../test/support/until.ts";
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
@@ -19,7 +20,7 @@ test("failed reads take no space in the cache", async () => {
   const client = { listen: async () => connection, pause: async () => {} };
   const cache = new ReadCache(client, new AbortController().signal, systemClock);
   const get = (key: string) => cache.read({ words: ["GET", key] } as unknown as Command<unknown>);
-  while ((await get("kept")) === undefined) await new Promise(setImmediate);
+  await until(async () => (await get("kept")) !== undefined, 0);
   const cached = await get("kept");
   for (let i = 0; i < 4; i++) assert.equal(await get(long + i), undefined);
   // Storing this reply would evict the oldest key if the failed reads had filled the cache.
@@ -33,7 +34,7 @@ test("a write drops the keys that it names, or all keys if it may change others"
   const client = { listen: async () => connection, pause: async () => {} };
   const cache = new ReadCache(client, new AbortController().signal, systemClock);
   const get = () => cache.read(anyCommand(["GET", "cached"], "text"));
-  while ((await get()) === undefined) await new Promise(setImmediate);
+  await until(async () => (await get()) !== undefined, 0);
   const keeping = ["SET other 1", "MSET a 1 b 2", "PUBLISH cached 1"];
   const dropping = [
     "MSET a 1 cached 2",

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import http2 from "node:http2";
 import net from "node:net";
 import { after, test } from "node:test";
+import { until } from "../../../test/support/until.ts";
 import { systemNet } from "../../platform/net/net-system.ts";
 import { OutputPool } from "../../protocol/output-pool.ts";
 import { Http2Connection, type Http2Host } from "./connection.ts";
@@ -121,7 +122,7 @@ test("a slow reader causes backpressure, which is reported", async () => {
   let text = "";
   while (text.length < body.length) text += (await once(request, "data"))[0];
   // The last bytes arrive in the event loop iteration in which the server notices that none are queued.
-  while (answer.drains === 0) await new Promise(setImmediate);
+  await until(() => answer.drains > 0, 0);
   deepEqual([text, answer.drains], [body.toString(), 1]);
   session.destroy();
 });
@@ -132,7 +133,7 @@ test("a stream that the client cancels also ends on the server", async () => {
   await once(request, "response");
   const answer = echoes.at(-1)!;
   request.close(http2.constants.NGHTTP2_CANCEL);
-  while (!answer.isAborted) await new Promise(setImmediate);
+  await until(() => answer.isAborted, 0);
   equal((await echo(session, Buffer.from("next"))).toString(), "next");
   session.close();
   await once(session, "close");
@@ -224,5 +225,5 @@ test("every connection is eventually closed", async () => {
   const before = closed;
   const session = await connect();
   session.destroy();
-  while (closed === before) await new Promise(setImmediate);
+  await until(() => closed !== before, 0);
 });

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { allEntries, directory, entry, TestLog } from "../../../test/support/log/harness.ts";
+import { until } from "../../../test/support/until.ts";
 import { readHardState, saveHardState } from "../../log/directory/hard-state.ts";
 import type { Write } from "../../raft/ready.ts";
 import type { Entry, HardState, Snapshot } from "../../raft/types.ts";
@@ -58,10 +59,6 @@ class Host {
     this.#persister.begin({ number, hardState, snapshot, entries });
     return number;
   }
-
-  async until(holds: () => boolean): Promise<void> {
-    while (!holds()) await new Promise((resolve) => setImmediate(resolve));
-  }
 }
 
 const inTerm = (term: number, vote?: string): HardState => ({ term, vote });
@@ -83,7 +80,7 @@ test("a reported write survives any crash at that moment, and writes are reporte
     host.begin({ entries: [entry(3)] });
     host.begin({ hardState: inTerm(2), entries: [entry(4, 2)] });
     host.begin({ entries: [entry(5, 2)] });
-    await host.until(() => host.notified.length === 5);
+    await until(() => host.notified.length === 5);
     assert.deepEqual(host.notified, [1, 2, 3, 4, 5]);
     const indexes = [0, 2, 3, 4, 5];
     for (const [write, disk] of images) {
@@ -101,7 +98,7 @@ test("no log is ever ahead of the term that is on the disk", async () => {
     for (const kind of crashKinds) images.push(host.disk.afterCrash(kind));
   };
   for (let term = 1; term <= 3; term++) host.begin({ hardState: inTerm(term), entries: [entry(term, term)] });
-  await host.until(() => host.notified.length === 3);
+  await until(() => host.notified.length === 3);
   host.disk.onCall = undefined;
   assert.ok(images.length > 50);
   // A start refuses a vote that is older than the log.
@@ -114,7 +111,7 @@ test("writes that arrive while term and vote are being saved wait, and do not re
   host.begin({ entries: [entry(2)] });
   host.begin({ hardState: inTerm(2) });
   assert.equal(host.log.lastIndex, 0);
-  await host.until(() => host.notified.length === 3);
+  await until(() => host.notified.length === 3);
   assert.ok(host.steps.indexOf("term 1") < host.steps.indexOf("write 1"));
   assert.ok(host.steps.indexOf("term 2") < host.steps.indexOf("write 3"));
 });
@@ -128,7 +125,7 @@ test("a snapshot is installed before the entries after it are written", async ()
   const snapshot = { index: 7, term: 1, configuration: { members: [] } };
   host.begin({ hardState: inTerm(1), snapshot, entries: [entry(8)] });
   host.begin({ entries: [entry(9)] });
-  await host.until(() => host.notified.length === 2);
+  await until(() => host.notified.length === 2);
   assert.deepEqual(host.steps, ["term 1", "snapshot 7", "write 1", "write 2"]);
   assert.deepEqual([host.log.firstIndex, host.log.lastIndex], [8, 9]);
 });
@@ -138,7 +135,7 @@ test("a write with no new data is reported too, but not before earlier writes", 
   host.begin({ entries: [entry(1)] });
   host.begin({});
   assert.deepEqual(host.notified, []);
-  await host.until(() => host.notified.length === 2);
+  await until(() => host.notified.length === 2);
   host.begin({});
   assert.deepEqual(host.notified, [1, 2, 3]);
 });
@@ -149,7 +146,7 @@ test("a failure to save term and vote is reported once, and no write is reported
   host.begin({ entries: [entry(1)] });
   host.begin({ hardState: inTerm(1), entries: [entry(2)] });
   host.begin({ entries: [entry(3)] });
-  await host.until(() => host.failures.length > 0);
+  await until(() => host.failures.length > 0);
   host.begin({ hardState: inTerm(2) });
   await host.log.sync();
   assert.equal(host.failures.length, 1);
@@ -160,7 +157,7 @@ test("a failure to save term and vote is reported once, and no write is reported
 test("a write that a failed log did not accept is never reported", async () => {
   const host = await Host.open();
   host.begin({ entries: [entry(1)] });
-  await host.until(() => host.notified.length === 1);
+  await until(() => host.notified.length === 1);
   host.disk.inject({ call: "write", path: ".log", code: "EIO", times: Number.POSITIVE_INFINITY });
   host.begin({ entries: [entry(2)] });
   await host.log.sync().catch(() => {});

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { directory, fixedRandom, HandClock } from "../../../test/support/log/harness.ts";
+import { until } from "../../../test/support/until.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import { engineVersionMax, introducedIn } from "../../engine/version.ts";
@@ -76,7 +77,7 @@ class Pair {
 
   /** The next message, once there is one. */
   async next(): Promise<PeerMessage> {
-    await until(() => this.messages.length > 0);
+    await until(() => this.messages.length > 0, 0);
     return this.messages.shift()!;
   }
 
@@ -107,10 +108,6 @@ class Pair {
   fileOn(disk: SimDisk): Buffer | undefined {
     return [...disk.snapshotFiles()].find(([path]) => path.endsWith(".snapshot"))?.[1];
   }
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setImmediate(resolve));
 }
 
 /** Simulated disk calls complete in microtasks, so all started calls have finished. */

@@ -4,6 +4,7 @@ import { redis, redis8, startRedis } from "../../../test/support/redis-server.ts
 import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
+import { until } from "../../../test/support/until.ts";
 
 testBesideRedis({
   "ACL refuses": [
@@ -252,7 +253,7 @@ test("a blocked command fails when its user loses access to its key, and the den
   using admin = await RawClient.connect(live.port);
   await admin.call("ACL", "SETUSER", "joe", "on", "nopass", "+@all", "~*");
   const [lost, kept] = ["a", "b"].map((key) => converse(live.port, ["auth joe x", `blpop ${key} 0`]));
-  while (!String(await admin.call("INFO", "clients")).includes("blocked_clients:2"));
+  await until(async () => String(await admin.call("INFO", "clients")).includes("blocked_clients:2"), 0);
   await admin.call("ACL", "SETUSER", "joe", "resetkeys", "~b");
   for (const key of ["a", "b"]) await admin.call("RPUSH", key, "job");
   assert.match(await lost!, /-NOPERM No permissions to access a key/);

@@ -4,6 +4,7 @@ import { local } from "../../../test/support/server/conversation.ts";
 import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
+import { until } from "../../../test/support/until.ts";
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
 
@@ -105,7 +106,10 @@ test("a sleeping client does not affect the others", async () => {
   using other = await RawClient.connect(node.port);
   const startMs = performance.now();
   sleeper.send("*3\r\n$5\r\nDEBUG\r\n$5\r\nSLEEP\r\n$3\r\n0.2\r\n*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n");
-  while (!String(await other.call("client", "list", "id", "1")).includes("cmd=debug|sleep"));
+  await until(
+    async () => String(await other.call("client", "list", "id", "1")).includes("cmd=debug|sleep"),
+    0,
+  );
   // The command behind DEBUG SLEEP in the pipeline waits for it.
   assert.equal(await other.call("incr", "k"), 1);
   assert.equal(sleeper.buffered, 0);
@@ -117,8 +121,7 @@ test("a stopping node lets DEBUG SLEEP finish, and ends after the last reply", a
   const node = await LiveServer.start();
   using sleeper = await RawClient.connect(node.port);
   sleeper.send("*3\r\n$5\r\nDEBUG\r\n$5\r\nSLEEP\r\n$4\r\n0.05\r\n*1\r\n$4\r\nPING\r\n");
-  while (node.server.clients.get(1)?.isWaiting !== true)
-    await new Promise((resolve) => setImmediate(resolve));
+  await until(() => node.server.clients.get(1)?.isWaiting === true, 0);
   const closed = node.server.close();
   assert.deepEqual((await sleeper.rest()).replies, ["OK", "PONG"]);
   await closed;

@@ -4,6 +4,7 @@ import { redis, startRedis } from "../../../test/support/redis-server.ts";
 import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../test/support/server/raw-client.ts";
 import { testBesideRedis } from "../../../test/support/server-harness.ts";
+import { until } from "../../../test/support/until.ts";
 import { limits } from "../../base/limits.ts";
 import { encodeRequest } from "../../protocol/request-encoder.ts";
 
@@ -27,7 +28,7 @@ async function watchWaiting(port: number): Promise<void> {
   using other = await RawClient.connect(port);
   const id = String(await waiter.call("client", "id"));
   const isBlocked = async (): Promise<void> => {
-    while ((await infoOf(other, "blocked_clients")) !== "1");
+    await until(async () => (await infoOf(other, "blocked_clients")) === "1", 0);
   };
   const wait = (timeoutMs: string): void =>
     waiter.send(Buffer.concat([encodeRequest(["wait", "1", timeoutMs]), encodeRequest(["incr", "behind"])]));
@@ -61,7 +62,7 @@ async function watchWaiting(port: number): Promise<void> {
   leaver.send(encodeRequest(["wait", "1", "0"]));
   await isBlocked();
   leaver.socket.destroy();
-  while ((await infoOf(other, "blocked_clients")) !== "0");
+  await until(async () => (await infoOf(other, "blocked_clients")) === "0", 0);
   assert.equal(await other.call("get", "behind"), "3");
 }
 
@@ -80,7 +81,7 @@ test("a node that stops ends every WAIT", async () => {
   using waiter = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);
   waiter.send(encodeRequest(["wait", "1", "0"]));
-  while ((await infoOf(other, "blocked_clients")) !== "1");
+  await until(async () => (await infoOf(other, "blocked_clients")) === "1", 0);
   await node.server.close();
   assert.deepEqual((await waiter.rest()).replies, [0]);
 });
@@ -96,7 +97,7 @@ test("WAITAOF waits for others as WAIT does, and can be unblocked", async () => 
     ["error", "-UNBLOCKED client unblocked via CLIENT UNBLOCK"],
   ] as const) {
     waiter.send(encodeRequest(["waitaof", "0", "1", "0"]));
-    while ((await other.call("client", "unblock", id, reason)) !== 1);
+    await until(async () => (await other.call("client", "unblock", id, reason)) === 1, 0);
     assert.deepEqual(await waiter.reply(), reply);
   }
   waiter.send(encodeRequest(["multi"]));
@@ -116,7 +117,7 @@ test("a waiting client may send more input, buffered up to a limit, and disconne
   for (let i = 0; i < count; i++) waiter.send(ping);
   const keptBytes = async (): Promise<number> =>
     Number(/ qbuf=(\d+)/.exec(String(await other.call("client", "list", "id", id)))![1]);
-  while ((await keptBytes()) < limits.turnBytesMax);
+  await until(async () => (await keptBytes()) >= limits.turnBytesMax, 0);
   assert.ok((await keptBytes()) <= 2 * limits.turnBytesMax);
   assert.equal(await other.call("client", "unblock", id), 1);
   const replies = await waiter.replies(1 + count);

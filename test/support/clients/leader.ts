@@ -1,4 +1,5 @@
 import type { Cluster } from "../cluster.ts";
+import { poll, until } from "../until.ts";
 
 /**
  * Options for the ioredis cluster client. By default it gives up after 16 attempts in 1.6 s, and an election
@@ -11,20 +12,21 @@ export const patientCluster = { maxRedirections: 300 };
  * first transferred back.
  */
 export async function killAsLeader(cluster: Cluster, id: string): Promise<void> {
-  for (;;) {
+  await until(async () => {
     const leader = await cluster.leader(id);
-    if (leader === id) return cluster.kill(id);
-    await cluster.call(leader, "KVORUM", "TRANSFER", id);
-  }
+    if (leader !== id) await cluster.call(leader, "KVORUM", "TRANSFER", id);
+    return leader === id;
+  });
+  await cluster.kill(id);
 }
 
 /**
  * Makes the leader, as reported by member `asked`, transfer leadership, and returns that former leader.
  * Retries if an election interferes.
  */
-export async function transferLead(cluster: Cluster, asked: string): Promise<string> {
-  for (;;) {
+export function transferLead(cluster: Cluster, asked: string): Promise<string> {
+  return poll(async () => {
     const leader = await cluster.leader(asked);
-    if ((await cluster.call(leader, "KVORUM", "TRANSFER")) === "OK") return leader;
-  }
+    return (await cluster.call(leader, "KVORUM", "TRANSFER")) === "OK" && leader;
+  });
 }

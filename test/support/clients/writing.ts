@@ -1,3 +1,4 @@
+import { until } from "../until.ts";
 /**
  * How a client connects: to one member, to all members as Redis Cluster nodes, or to their Sentinel ports.
  */
@@ -44,7 +45,7 @@ export class Writing {
   /** Resolves after `count` more writes are acknowledged. */
   async progresses(count: number): Promise<void> {
     const goal = this.acknowledged + count;
-    while (this.acknowledged < goal && !this.#isOver && this.errors.length === 0) await pause();
+    await until(() => this.acknowledged >= goal || this.#isOver || this.errors.length > 0, 10);
   }
 
   /** Stops writing, and returns the keys of acknowledged writes that were lost. */

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { LiveServer } from "../../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
+import { until } from "../../../../test/support/until.ts";
 
 testBesideRedis({
   "names of clients": [
@@ -248,7 +249,7 @@ test("a client killed with commands in flight gets no replies to them", async ()
   const id = String(await victim.call("client", "id"));
   using me = await RawClient.connect(node.port);
   victim.send("*3\r\n$5\r\nDEBUG\r\n$5\r\nSLEEP\r\n$4\r\n3600\r\n*1\r\n$4\r\nPING\r\n");
-  while (!String(await me.call("client", "list", "id", id)).includes("cmd=debug|sleep"));
+  await until(async () => String(await me.call("client", "list", "id", id)).includes("cmd=debug|sleep"), 0);
   assert.equal(await me.call("client", "kill", "id", id), 1);
   assert.deepEqual((await victim.rest()).replies, []);
 });
