@@ -178,7 +178,7 @@ export class RestConnection extends Bridge implements CountedClient {
         return connection.#receiver?.unsentBytes ?? 0;
       },
       write: (bytes) => {
-        if (this.#client === undefined) refusal = bytes.toString().slice(1).trimEnd();
+        if (this.#client === undefined) refusal ||= bytes.toString().slice(1).trimEnd();
         return this.#receiver?.write(bytes) ?? true;
       },
       closed: (isAborted) => {
