@@ -84,6 +84,7 @@ async function startSimulated(settings: Partial<ServerSettings>) {
   const listener = await systemNet.listen({ host: "127.0.0.1", port: 0, keepAliveMs: 0, accept });
   const client = await RawClient.connect(listener.port);
   return {
+    server,
     hosts,
     set: (...pairs: string[]) => client.call("CONFIG", "SET", ...pairs),
     async [Symbol.asyncDispose]() {
@@ -122,6 +123,13 @@ test("bind moves between overlapping addresses, and skips only optional ones", a
     assert.deepEqual([...node.hosts], ["0.0.0.0"]);
   }
   assert.equal(await node.set("bind", "127.0.0.1 -::1"), "OK");
+  assert.deepEqual([...node.hosts], ["127.0.0.1"]);
+});
+
+test("bind is rolled back if a later step of its CONFIG SET fails", async (t) => {
+  await using node = await startSimulated({ insecure: true });
+  t.mock.method(node.server.clusterClients, "rebind", () => Promise.reject(new Error("in use")));
+  assert.equal(await node.set("bind", "*"), failure("bind", "in use"));
   assert.deepEqual([...node.hosts], ["127.0.0.1"]);
 });
 
