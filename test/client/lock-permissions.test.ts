@@ -6,7 +6,16 @@ import { SpawnedNode } from "../support/server/spawned-node.ts";
 test("LOCK requires permission for the queue's keys, and its help lists only what clients can send", async () => {
   await using node = await SpawnedNode.start("--loglevel", "error");
   using admin = await RawClient.connect(node.port);
+  const [own, foreign] = [
+    await admin.call("LEASE", "GRANT", 600_000),
+    await admin.call("LEASE", "GRANT", 600_000),
+  ];
+  await admin.call("LOCK", "TRY", "other", String(foreign));
   for (const [patterns, command, verdict] of [
+    ["~nm", `ACQUIRE nm ${own}`, /no permissions/i],
+    ["~nm", `TRY nm ${own}`, /no permissions/i],
+    ["~nm ~nm/*", `TRY nm ${own}`, /^OK$/],
+    ["~nm ~nm/*", `TRY nm ${foreign}`, /no permissions/i],
     ["~nm", "RELEASE nm 1", /no permissions/i],
     ["~nm", "HOLDER nm", /no permissions/i],
     ["~nm %R~nm/*", "RELEASE nm 1", /no permissions/i],
