@@ -15,6 +15,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
       "test/raft/storm.",
       "test/json/",
       "test/scripts/old-entries.",
+      "test/transcripts/engine/replay.",
     ],
     // Access
     ...["test/security/", "test/etcd/access.", "test/http/dashboard-api.", "test/shards/users."],
@@ -53,7 +54,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     ],
     ...["test/scripts/", "test/server/"],
   ],
-  releases: ["test/first-release.", "test/releases/"],
+  releases: ["test/first-release.", "test/releases/", "test/transcripts/"],
   shards: ["test/shards/"],
   simulator: ["sim/"],
 };

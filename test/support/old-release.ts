@@ -49,17 +49,19 @@ export function requireRelease(commit: string, instead: string): { skip: string 
   return requireRight(isThere, `build release ${commit}, which this checkout has no history of`, instead);
 }
 
-/**
- * Returns the executable of an old release. It is built from source on first use, and cached for all tests on
- * this machine.
- */
+/** Returns the executable of an old release. */
 export function oldRelease(commit: string): string {
+  return join(releaseFolder(commit), "bin/kvorum.js");
+}
+
+/** Returns the checkout of an old release. It is built on first use, and cached for all tests on this machine. */
+export function releaseFolder(commit: string): string {
   const folder = join(tmpdir(), `kvorum-release-${commit}`);
   const program = join(folder, "bin/kvorum.js");
   // node_modules is a link into the checkout that built the release, which may have been removed since.
   if (existsSync(program) && !existsSync(join(folder, "node_modules")))
     rmSync(folder, { recursive: true, force: true });
-  if (existsSync(program)) return program;
+  if (existsSync(program)) return folder;
   const partial = mkdtempSync(join(tmpdir(), "kvorum-release-"));
   const archive = join(partial, "sources.tar");
   execFileSync("git", ["-C", root, "archive", "--output", archive, commit]);
@@ -79,5 +81,5 @@ export function oldRelease(commit: string): string {
     if (!existsSync(program)) throw error;
   }
   rmSync(partial, { recursive: true });
-  return program;
+  return folder;
 }

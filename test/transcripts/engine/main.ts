@@ -1,0 +1,39 @@
+/** Records the transcript of each engine version with the release that introduced it. */
+import { releases } from "../../support/old-release.ts";
+import type { Build } from "./build.ts";
+import { Player, unsupported } from "./player.ts";
+import { loadBuild } from "./release-build.ts";
+import { costScenarios } from "./scenarios/costs.ts";
+import { generatedScenarios } from "./scenarios/generated.ts";
+import { ruleScenarios } from "./scenarios/rules.ts";
+import type { Scenario } from "./scenarios/scenario.ts";
+import { workloadScenarios } from "./scenarios/workloads.ts";
+import { type Recording, type TranscriptFile, transcriptFiles, writeTranscriptFile } from "./transcript.ts";
+
+const scenariosByFile: Readonly<Record<TranscriptFile, readonly Scenario[]>> = {
+  costs: [...workloadScenarios, ...costScenarios],
+  random: generatedScenarios,
+  rules: ruleScenarios,
+};
+
+function record({ title, actions, isGenerated }: Scenario, version: number, build: Build): Recording {
+  const player = new Player(version, build);
+  // The release of version 7 hashes the history as table rows, which later releases do not have.
+  const isHashComparable = version !== 7 || !actions.some((action) => action.includes("ETCD KEEP"));
+  const all = isHashComparable ? [...actions, "state"] : actions;
+  const lines = all.map((action) => [action, player.play(action)] as const);
+  return { title, lines: isGenerated ? lines.filter(([, result]) => result !== unsupported) : lines };
+}
+
+for (const [i, { commit, engineVersion: version }] of releases.entries()) {
+  if (version === releases[i - 1]?.engineVersion) continue;
+  const build = await loadBuild(commit);
+  for (const name of transcriptFiles) {
+    const recordings = scenariosByFile[name]
+      .filter(({ versions }) =>
+        typeof versions === "number" ? versions <= version : versions.includes(version),
+      )
+      .map((scenario) => record(scenario, version, build));
+    writeTranscriptFile(version, name, recordings);
+  }
+}

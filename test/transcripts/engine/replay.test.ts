@@ -1,0 +1,3 @@
+import { testReplay } from "./replay.ts";
+
+testReplay(["costs", "rules"]);

@@ -1,0 +1,177 @@
+import { payload, text, ziplist } from "../../../support/rdb/old-forms.ts";
+import { formatWord } from "../syntax.ts";
+import { etcdRequest, type Scenario, scenario } from "./scenario.ts";
+
+const key = Buffer.from("k");
+const oneRange = etcdRequest("TxnRequest", { success: [{ request_range: { key } }] });
+const nestedRange = etcdRequest("TxnRequest", {
+  success: [{ request_txn: { success: [{ request_range: { key } }] } }],
+});
+const putAndReadHistory = etcdRequest("TxnRequest", {
+  success: [{ request_put: { key } }, { request_range: { key: Buffer.from("other"), revision: 1n } }],
+});
+const largeIntegerList = formatWord(payload(10, text(ziplist([2n ** 53n - 1n]))));
+/** A compressed library whose header announces 80 MiB. */
+const oversizedLibrary = formatWord(payload(0xf5, Buffer.from("c30280050000000061", "hex")));
+/** A string of 40 bytes, compressed with LZF. */
+const compressedString = formatWord(payload(0, Buffer.from("c305280061e01e00", "hex")));
+const loadLibrary = String.raw`FUNCTION LOAD '#!lua name=a\x0aredis.register_function("f", function() end)'`;
+const limitMemory = "KVORUM SETTINGS ALWAYS 1 'memory of n1' '268435456 268435456'";
+const shards = JSON.stringify(
+  [0, 1].map((shard) => ({ shard, first: shard * 8192, ticket: shard, members: [] })),
+);
+
+/** Actions whose results depend on the replay rules in their title. */
+export const ruleScenarios: readonly Scenario[] = [
+  scenario("calendarDeadlines, boundedTransactions", 1, "multi SET k v PXAT 1800000000000"),
+  scenario("longArguments", [1, 7], "alone SETRANGE k 8388608 v ; DEL k"),
+  scenario(
+    "generalLimits, completeCommandCosts, bulkWrites, layoutIndependentSteps",
+    7,
+    `alone ZADD z<<1100: # m#>>
+    multi ZREMRANGEBYRANK z 0 1000
+    multi SWAPDB 0 1
+    multi SET k <<100:v>> ; APPEND k <<1000:v>> ; APPEND k v`,
+  ),
+  scenario(
+    "redis8Arguments, redis8Replies, valkey9Arguments, clampedDeadlines",
+    7,
+    `multi BITOP DIFF result a b
+    multi BITCOUNT missing a b
+    multi GEOADD g 1 1 m ; GEOSEARCH g BYPOLYGON 3 0 0 3 0 0 3
+    multi SET k v PXAT 9000000000000000000`,
+  ),
+  scenario("exactRestoredIntegers", 7, `multi RESTORE k 0 ${largeIntegerList} ; LRANGE k 0 -1`),
+  scenario(
+    "constantSortPattern, boundedAmplification, countedSortFields",
+    7,
+    `alone RPUSH list 2 1 ; MSET w1 1 w2 2 ; HSET h1 field 1
+    multi SORT list BY constant BY w*
+    multi SORT list GET w* STORE result
+    multi SORT list BY h*->field`,
+  ),
+  scenario(
+    "boundedScripts, sharedTimeLimit, accurateScriptCosts, linearAppends",
+    7,
+    `multi EVAL 'local s = "" for i = 1, 200 do s = s .. "<<50:x>>" end return os.clock() * 1e9' 0
+    multi EVAL 'local depth local function f(n) depth = n pcall(f, n + 1) end f(1) return depth' 0
+    multi FLUSHDB`,
+  ),
+  scenario(
+    "infoInScripts, subscribersInScripts",
+    7,
+    `multi EVAL 'return redis.pcall("INFO", "server")' 0
+    multi EVAL 'return redis.pcall("PUBSUB", "NUMPAT")' 0`,
+  ),
+  scenario(
+    "pauseCompensation, advancedTime",
+    7,
+    `alone LEASE GRANT 5000
+    alone KVORUM EXTEND 1700000000006 5000 5000
+    alone KVORUM ADVANCE 1000`,
+  ),
+  scenario(
+    "boundedEtcdRequests, markedEtcdKeys, raisedEtcdLimits",
+    7,
+    `alone ETCD PUT ${etcdRequest("PutRequest", { key, value: key })}
+    alone ETCD TXN <<127:${oneRange}>>${nestedRange}
+    alone ETCD TXN <<129:${oneRange}>>`,
+  ),
+  scenario(
+    "largeEtcdRequests",
+    [7, 8],
+    `alone ETCD KEEP '' ; SETRANGE k 3000000 v ; ETCD TXN ${putAndReadHistory}`,
+  ),
+  scenario(
+    "historyJournal, exactFlushedBytes",
+    [7, 8],
+    `alone ETCD KEEP '' ; SET small v ; <<16:SETRANGE k# 1048569 v ; >>FLUSHDB
+    alone RANGE PREFIX small AT 2
+    alone ETCD STOPHISTORY`,
+  ),
+  scenario(
+    "flushIgnoresOmittedValues",
+    9,
+    `alone ETCD KEEP '' ; SET small v ; SETRANGE a 17000000 v ; FLUSHDB
+    alone RANGE PREFIX small AT 2`,
+  ),
+  scenario("boundedLibraries", [7, 8], `multi FUNCTION RESTORE ${oversizedLibrary}`),
+  scenario(
+    "waitersServedOnTick",
+    7,
+    `entry XGROUP CREATE s g 0 MKSTREAM ; PEXPIRE s 1 ; KVORUM WAIT n1 0 XREADGROUP GROUP g c BLOCK 0 STREAMS s >
+    entry XGROUP CREATE s g 0 MKSTREAM`,
+  ),
+  scenario(
+    "boundedServing",
+    [8],
+    `entry <<35:KVORUM WAIT n1 0 XREAD BLOCK 0 STREAMS s 0 ; >>XADD s 1 f <<1000000:v>> ; DEL s`,
+  ),
+  scenario(
+    "isolatedLimits",
+    [8],
+    `entry SESSION OPEN 5000<<5: ; KVORUM WAIT n1 0 SESSION ID 1 # 1 BLMOVE list list LEFT LEFT 0>>
+    alone RPUSH list <<900000:v>> ; SESSION ID 1 5 1 BLMOVE list list LEFT LEFT 0 ; SESSION CLOSE 1 ; DEL list`,
+  ),
+  scenario(
+    "asciiAclWhitespace, keyUseByOptions, conditionalUserChanges",
+    7,
+    String.raw`alone KVORUM USER a on ~a\xa0b
+    alone KVORUM USER writer on +@all %W~*
+    multi KVORUM AS writer EVAL 'return redis.pcall("SET", "k", "v")' 0
+    multi KVORUM AS writer EVAL 'return redis.pcall("SET", "k", "v", "GET")' 0
+    alone KVORUM USER writer NX off`,
+  ),
+  scenario("chunkedStrings", 8, "multi SETBIT k 800000 1"),
+  scenario(
+    "jsonDocuments, documentOptions, documentDeltas",
+    8,
+    `multi JSON.SET k $ [1,"<<20000:v>>"]
+    multi JSON.SET k $[0] 7
+    multi JSON.SET k $ 1 EX 60
+    multi JSON.GETREV k`,
+  ),
+  scenario(
+    "interruptedBatches",
+    8,
+    `alone SESSION OPEN 5000 
+    entry SESSION BATCH 1 1 ; SETRANGE k 2000000 v ; DEL k`,
+  ),
+  scenario(
+    "confirmedDelivery, heldReplies",
+    7,
+    `entry KVORUM WAIT n1 0 BLPOP list 0
+    entry RPUSH list a b
+    alone LRANGE list 0 -1
+    entry KVORUM UNBLOCK GONE 1
+    alone LRANGE list 0 -1`,
+  ),
+  scenario(
+    "storedEncodingSizes",
+    8,
+    `alone KVORUM SETTINGS ALWAYS 1 hll-sparse-max-bytes 100
+    multi PFADD k<<100: #>> ; STRLEN k`,
+  ),
+  scenario(
+    "memoryBudgets, freeMemoryBudgets",
+    8,
+    `alone ${limitMemory} 'memory usage' '1000000 0'
+    multi EVAL 'local t = {} for i = 1, 30 do t[i] = string.rep("x", 4e6 + i) end' 0`,
+  ),
+  scenario(
+    "shardMerges, splitDiscardsHistory",
+    8,
+    `alone KVORUM SHARD TIME
+    alone ETCD KEEP '' ; KVORUM SHARD PREPARE 1 1 8192 FORCE`,
+  ),
+  scenario(
+    "clusterClientPorts, sharedLibraries, scriptsRejectPartialCommands, legacySplitScripts",
+    8,
+    `alone KVORUM SHARD ASSIGN 0 ${shards}
+    alone ${loadLibrary}
+    script KEYS *
+    alone KVORUM SHARD RECORD cluster-client-ports 1 ''
+    script KEYS *`,
+  ),
+  scenario("countedDecoding, prepaidDecoding", 8, `multi RESTORE k 0 ${compressedString}`),
+];
