@@ -1,10 +1,16 @@
 import type { Address } from "../../src/base/address.ts";
 import { Cluster } from "../support/cluster.ts";
-import { fourthRelease, oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
+import {
+  fifthRelease,
+  fourthRelease,
+  oldRelease,
+  requireRelease,
+  thirdRelease,
+} from "../support/old-release.ts";
 import type { RedisServer } from "../support/redis-server.ts";
 import type { Servers } from "./comparison.ts";
 
-export const releases: readonly string[] = [thirdRelease, fourthRelease];
+export const releases: readonly string[] = [thirdRelease, fourthRelease, fifthRelease];
 
 /** Returns test options that skip a test unless a Redis and the sources of all releases are available. */
 export function requireServers(redis: { readonly skip: string | false }): { skip: string | false } {

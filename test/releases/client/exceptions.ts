@@ -1,0 +1,108 @@
+/**
+ * An edit to the compiled tests of every release that contains the text. It replaces a single expectation, so the rest of
+ * its test still runs. The replacement must contradict the released behavior: then it fails if that behavior returns.
+ */
+type Edit = readonly [file: string, released: string, replacement: string];
+
+interface Exception {
+  readonly reason: string;
+  readonly edits?: readonly Edit[];
+  /** Test files that do not run. */
+  readonly omitted?: readonly string[];
+}
+
+/** All deviations from the released tests of `KvClient`. File names omit ".test.js". */
+export const exceptions: readonly Exception[] = [
+  {
+    reason:
+      "After the first release, `server.address` is only the host, as OpenTelemetry's conventions require.",
+    edits: [
+      [
+        "outside",
+        '"server.address": address()',
+        '"server.address": "127.0.0.1", "server.port": node.port, "db.namespace": "0"',
+      ],
+    ],
+  },
+  {
+    reason: "Since 0.4.0, errors name their command and key, and omit values.",
+    edits: [
+      ["collections", "/got name/", "/got string/"],
+      ["json", "/^path: .* got an object/", "/^path: expected (?!.*got an object)/"],
+      ["outcomes", 'message: "enough"', `message: 'enough (INCR "n")'`],
+    ],
+  },
+  {
+    reason: "0.4.0 reworded these messages. Their codes are unchanged.",
+    edits: [
+      ["config", "/refused: burst:", "/invalid configuration c.: burst:"],
+      ["config", "/undefined cannot be stored/", "/cannot hold undefined/"],
+      ["coordination", "/^the configuration/", "/^invalid configuration/"],
+      ["coordination", "/lost its key broken", "/has ended or its key broken"],
+      ["json", "/refused: load/", "/invalid configuration c.: load/"],
+      ["lease", '"no connection came within 20 ms"', "/^timed out after 20 ms waiting for a connection/"],
+      ["lease", "could not be reached a moment ago:", "was unreachable at the last attempt:"],
+      ["outcomes", "/^INCR was not over in time; last: /", "/^the operation timed out: .*; last error: /"],
+      ["outcomes", "/last: CLUSTERDOWN", "/last error: CLUSTERDOWN"],
+      ["scripts", "/neither text, bytes nor a number/", "/has an unsupported type/"],
+      ["watches", "/refused: id:/", "/invalid configuration cfg.: id:/"],
+    ],
+  },
+  {
+    reason: "Since 0.4.0, documents and configurations accept dates, large numbers and nested `undefined`.",
+    edits: [
+      ["config", "/a Date cannot be stored/", "/name: .*received object/"],
+      ["config", "/beyond 2\\^53/", "/name: .*received array/"],
+      [
+        "json",
+        'assert.rejects(json.merge("d", "$", { a: undefined })',
+        'assert.doesNotReject(json.merge("d", "$", { a: undefined })',
+      ],
+      [
+        "json",
+        "assert.throws(() => client.transaction().add(({ json }) => json.set(",
+        "assert.doesNotThrow(() => client.transaction().add(({ json }) => json.set(",
+      ],
+    ],
+  },
+  {
+    reason:
+      "0.4.0 converts NaN to null instead of rejecting it. This is a regression: only a schema or the server rejects these.",
+    edits: [
+      ["config", "/NaN cannot be stored/", "/min: .*received null/"],
+      ["json", "/cannot hold NaN/", "/^(?!.*NaN).*number/"],
+    ],
+  },
+  {
+    reason: "0.4.0 added the option `ttl` for documents, which older servers reject.",
+    edits: [["json", "/^ttl: there is no such option/", "/syntax error/"]],
+  },
+  {
+    reason:
+      "The test follows the relative imports of the entry point, which here only re-exports the current client.",
+    edits: [
+      ["outside", '["base", "client", "platform", "protocol"]', '["client"]'],
+      ["outside", '!target.startsWith("node:")', '!target.startsWith("file:")'],
+    ],
+  },
+  {
+    reason: "The deadline is computed when the file is loaded, which here is long before its test runs.",
+    edits: [["other-clients", "const deadlines = [", "const inAMinute = Date.now() + 60_000, deadlines = ["]],
+  },
+  {
+    reason: "They test the release's manual, with its package and its internal option tables.",
+    omitted: ["docs", "docs.slow"],
+  },
+  {
+    reason: "They measure memory or retries per second, which depend on the process and the machine's load.",
+    omitted: ["memory", "memory.slow", "storms"],
+  },
+  {
+    reason:
+      "They inject faults under load, for minutes per release. Their current versions run in test/client.",
+    omitted: [
+      ...["failover", "failover.slow", "history", "history.slow", "settling", "settling.slow"],
+      ...["messages.slow", "pubsub.slow", "jobs.slow"],
+    ],
+  },
+];
