@@ -223,7 +223,7 @@ const comment = /\/\*[\s\S]*?\*\/|\/\/.*/.source;
 const quoted = /"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'/.source;
 const template = /`(?:\\[\s\S]|[^`\\])*`/.source;
 /** A regular expression literal, where an expression may start. Quotes and slashes inside it do not start a string or comment. */
-const pattern = /(?<=[(,=:[!&|?{};\n]\s*)\/(?![/*])(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\//.source;
+const pattern = /\/(?<=[(,=:[!&|?{};\n]\s*\/)(?![/*])(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\//.source;
 const parts = new RegExp(`(${comment})|${quoted}|(${template})|${pattern}`, "g");
 
 function withoutComments(source: string): string {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../test/support/engine/harness.ts";
+import { testSize } from "../../test/support/test-size.ts";
 import { limits } from "../base/limits.ts";
 import { finishDump } from "../rdb/dump.ts";
 import { Output } from "../rdb/output.ts";
@@ -274,14 +275,15 @@ test("RESTORE accepts a collection above the budget of DUMP if it fits, but not 
 });
 
 test("a script can empty a full database that has a history", () => {
+  const count = testSize(9_000, 90_000);
   const client = smallClient(introducedIn.freeMemoryBudgets);
   const run = (from: number, to: number, call: string): string =>
     client.run(
       "EVAL",
-      `local s = ('x'):rep(1e3) for i = ${from}, ${to} do redis.call(${call}) end return 1`,
+      `local s = ('x'):rep(${90e6 / count}) for i = ${from}, ${to} do redis.call(${call}) end return 1`,
       0,
     );
-  for (let i = 0; i < 90_000; i += 30_000) assert.equal(run(i + 1, i + 30_000, "'SET', i, s"), "1");
+  for (let i = 0; i < count; i += count / 3) assert.equal(run(i + 1, i + count / 3, "'SET', i, s"), "1");
   client.run("ETCD", "KEEP", "");
-  assert.equal(run(1, 90_000, "'DEL', i"), "1");
+  assert.equal(run(1, count, "'DEL', i"), "1");
 });

@@ -36,9 +36,11 @@ test("an empty command and NaN are refused", () => {
 });
 
 test("a pipeline of commands round-trips when split at any offset", () => {
+  // For `unit: "binary"`, fast-check builds a table of all code points, which takes seconds.
+  const character = fc.oneof(fc.nat(0x7ff), fc.nat(0x10ffff)).map((code) => String.fromCodePoint(code));
   const argument = fc.oneof(
     fc.uint8Array({ maxLength: 12 }).map((bytes) => Buffer.from(bytes)),
-    fc.string({ unit: "binary", maxLength: 8 }),
+    fc.string({ unit: character, maxLength: 8 }),
     fc.maxSafeInteger(),
   );
   const command = fc.array(argument, { minLength: 1, maxLength: 5 });

@@ -166,17 +166,16 @@ test("a string over the caller's limit is rejected before it is decompressed", (
 });
 
 test("arbitrary bytes are promptly read or rejected", () => {
+  const dumps = [
+    ...otherForms.map(({ dump }) => dump),
+    ...examples.map((value) => encodeDump(11, (to) => give(value, to))),
+  ];
   const body = fc.oneof(
     fc.uint8Array({ maxLength: 60 }),
     // Valid values with a few mutated bytes reach deeper into the parser than random bytes.
     fc
-      .tuple(
-        fc.nat(examples.length + otherForms.length - 1),
-        fc.array(fc.tuple(fc.nat(400), fc.nat(255)), { maxLength: 3 }),
-      )
-      .map(([i, changes]) => {
-        const dump =
-          otherForms[i]?.dump ?? encodeDump(11, (to) => give(examples[i - otherForms.length]!, to));
+      .tuple(fc.constantFrom(...dumps), fc.array(fc.tuple(fc.nat(400), fc.nat(255)), { maxLength: 3 }))
+      .map(([dump, changes]) => {
         const changed = Buffer.from(dump.subarray(0, dump.length - 10));
         for (const [at, byte] of changes) changed[at % changed.length] = byte;
         return changed;

@@ -5,6 +5,7 @@ import { introducedIn } from "../../src/engine/version.ts";
 import { clientWithTimeLimit, EngineClient, newestClient } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 const library = `#!lua name=counting
 local calls = 0
@@ -21,6 +22,7 @@ test("library variables are reset for each call, so that all members count the s
 });
 
 test("a function that never ends is stopped and leaves nothing behind", () => {
+  using _ = lowerLimits({ libraryLoadWorkMax: 10_000_000 });
   const client = clientWithTimeLimit(10);
   const body = "redis.call('set', 'k', 1) while true do end";
   client.run("FUNCTION", "LOAD", `#!lua name=x\nredis.register_function('f', function() ${body} end)`);
@@ -50,6 +52,7 @@ test("FUNCTION RESTORE adds all libraries of a payload or none", () => {
 });
 
 test("from engine version 8, FUNCTION RESTORE does not count replaced libraries towards the size limit", () => {
+  using _ = lowerLimits({ scriptsBytesMax: 2 ** 20 });
   const client = new EngineClient();
   client.engine.raiseVersion(introducedIn.boundedLibraries - 1);
   const load = (name: string): void => {

@@ -4,6 +4,7 @@ import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Chance } from "../support/chance.ts";
 import { Conversation, late, local } from "../support/server/conversation.ts";
+import { testSize } from "../support/test-size.ts";
 
 /** The memory of all clients together: the accounting, and what happens over the limit. */
 const kib = 1024;
@@ -18,7 +19,7 @@ function halfOf(bytes: number): Buffer {
 }
 
 test("accounted memory is always the sum over all clients, and zero when they are gone", async () => {
-  for (let seed = 0; seed < 30; seed++) {
+  for (let seed = 0; seed < testSize(10, 30); seed++) {
     const chance = new Chance(seed);
     const conversation = new Conversation(seed % 2 === 0 ? local : late(seed), seed);
     const count = 8;

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { argumentsOf, commandOf, newestClient } from "../../../test/support/engine/harness.ts";
+import { testSize } from "../../../test/support/test-size.ts";
+import { ReplyError } from "../../protocol/reply.ts";
 import { Growth } from "./growth.ts";
 import { requestGrowth } from "./write-memory.ts";
 
@@ -8,9 +10,10 @@ const times = (length: number, text: (i: number) => string): string[] =>
   Array.from({ length }, (_, i) => text(i));
 const list = (length: number, text: (i: number) => string): string => times(length, text).join(" ");
 const copies = (key: string): string[] => times(40, (i) => `COPY ${key} copy${i}`);
-const large = "v".repeat(500_000);
+const scale = testSize(1, 10);
+const large = "v".repeat(50_000 * scale);
 const entries = (count: number): string[] => times(count, () => "XADD a * f 1");
-const unevenStream = [...entries(2_000), `XADD a * f ${large}`, ...entries(500)];
+const unevenStream = [...entries(200 * scale), `XADD a * f ${large}`, ...entries(50 * scale)];
 const groups = (count: number): string[] => times(count, (i) => `XGROUP CREATE a g${i} 0`);
 const deliveries = (count: number): string[] => times(count, (i) => `XREADGROUP GROUP g${i} c STREAMS a >`);
 
@@ -22,23 +25,23 @@ const loads: Readonly<Record<string, readonly [applied: string[], pipeline: stri
     ["RPOPLPUSH a b", "RENAME b c", ...copies("c")],
   ],
   "copies of a union of copies": [
-    times(20, (i) => `SADD a${i} ${i}${large.slice(0, 25_000)}`),
+    times(20, (i) => `SADD a${i} ${i}${large.slice(0, 2_500 * scale)}`),
     [...times(20, (i) => `COPY a${i} b${i}`), `SUNIONSTORE c ${list(20, (i) => `b${i}`)}`, ...copies("c")],
   ],
   "copies of a sorted set made from a set": [
-    [`SADD a ${list(15_000, String)}`],
+    [`SADD a ${list(1_500 * scale, String)}`],
     ["ZUNIONSTORE b 1 a WEIGHTS 0.1", ...copies("b")],
   ],
   "copies of a stream with one large entry": [unevenStream, copies("a")],
   "copies of a renamed stream": [unevenStream, ["RENAME a b", ...copies("b")]],
   "copies of a new stream with pending entries": [
     [],
-    [...entries(200), ...groups(30), ...deliveries(30), ...copies("a")],
+    [...entries(20 * scale), ...groups(30), ...deliveries(30), ...copies("a")],
   ],
-  "deliveries of small entries": [[...entries(5_000), ...groups(50)], deliveries(50)],
-  "deliveries to new groups": [entries(5_000), [...groups(50), ...deliveries(50)]],
+  "deliveries of small entries": [[...entries(500 * scale), ...groups(50)], deliveries(50)],
+  "deliveries to new groups": [entries(500 * scale), [...groups(50), ...deliveries(50)]],
   "deliveries after XGROUP SETID": [
-    [...entries(5_000), ...times(50, (i) => `XGROUP CREATE a g${i} $`)],
+    [...entries(500 * scale), ...times(50, (i) => `XGROUP CREATE a g${i} $`)],
     [...times(50, (i) => `XGROUP SETID a g${i} 0`), ...deliveries(50)],
   ],
   "a long consumer name in many streams": [
@@ -46,17 +49,17 @@ const loads: Readonly<Record<string, readonly [applied: string[], pipeline: stri
     times(
       10,
       (i) =>
-        `XREADGROUP GROUP g ${i}${large.slice(0, 10_000)} COUNT 1 STREAMS ${list(100, (s) => `s${s}`)} ${list(100, () => "0")}`,
+        `XREADGROUP GROUP g ${i}${large.slice(0, 1_000 * scale)} COUNT 1 STREAMS ${list(100, (s) => `s${s}`)} ${list(100, () => "0")}`,
     ),
   ],
   "HyperLogLogs that become dense": [
-    [`PFADD a ${list(1_640, String)}`, ...times(1_500, (i) => `COPY a h${i}`)],
-    times(1_500, (i) => `PFADD h${i} ${list(50, (n) => `x${n}`)}`),
+    [`PFADD a ${list(1_640, String)}`, ...times(150 * scale, (i) => `COPY a h${i}`)],
+    times(150 * scale, (i) => `PFADD h${i} ${list(50, (n) => `x${n}`)}`),
   ],
 };
 
-/** Memory is allocated in pages of 1 MiB, one or more for each size class. */
-const roundingBytes = 4 * 2 ** 20;
+/** Resident memory grows in steps, separately for each size class. */
+const roundingBytes = 200_000 * scale;
 
 for (const [name, [applied, pipeline]] of Object.entries(loads))
   test(`reservations cover ${name}`, () => {
@@ -64,9 +67,10 @@ for (const [name, [applied, pipeline]] of Object.entries(loads))
     const { engine } = client;
     const growth = new Growth(engine, engine.executor.table);
     const apply = (lines: string[]): void => {
-      for (const line of lines) assert.doesNotMatch(client.run(...line.split(" ")), /^-/);
+      for (const line of lines) assert.ok(!(client.reply(...line.split(" ")) instanceof ReplyError), line);
     };
     apply(applied);
+    const initialBytes = engine.residentBytes;
     let pending: string[] = [];
     let reserved = 0;
     for (const [i, line] of pipeline.entries()) {
@@ -88,6 +92,8 @@ for (const [name, [applied, pipeline]] of Object.entries(loads))
       pending = [];
       reserved = 0;
     }
+    const grownBytes = engine.residentBytes - initialBytes;
+    assert.ok(grownBytes > 3 * roundingBytes, `${grownBytes} bytes are too few to need a reservation`);
   });
 
 test("commands that build on each other's small results reserve little", () => {
@@ -109,7 +115,7 @@ test("commands that build on each other's small results reserve little", () => {
 test("a consumer that keeps up with a long stream reserves little", () => {
   const client = newestClient();
   const growth = new Growth(client.engine, client.engine.executor.table);
-  for (const line of [...entries(5_000), ...groups(1), ...deliveries(1), ...entries(10)])
+  for (const line of [...entries(500 * scale), ...groups(1), ...deliveries(1), ...entries(10)])
     client.run(...line.split(" "));
   const words = deliveries(1)[0]!.split(" ");
   assert.ok(growth.add(commandOf(words), argumentsOf(words), 0) < 2_000);

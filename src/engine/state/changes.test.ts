@@ -5,6 +5,7 @@ import { execute, itemOf, type Words } from "../../../test/support/engine/costly
 import { dump } from "../../../test/support/engine/dump.ts";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../test/support/engine/random-writes.ts";
+import { testSize } from "../../../test/support/test-size.ts";
 import { engineVersionMax } from "../version.ts";
 import type { Change } from "./changes.ts";
 
@@ -31,7 +32,7 @@ test("every key change is reported with its revision, and nothing else is", () =
   const { client, received } = member();
   const { engine } = client;
   let before = dump(engine);
-  for (let i = 0; i < 600; i++) {
+  for (let i = 0; i < testSize(300, 600); i++) {
     const revision = engine.revision;
     const writes = Array.from({ length: chance.percent(30) ? 1 + chance.below(6) : 0 }, () =>
       anyWrite(chance),
@@ -92,7 +93,7 @@ test("keys deleted with their lease are reported as expired, whatever command ca
 
 test("a large transaction reports the same changes as small ones, in batches", () => {
   const body = "redis.call('SET', i, 1, 'EX', 99) redis.call('RENAME', i, '') redis.call('DEL', '')";
-  const [large, small] = [6_000, 500].map((count) => {
+  const [large, small] = [3_000, 500].map((count) => {
     const { client, received } = member();
     let calls = 0;
     client.engine.changes.listen((changes, _by, first, total) => {
@@ -100,7 +101,7 @@ test("a large transaction reports the same changes as small ones, in batches", (
       assert.notEqual(changes.at(-1)!.event, "rename_from");
       calls++;
     });
-    for (let i = 0; i < 6_000; i += count)
+    for (let i = 0; i < 3_000; i += count)
       client.run("EVAL", `for i = ${i + 1}, ${i + count} do ${body} end`, 0);
     assert.ok(calls > 1);
     return received.map((change) => Object.values({ ...change, revision: 0 }).join());

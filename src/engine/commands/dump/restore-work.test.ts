@@ -59,10 +59,11 @@ test("a valid payload takes no more counted time than in release 0.2.0, except i
     ].map((version) => {
       const client = new EngineClient();
       client.engine.raiseVersion(version);
-      const script = "for i = 1, ARGV[2] do redis.call('restore', 'k', 0, ARGV[1], 'replace') end return 1";
+      const script = "while true do redis.call('restore', 'k', 0, ARGV[1], 'replace') redis.log(3, '') end";
       let count = 0;
-      do client.run("KVORUM", "SCRIPTTIME", 10);
-      while (client.run("EVAL", script, 0, dumped, ++count) === "1");
+      client.engine.onScriptLog = () => count++;
+      client.run("KVORUM", "SCRIPTTIME", 10);
+      assert.match(client.run("EVAL", script, 0, dumped), /^-TOO_LARGE the script takes longer/);
       return count;
     });
     assert.ok(counted! < before! && prepaid! >= before!, `${words[0]}: ${[before, counted, prepaid]}`);

@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { etcdTxn } from "../../../../test/support/etcd/engine-calls.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { ChangeReader } from "../../state/history/change-reader.ts";
+import { slabBytesMax } from "../../storage/memory/size-classes.ts";
 import { introducedIn } from "../../version.ts";
 
 const append = ["JSON.ARRAPPEND", "doc", "$.list", '"hi"'];
@@ -45,8 +47,9 @@ const smallChanges: Record<string, (c: EngineClient) => unknown> = {
 
 for (const [name, change] of Object.entries(smallChanges))
   test(`a small change in ${name} stays in its record, and keeps under 1 KB of history`, (t) => {
-    const c = withDocument(4_000_000);
+    const c = withDocument(testSize(500_000, 4_000_000));
     const { history, pages, revision } = c.engine;
+    assert.ok(c.engine.recordBytes > slabBytesMax, "a copy of the record would call takeLarge");
     const { mock } = t.mock.method(pages, "takeLarge");
     // The record moves once at its 256th version, which needs a longer header.
     for (let i = 0; i < 80; i++) change(c);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { beforeEach, test } from "node:test";
 import { type EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { allocations } from "../../../base/memory/allocations.ts";
@@ -147,11 +148,13 @@ test("arithmetic has another reply in RESP3, and the same steps", () => {
   }
 });
 
-test("a transaction can append to a large document 20,000 times", () => {
+test("a transaction can append to a large document four times per millisecond of its limit", () => {
+  const count = testSize(1_000, 20_000);
+  c.run("KVORUM", "SCRIPTTIME", count / 4);
   call("JSON.SET", "k", "$", JSON.stringify({ text: "x".repeat(2_000_000), log: [] }));
-  const replies = c.transaction(...Array(20_000).fill(["JSON.ARRAPPEND", "k", ".log", '{"event":1}']));
-  assert.equal(replies.at(-1), "20000");
-  assert.equal(call("JSON.ARRLEN", "k", ".log"), 20_000);
+  const replies = c.transaction(...Array(count).fill(["JSON.ARRAPPEND", "k", ".log", '{"event":1}']));
+  assert.equal(replies.at(-1), String(count));
+  assert.equal(call("JSON.ARRLEN", "k", ".log"), count);
 });
 
 test("the compact text is limited too, although it can be six times the stored size", () => {

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { limitsOf } from "../../replicated-limits.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
+import { introducedIn } from "../../version.ts";
 
 let c: EngineClient;
 const integerError = "-ERR value is not an integer or out of range";
@@ -140,9 +142,13 @@ test("a key of another type is left unchanged", () => {
 });
 
 test("elements are not popped if they do not fit in one reply", () => {
-  const element = Buffer.alloc(limitsOf(1).elementBytesMax);
+  // The limit of engine version 1 cannot be lowered.
+  using _ = lowerLimits({ listingBytesMax: 2 ** 20 });
+  c.engine.raiseVersion(testSize(introducedIn.generalLimits, 1));
+  const { listingBytesMax } = c.engine.limits;
+  const element = Buffer.alloc(listingBytesMax / 16);
   for (let i = 0; i < 17; i++) c.run("RPUSH", "l", element);
-  const wouldAnswer = `would answer more than ${limitsOf(1).listingBytesMax} bytes`;
+  const wouldAnswer = `would answer more than ${listingBytesMax} bytes`;
   assert.equal(
     c.run("LRANGE", "l", 0, -1),
     `-TOO_LARGE LRANGE ${wouldAnswer}, ask for fewer elements at a time`,

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../../test/support/chance.ts";
 import { EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
 import { limits } from "../../../base/limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
@@ -14,12 +15,12 @@ interface Source {
   readonly scores: ReadonlyMap<string, number>;
 }
 
-const sizes = [0, 1, 30, 700, 1_500, 2_500];
+const sizes = testSize([0, 1, 30, 150, 300, 600], [0, 1, 30, 700, 1_500, 2_500]);
 
 /** Fills a key with members that other keys have, too. */
 function fill(client: EngineClient, chance: Chance, key: string, isSorted: boolean): Source {
   const count = chance.pick(sizes);
-  const [from, step] = [chance.below(1_000), 1 + chance.below(3)];
+  const [from, step] = [chance.below(testSize(200, 1_000)), 1 + chance.below(3)];
   const length = chance.percent(20) ? 60 : 0;
   const names = Array.from({ length: count }, (_, i) => `${from + i * step}`.padStart(length, "long"));
   const scores = new Map(names.map((name) => [name, isSorted ? chance.below(100) - 50.5 : 1]));

@@ -5,6 +5,7 @@ import { EngineClient, newestClient, type Word } from "../../../../test/support/
 import { loadedCopy, startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
 import { testSize } from "../../../../test/support/test-size.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { ShardExport } from "../../snapshot/merge/export.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
@@ -128,7 +129,11 @@ function contentsOf(client: EngineClient): string[] {
     ];
     if (key[3] === "z")
       reads.push(["ZMSCORE", key, ...names("ZRANGE", key, 0, -1)], ["ZSCAN", key, 0, "COUNT", 999]);
-    if (key[3] === "h") reads.push(["HPTTL", key, "FIELDS", client.run("HLEN", key), ...names("HKEYS", key)]);
+    if (key[3] === "h") {
+      // HPTTL needs a field, and all fields may have just expired.
+      const fields = [...names("HKEYS", key), "absent"];
+      reads.push(["HLEN", key], ["HPTTL", key, "FIELDS", fields.length, ...fields]);
+    }
     if (key[3] === "x") reads.push(["XINFO", "STREAM", key, "FULL", "COUNT", 0]);
     return reads.map((words) => `${words[0]} ${key} ${client.run(...words)}`);
   });
@@ -144,9 +149,10 @@ test("a merge under writes, expiry, snapshots and restarts preserves all values,
       pair.pass(chance.below(20));
     };
     let snapshot: ((records: number) => boolean) | undefined;
+    let restarts = 0;
     write(400);
     pair.begin();
-    for (let round = 0; round < 25; round++) {
+    for (let round = 0; round < testSize(6, 25); round++) {
       write(20);
       pair.round(false, () => {
         write(3);
@@ -157,8 +163,10 @@ test("a merge under writes, expiry, snapshots and restarts preserves all values,
         const restarted = Object.assign(new EngineClient(loadedCopy(engine)), { now });
         assert.equal(restarted.engine.earliestDeadline, engine.earliestDeadline);
         pair.target = restarted;
+        restarts++;
       });
     }
+    assert.ok(restarts > 0, `seed ${seed}`);
     assert.deepEqual([pair.target.run("DBSIZE"), pair.target.reply("KEYS", "*")], ["0", []]);
     const unmerged = Object.assign(new EngineClient(loadedCopy(source.engine)), { now: source.now });
     pair.freeze();
@@ -226,6 +234,7 @@ test("the target reports no event for the import, and the expiry of keys and fie
 });
 
 test("the target reports all keys that expire during the freeze, also more than it can defer", () => {
+  using _ = lowerLimits({ mergeDeferredKeysMax: testSize(256, limits.mergeDeferredKeysMax) });
   const pair = new Pair();
   const count = limits.mergeDeferredKeysMax + 100;
   for (let i = 0; i < count; i++) pair.source.run("SET", `{a}${i}`, 1, "PX", 10);

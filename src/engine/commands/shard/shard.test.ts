@@ -10,6 +10,8 @@ import {
 } from "../../../../test/support/engine/harness.ts";
 import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
@@ -186,7 +188,8 @@ test("changes of a whole shard wait while slots are frozen, since the copy would
 
 test("moved keys are invisible until they are deleted, without events", () => {
   const parent = newestClient();
-  const keys = Array.from({ length: 9000 }, (_, i) => `key:${i}`);
+  // More than the 4,096 keys that the estimate samples.
+  const keys = Array.from({ length: testSize(5_000, 9_000) }, (_, i) => `key:${i}`);
   parent.run("MSET", ...keys.flatMap((key) => [key, 1]));
   const child = split(parent);
   for (const [shard, owns] of [
@@ -218,10 +221,9 @@ test("moved keys are invisible until they are deleted, without events", () => {
 
 test("a sliced read whose keys are swept fails instead of seeing them as missing", () => {
   const parent = newestClient();
-  for (let part = 0; part < 10; part++) {
-    const members = Array.from({ length: 10_000 }, (_, i) => `${part}:${i}`);
-    for (const key of ["{a}1", "{a}2"]) parent.run("SADD", key, ...members);
-  }
+  using _ = lowerLimits({ elementsAtOnce: 100, elementsPerSlice: 40 });
+  const members = Array.from({ length: 2_000 }, (_, i) => `member:${i}`);
+  for (const key of ["{a}1", "{a}2"]) parent.run("SADD", key, ...members);
   const args = argumentsOf(["SINTER", "{a}1", "{a}2"]);
   const out = new ReplyWriter();
   const slice = parent.engine.executor.execute(commandOf(args), args, 0, out)!;

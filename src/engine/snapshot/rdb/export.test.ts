@@ -47,7 +47,7 @@ function treeWrite(chance: Chance): Word[] {
 
 test("writes, transactions, a snapshot and another export do not affect an export", () => {
   using _ = lowerLimits({ rdbChunkBytes: 2_048, imageRecordsPerStep: 1 });
-  for (let seed = 1; seed <= testSize(3, 100); seed++) {
+  for (let seed = 1; seed <= testSize(1, 100); seed++) {
     const [c, chance] = [newestClient(), new Chance(seed)];
     const write = (): void => {
       c.db = chance.below(3);

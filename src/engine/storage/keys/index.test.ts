@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../../test/support/fast-check.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
 import { limits } from "../../../base/limits.ts";
 import { Index } from "./index.ts";
 import { SegmentPool } from "./index-table.ts";
@@ -77,10 +78,10 @@ test("an index holds what was inserted and not removed, through growing and shri
   );
 });
 
-test("growing to 200,000 entries and back keeps the load factor within its limits", () => {
+test("growing and shrinking keeps the load factor within its limits", () => {
   const twin = new Twin(32);
   const handles: number[] = [];
-  for (let i = 0; i < 200_000; i++) {
+  for (let i = 0; i < testSize(30_000, 200_000); i++) {
     handles.push(twin.insert(spread(i)));
     if (i > 1000 && !twin.index.isMigrating) {
       const load = twin.index.size / twin.index.capacity;
@@ -153,7 +154,7 @@ test("where a scan stops does not depend on the progress of a resize", () => {
 test("memory for the table never doubles: pieces of the old one are used for the new one", () => {
   const pool = new SegmentPool();
   const index = new Index(pool, 32, (a, b) => a < b);
-  for (let i = 0; i < 1_000_000; i++) {
+  for (let i = 0; i < testSize(300_000, 1_000_000); i++) {
     index.insert(spread(i), i + 1);
     if (i < 100_000 || i % 1000 !== 0) continue;
     const bytes = index.residentBytes + pool.spareBytes;
@@ -163,7 +164,7 @@ test("memory for the table never doubles: pieces of the old one are used for the
 
 test("a snapshot whose last hashes are denser, as during a split, is loaded without a long run", () => {
   const index = new Index(new SegmentPool(), limits.migratedPerWrite, () => false);
-  const all = Int32Array.from({ length: 1_000_000 }, (_, i) => spread(i)).sort();
+  const all = Int32Array.from({ length: testSize(200_000, 1_000_000) }, (_, i) => spread(i)).sort();
   const hashes = all.filter((_, i) => i % 2 === 0 || i > 0.8 * all.length);
   index.reserve(hashes.length);
   for (const [i, hash] of hashes.entries()) {
@@ -175,7 +176,7 @@ test("a snapshot whose last hashes are denser, as during a split, is loaded with
 
 test("entries that are inserted or removed in hash order never form a long run", () => {
   const twin = new Twin(limits.migratedPerWrite);
-  const hashes = Array.from({ length: 60_000 }, (_, i) => spread(i)).sort((a, b) => a - b);
+  const hashes = Array.from({ length: testSize(18_000, 60_000) }, (_, i) => spread(i)).sort((a, b) => a - b);
   const assertNearHome = (hash: number): void => {
     const table = twin.index.tableOf(hash);
     const distance = table.seek(table.home(hash), hash) - table.home(hash);
@@ -188,7 +189,7 @@ test("entries that are inserted or removed in hash order never form a long run",
   twin.check();
   for (const [i, handle] of handles.entries()) {
     if (i % 100 === 0) assertNearHome(hashes.at(-1)!);
-    if (i === 50_000) twin.check();
+    if (i === (handles.length * 5) / 6) twin.check();
     twin.remove(handle);
   }
   assert.ok(twin.index.capacity < 1_000, `the empty index has ${twin.index.capacity} slots`);

@@ -23,7 +23,7 @@ class Tenant {
   }
 
   check(): void {
-    assert.ok(this.#bytes().every((byte) => byte === this.#mark));
+    assert.ok(this.#bytes().equals(Buffer.alloc(this.size, this.#mark)));
   }
 
   #bytes(): Buffer {

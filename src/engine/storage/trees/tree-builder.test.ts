@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../../test/support/chance.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
 import { Engine } from "../../engine.ts";
 import { kinds, treeShapes } from "./head.ts";
 import { Item, Span } from "./item.ts";
@@ -38,7 +39,7 @@ function itemOf({ score, key }: Element): Item {
 test("a bulk-loaded tree can be searched and modified like any other", () => {
   const chance = new Chance(5);
   const found = new Span();
-  for (let round = 0; round < 60; round++) {
+  for (let round = 0; round < testSize(20, 60); round++) {
     const { nodes } = new Engine([1, 2]).keyspaces[0]!;
     const elements = elementsOf(chance, 1 + chance.below(2_500), chance.pick([0, 0, 0, 300, 1_500]));
     const shape = treeShapes[kinds.zset]!;
