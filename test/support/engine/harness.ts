@@ -9,6 +9,7 @@ import { OutputPool } from "../../../src/protocol/output-pool.ts";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
+import { newPagePool } from "./page-pool.ts";
 
 export type Word = string | number | Buffer;
 
@@ -28,7 +29,7 @@ export class EngineClient {
   readonly #pool = new OutputPool(64 * 1024);
   readonly #decoder = new ReplyDecoder("bytes");
 
-  constructor(engine: Engine = new Engine([1, 2])) {
+  constructor(engine: Engine = new Engine([1, 2], newPagePool())) {
     this.engine = engine;
   }
 
@@ -89,7 +90,7 @@ export class EngineClient {
 
 /** Returns a client of a new engine at the latest engine version. */
 export function newestClient(): EngineClient {
-  const engine = new Engine([1, 2]);
+  const engine = new Engine([1, 2], newPagePool());
   engine.raiseVersion(engineVersionMax);
   return new EngineClient(engine);
 }

@@ -5,6 +5,7 @@ import { finishLoading, loadChunk } from "../../../src/engine/snapshot/chunk.ts"
 import { SnapshotImage } from "../../../src/engine/snapshot/image.ts";
 import { stateHash } from "../../../src/engine/snapshot/state-hash.ts";
 import { EngineClient } from "./harness.ts";
+import { newPagePool } from "./page-pool.ts";
 
 /** Serializes an engine's state into snapshot chunks, one buffer each. */
 export function chunksOf(engine: Engine): Buffer[] {
@@ -55,7 +56,7 @@ function takeChunks(image: SnapshotImage): Buffer[] {
 
 function load(engine: Engine, image: SnapshotImage, chunks: readonly Buffer[]): Engine {
   image.close();
-  const copy = new Engine(engine.keyspaces[0]!.hashKey);
+  const copy = new Engine(engine.keyspaces[0]!.hashKey, newPagePool());
   copy.beginLoading(
     image.revision,
     image.now,
@@ -70,7 +71,7 @@ function load(engine: Engine, image: SnapshotImage, chunks: readonly Buffer[]): 
 
 /** Returns an empty engine that is ready to load a snapshot of `from`. */
 export function fresh(from: Engine): Engine {
-  const engine = new Engine([1, 2]);
+  const engine = new Engine([1, 2], newPagePool());
   engine.beginLoading(from.revision, from.now, []);
   return engine;
 }

@@ -4,13 +4,14 @@ import { decode, encode } from "../../../src/etcd/messages/codec.ts";
 import type { Draft, Message, MessageName } from "../../../src/etcd/messages/schema.ts";
 import { ReplyError } from "../../../src/protocol/reply.ts";
 import { EngineClient } from "../engine/harness.ts";
+import { newPagePool } from "../engine/page-pool.ts";
 
 /**
  * Returns a client of a new engine of the given version, with history enabled as after the first etcd
  * request.
  */
 export function etcdEngine(version: number): EngineClient {
-  const engine = new Engine([1, 2]);
+  const engine = new Engine([1, 2], newPagePool());
   engine.raiseVersion(version);
   const client = new EngineClient(engine);
   client.run("ETCD", "KEEP", "");

@@ -8,6 +8,7 @@ import { MemoryReplica } from "../../../src/replica/memory.ts";
 import type { Server } from "../../../src/server/server.ts";
 import type { ServerSettings } from "../../../src/settings/settings.ts";
 import { Chance } from "../chance.ts";
+import { newPagePool } from "../engine/page-pool.ts";
 import { LateReplica } from "../late-replica.ts";
 import { DurableRun } from "../replica/durable-run.ts";
 import { makeServer } from "./make-server.ts";
@@ -55,7 +56,7 @@ export class Conversation {
   ) {
     this.clock = clock;
     this.#net = new NetTwin(netSeed === "calm" ? undefined : new Chance(netSeed));
-    const replica = makeReplica(new MemoryReplica(new Engine([7, 7]), clock), clock);
+    const replica = makeReplica(new MemoryReplica(new Engine([7, 7], newPagePool()), clock), clock);
     this.server = makeServer({ replica, clock, net: this.#net }, changes);
   }
 

@@ -4,6 +4,7 @@ import { systemNet } from "../../../src/platform/net/net-system.ts";
 import { MemoryReplica } from "../../../src/replica/memory.ts";
 import type { Server } from "../../../src/server/server.ts";
 import type { ServerSettings } from "../../../src/settings/settings.ts";
+import { newPagePool } from "../engine/page-pool.ts";
 import { local, type MakeReplica } from "./conversation.ts";
 import { makeServer } from "./make-server.ts";
 
@@ -21,7 +22,7 @@ export class LiveServer {
     port: number = 0,
     clock: Clock = systemClock,
   ): Promise<LiveServer> {
-    const replica = makeReplica(new MemoryReplica(new Engine([1, 2]), clock), clock);
+    const replica = makeReplica(new MemoryReplica(new Engine([1, 2], newPagePool()), clock), clock);
     const server = makeServer({ replica, clock, net: systemNet }, changes);
     await server.listen("127.0.0.1", port).catch(async (error: unknown) => {
       await server.close();

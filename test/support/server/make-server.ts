@@ -26,9 +26,13 @@ const usualSettings: ServerSettings = {
   notifyClasses: "",
 };
 
-/** The host process without event loop monitoring, since several test servers share one event loop. */
+/**
+ * The host process without event loop monitoring and forced garbage collections, since test servers share their
+ * event loop and memory with each other and with the tests.
+ */
 const sharedProcess: HostProcess = {
   ...systemProcess,
+  heap: undefined,
   watchLoop: () => ({ delayMsMax: 0, recentDelayMsMax: 0, reset() {}, stop() {} }),
 };
 
