@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
+import { KvorumError } from "../../src/base/errors.ts";
 import { archiveName } from "../../src/log/archive/archive-name.ts";
 import { backupName, parseBackupName } from "../../src/log/snapshots/backup-name.ts";
 import { ArchiveStore } from "../../src/node/backups/archive-store.ts";
@@ -16,6 +17,7 @@ import { TransientError } from "../../src/platform/s3/errors.ts";
 import { takeBackup } from "../../src/server/take-backup.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
 import { SteppedTime } from "../support/stepped-time.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 import { emptyBackup } from "./empty-backup.ts";
 
 const hourMs = 3_600_000;
@@ -140,6 +142,16 @@ test("nothing is deleted in favor of a backup during which a state check has fai
     rename(from, to).finally(() => stateCheck.failed++),
   );
   for (const isOk of [false, true]) assert.deepEqual([await check(), backups.isOk], [[30, 20, 10, 0], isOk]);
+});
+
+test("a retry waits longer for a large store, unless no snapshot was taken", async (t) => {
+  using _ = lowerLimits({ backupRetryBytesPerMs: 0.001 });
+  const { time, run, check } = await start(t, [10]);
+  await time.finish(run.client().call("SET", "k", "v"));
+  const errors = [new KvorumError("CLUSTERDOWN", "no leader"), new Error("no space")];
+  t.mock.method(run.durable, "takeBackup", () => Promise.reject(errors.shift()), { times: 2 });
+  assert.deepEqual([await check(), await check(), await check(), errors], [[10], [10], [10], []]);
+  assert.deepEqual(await check(hourMs), [10, 0]);
 });
 
 test("a failed deletion is reported and retried", async (t) => {

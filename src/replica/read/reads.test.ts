@@ -183,7 +183,8 @@ for (const isAtOnce of [false, true])
       run.read("GET page", stale),
       run.read("GET k").read("GET page", stale),
     ];
-    assert.equal(others[0]!.verdict, isAtOnce ? DONE : LATER);
+    for (const { verdict } of [others[0]!, run.read("GET page", { ...stale, readLagMs: 1 })])
+      assert.equal(verdict, isAtOnce ? DONE : LATER);
     run.confirm();
     run.turn();
     assert.deepEqual(repliesOf(...waiting, ...others), ["", "", "", "", value, value, `${value},${value}`]);

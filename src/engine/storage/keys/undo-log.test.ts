@@ -78,6 +78,7 @@ const cases: Record<string, readonly [writes: string[], setup?: string[]]> = {
   "flushes the database": [[increment, "SET s new", "FLUSHDB", "SET new 1"]],
   "changes a large hash": [["HSET hash field1 new", "HDEL hash field150"], [`HSET hash ${fields}`]],
   "sets the TTL of a field": [["HPEXPIRE hash 500 FIELDS 1 a"], ["HSET hash a 1"]],
+  "grants a lease": [["LEASE GRANT 1000"]],
   "edits a document": [[increment, "JSON.SET doc $.c 1", increment]],
   "grows a document": [[increment, `JSON.SET doc $.c ${text(3_000)}`, increment]],
   "shrinks a document": [["JSON.DEL doc $.a", "JSON.DEL doc $.b", increment, `SET new ${text(2_000)}`]],
