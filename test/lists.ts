@@ -22,6 +22,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/differential/key-permissions.",
     // Deleting files
     ...["test/backup/model.", "test/backup/scheduled.", "test/backup/failures.", "test/durable/retention."],
+    "test/backup/deletion.",
     // Simulated clusters
     ...["sim/costs/", "sim/run/run.", "sim/shards/run."],
     // Real processes, clients and a browser
