@@ -158,8 +158,9 @@ export class MixedLoad implements AsyncDisposable {
       try {
         const watcher = await etcd.watch().prefix("services/").create();
         watcher.on("error", () => {});
+        // An open watcher reconnects even after `close`, which would keep the process alive.
+        await using _ = { [Symbol.asyncDispose]: () => watcher.cancel() };
         await etcd.lease(2, { autoKeepAlive: false }).put(`services/${this.#registered}`).value("address");
-        await watcher.cancel();
         this.#registered++;
       } catch {
         this.#refused++;
