@@ -6,12 +6,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Running } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 import { Following, Store } from "./following.ts";
 import { startCluster } from "./redis-cluster.ts";
 import { type RedisPair, startPair } from "./redis-pair.ts";
-import { RawClient } from "../support/server/raw-client.ts";
 
 /** Defines a test with a primary and its replica, and another Redis. All have the same key. */
 function pairTest(name: string, body: (pair: RedisPair, other: Store) => Promise<void>): void {
@@ -71,8 +71,8 @@ describe("import --follow", { ...redis, concurrency: true }, () => {
         await running.sees(/are both primaries/, "stderr");
         // The second poll of the primary begins only after the first has seen the write.
         using monitor = await RawClient.connect(servers[0].port);
-      await monitor.call("MONITOR");
-      for (const _ of [1, 2]) await until(async () => String(await monitor.reply()).endsWith('"INFO"'), 0);
+        await monitor.call("MONITOR");
+        for (const _ of [1, 2]) await until(async () => String(await monitor.reply()).endsWith('"INFO"'), 0);
         servers[0].process.kill(signal);
         void following.finish();
         // Exceed the time after which the primary counts as down.
