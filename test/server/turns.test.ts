@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
+import { testSize } from "../support/test-size.ts";
 
 /** How many event loop iterations one client's commands take. Other clients are served between iterations. */
 type Words = readonly (string | Buffer)[];
@@ -64,7 +65,7 @@ test("short requests with long replies get one event loop iteration per chunk se
 });
 
 test("however an event loop iteration ends, nothing is lost, duplicated or reordered", async () => {
-  for (let seed = 0; seed < 20; seed++) {
+  for (let seed = 0; seed < testSize(10, 20); seed++) {
     const conversation = new Conversation(seed % 2 === 0 ? local : late(seed), seed);
     await conversation.open(1);
     conversation.clock.msPerLook = seed % 5;

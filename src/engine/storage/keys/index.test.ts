@@ -164,7 +164,7 @@ test("memory for the table never doubles: pieces of the old one are used for the
 
 test("a snapshot whose last hashes are denser, as during a split, is loaded without a long run", () => {
   const index = new Index(new SegmentPool(), limits.migratedPerWrite, () => false);
-  const all = Int32Array.from({ length: testSize(200_000, 1_000_000) }, (_, i) => spread(i)).sort();
+  const all = Int32Array.from({ length: 1_000_000 }, (_, i) => spread(i)).sort();
   const hashes = all.filter((_, i) => i % 2 === 0 || i > 0.8 * all.length);
   index.reserve(hashes.length);
   for (const [i, hash] of hashes.entries()) {
@@ -176,7 +176,7 @@ test("a snapshot whose last hashes are denser, as during a split, is loaded with
 
 test("entries that are inserted or removed in hash order never form a long run", () => {
   const twin = new Twin(limits.migratedPerWrite);
-  const hashes = Array.from({ length: testSize(18_000, 60_000) }, (_, i) => spread(i)).sort((a, b) => a - b);
+  const hashes = Array.from({ length: 60_000 }, (_, i) => spread(i)).sort((a, b) => a - b);
   const assertNearHome = (hash: number): void => {
     const table = twin.index.tableOf(hash);
     const distance = table.seek(table.home(hash), hash) - table.home(hash);
@@ -189,7 +189,7 @@ test("entries that are inserted or removed in hash order never form a long run",
   twin.check();
   for (const [i, handle] of handles.entries()) {
     if (i % 100 === 0) assertNearHome(hashes.at(-1)!);
-    if (i === (handles.length * 5) / 6) twin.check();
+    if (i === 50_000) twin.check();
     twin.remove(handle);
   }
   assert.ok(twin.index.capacity < 1_000, `the empty index has ${twin.index.capacity} slots`);
