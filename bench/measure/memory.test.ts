@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { test } from "node:test";
 import { memoryOf, parseStatus } from "./memory.ts";
 
@@ -10,10 +12,19 @@ test("resident memory and its peak are read in bytes", () => {
   assert.throws(() => parseStatus("Name:\tkthreadd\n"), /no VmRSS/);
 });
 
-test("memory that is touched becomes resident", linux, () => {
-  const before = memoryOf(process.pid).residentBytes;
-  const bytes = Buffer.alloc(64 * 1024 * 1024, 1);
-  const { residentBytes, peakBytes } = memoryOf(process.pid);
-  assert.ok(residentBytes - before > 0.9 * bytes.length, String(residentBytes - before));
+test("memory that is touched becomes resident", linux, async (t) => {
+  // In this process, the garbage of other tests could be freed between the measurements.
+  const program = "process.stdin.on('data', (size) => console.log((kept = Buffer.alloc(+size, 1)).length))";
+  const child = spawn(process.execPath, ["-e", program]);
+  t.after(() => child.kill());
+  const allocate = async (bytes: number) => {
+    child.stdin.write(String(bytes));
+    await once(child.stdout, "data");
+    return memoryOf(child.pid!);
+  };
+  const bytes = 64 * 1024 * 1024;
+  const before = (await allocate(0)).residentBytes;
+  const { residentBytes, peakBytes } = await allocate(bytes);
+  assert.ok(residentBytes - before > 0.9 * bytes, String(residentBytes - before));
   assert.ok(peakBytes >= residentBytes);
 });

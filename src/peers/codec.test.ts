@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { fc } from "../../test/support/fast-check.ts";
 import { anyMessage, ends, messageKinds, sent } from "../../test/support/peer-messages.ts";
 import { limits } from "../base/limits.ts";
+import { allocations } from "../base/memory/allocations.ts";
 import { writeU32 } from "../base/numbers.ts";
 import { crc32 } from "../platform/crc32.ts";
 import { encodeFrame, headBytesOf } from "./codec.ts";
@@ -183,11 +184,11 @@ test("invalid frames are rejected with the reason", () => {
 });
 
 test("a length is validated before memory is allocated for it", () => {
-  const before = process.memoryUsage().arrayBuffers;
-  const decoders = Array.from({ length: 50 }, () => new PeerDecoder(ends, () => {}));
-  for (const decoder of decoders)
-    assert.equal(decoder.push(forged(34, Buffer.alloc(0), limits.peerBodyBytesMax + 1)), false);
-  assert.ok(process.memoryUsage().arrayBuffers - before < limits.peerBodyBytesMax);
+  const before = allocations.bytes;
+  const push = (length: number): boolean =>
+    new PeerDecoder(ends, () => {}).push(forged(34, Buffer.alloc(1), length));
+  assert.deepEqual([push(limits.peerBodyBytesMax + 1), allocations.bytes - before], [false, 0]);
+  assert.deepEqual([push(limits.logPayloadBytesMax), allocations.bytes > before], [true, true]);
 });
 
 test("malicious bodies with valid checksums yield only a damage report or a message", () => {
