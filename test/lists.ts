@@ -14,6 +14,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
       "test/museum/",
       "test/raft/storm.",
       "test/json/",
+      "test/complexity.",
       "test/scripts/old-entries.",
       "test/transcripts/engine/replay.",
     ],

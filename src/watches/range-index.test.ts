@@ -28,12 +28,3 @@ test("exactly the ranges that contain a key are found while ranges are added and
     assert.ok(expected.every((entry) => found.includes(entry)));
   }
 });
-
-test("a search does not visit every range", () => {
-  const index = new RangeIndex<Entry>();
-  for (let i = 0; i < 20_000; i++)
-    index.add({ range: { db: 0, from: Buffer.from(`${i}/a`), to: Buffer.from(`${i}/x`) } });
-  const start = process.cpuUsage();
-  for (let i = 0; i < 20_000; i++) assert.ok(index.some(Buffer.from(`${i}/m`), () => true));
-  assert.ok(process.cpuUsage(start).user < 3_000_000);
-});

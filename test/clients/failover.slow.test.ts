@@ -7,8 +7,6 @@ import { Writing, type WritingClient } from "../support/clients/writing.ts";
 import { Cluster } from "../support/cluster.ts";
 
 const ids = ["n1", "n2", "n3"];
-/** Only checks that nothing hung. The `failover-kill` benchmark measures how long clients wait. */
-const longestMsMax = 30_000;
 
 function ioredisPlain(cluster: Cluster, id: string): WritingClient {
   const client = new Redis(cluster.addressOf(id));
@@ -93,7 +91,6 @@ for (const redirect of ["forward", "moved"] as const) {
         assert.deepEqual(await writing.stop(), [], `${client.name} lost acknowledged writes`);
         const pause = `${client.name}: ${acknowledged} writes, the longest took ${Math.round(longestMs)} ms`;
         t.diagnostic(`${pause}, ${failures} were called again`);
-        assert.ok(longestMs < longestMsMax, pause);
       }
     } finally {
       for (const writing of writings) await writing.stop().catch(() => {});

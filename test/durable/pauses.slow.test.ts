@@ -2,36 +2,36 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { systemDisk } from "../../src/platform/disk/disk-system.ts";
-import { longestTurnMs } from "../support/longest-turn.ts";
-import { DurableRun } from "../support/replica/durable-run.ts";
+import { countedMs, longestTurnMs } from "../support/counted-time/index.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
+
+// These modules load later, so that their work is counted.
+const { systemClock } = await import("../../src/platform/clock.ts");
+const { systemDisk } = await import("../../src/platform/disk/disk-system.ts");
+const { DurableRun } = await import("../support/replica/durable-run.ts");
+const { batchOf, batchOfMany, manyCommands, writeLog } = await import("./write-log.ts");
 
 /**
- * Neither a snapshot nor a start blocks the event loop, whatever the data. Uses the real disk. This limit shows
- * on any machine that the work is sliced. The `pause` benchmark measures the actual delays.
+ * Neither a snapshot nor a start blocks the event loop, whatever the data. Uses the real disk. This limit on
+ * counted time shows that the work is sliced. The `pause` benchmark measures the actual delays.
  */
-const turnMsMax = 200;
-/** The best attempt counts, because other load on the machine varies. */
-const tries = 8;
+const turnMsMax = 2 * limits.applyMsPerTurn;
 
 const folder = new TemporaryFolder();
 after(() => folder[Symbol.dispose]());
 
-/** Repeats `work`, a few times at most, until no event loop iteration was too long. */
+/** Asserts that no event loop iteration during `work` is too long. */
 async function bounded(work: () => Promise<unknown>): Promise<void> {
-  const longest: string[] = [];
-  for (let i = 0; i < tries; i++) {
-    const ms = await longestTurnMs(work);
-    if (ms <= turnMsMax) return;
-    longest.push(ms.toFixed(1));
-  }
-  assert.fail(`the longest turns took ${longest.join(", ")} ms`);
+  const startMs = countedMs();
+  const ms = await longestTurnMs(work);
+  assert.ok(ms <= turnMsMax, `an iteration took ${ms} ms`);
+  assert.ok(countedMs() - startMs > 3 * turnMsMax, "the work needs several slices");
 }
 
+type DurableRun = Awaited<ReturnType<typeof DurableRun.start>>;
+
 function start(directory: string): Promise<DurableRun> {
-  return DurableRun.start(systemDisk, { directory });
+  return DurableRun.start(systemDisk, { directory, clock: { ...systemClock, monotonicMs: countedMs } });
 }
 
 const smallKeys = 300_000;

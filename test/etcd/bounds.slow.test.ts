@@ -1,21 +1,24 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { ProtobufWriter } from "../../src/base/protobuf.ts";
-import { Span } from "../../src/engine/storage/trees/item.ts";
-import { decode, encode } from "../../src/etcd/messages/codec.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
-import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { MemoryReplica } from "../../src/replica/memory.ts";
-import { type EngineClient, newestClient } from "../support/engine/harness.ts";
-import { slowness } from "../support/engine/work.ts";
-import { Front } from "../support/etcd/front.ts";
-import { GrpcClient } from "../support/etcd/grpc.ts";
-import { longestTurnMs } from "../support/longest-turn.ts";
-import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
-import { RawClient } from "../support/server/raw-client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { until } from "../support/until.ts";
+import { countedMs, countedMsOf, longestTurnMs } from "../support/counted-time/index.ts";
+import type { EngineClient } from "../support/engine/harness.ts";
+
+// These modules load later, so that their work is counted.
+const { ReplyWriter } = await import("../../src/protocol/reply-writer.ts");
+const { ProtobufWriter } = await import("../../src/base/protobuf.ts");
+const { Span } = await import("../../src/engine/storage/trees/item.ts");
+const { decode, encode } = await import("../../src/etcd/messages/codec.ts");
+const { encodeRequest } = await import("../../src/protocol/request-encoder.ts");
+const { MemoryReplica } = await import("../../src/replica/memory.ts");
+const { argumentsOf, commandOf, newestClient } = await import("../support/engine/harness.ts");
+const { Front } = await import("../support/etcd/front.ts");
+const { GrpcClient } = await import("../support/etcd/grpc.ts");
+const { ClusterRun, patientRaft } = await import("../support/replica/cluster-run.ts");
+const { RawClient } = await import("../support/server/raw-client.ts");
+const { SpawnedNode } = await import("../support/server/spawned-node.ts");
+const { until } = await import("../support/until.ts");
 
 /** While a node works for one client, all others wait. */
 const pauseMsMax = 10;
@@ -39,36 +42,31 @@ function range(client: EngineClient, request: Draft<"RangeRequest">): Message<"R
   return decode("RangeResponse", client.reply("ETCD", "RANGE", bytesOf(request)) as Buffer, revisionBytes);
 }
 
-/** The CPU time of `work` in ms, which other programs do not inflate. */
-function cpuMsOf(work: () => void): number {
-  const before = process.cpuUsage();
-  work();
-  const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1_000;
+function longestSliceMs({ engine }: EngineClient, request: Draft<"RangeRequest">): number {
+  const words = ["ETCD", "RANGE", bytesOf(request)];
+  const endsMs = [countedMs()];
+  const slice = engine.executor.execute(commandOf(words), argumentsOf(words), 0, new ReplyWriter());
+  do endsMs.push(countedMs());
+  while (slice?.() === false);
+  return Math.max(...endsMs.map((ms, i) => (endsMs[i + 1] ?? countedMs()) - ms));
 }
 
-/** The least time of several tries: in some of them Node.js also compiles code or collects garbage. */
-function ownMsOf(work: () => void): number {
-  let leastMs = Number.POSITIVE_INFINITY;
-  for (let tries = 0; tries < 10 && leastMs > pauseMsMax; tries++) leastMs = Math.min(leastMs, cpuMsOf(work));
-  return leastMs;
-}
-
-/** Lists everything, and returns the time of the longest page. */
+/**
+ * Reads every page twice. Returns the longest counted time of a slice of a first read, which may have to count all
+ * keys, or of a whole second read.
+ */
 function listAll(client: EngineClient, revision: number): number {
   let { key } = all;
   let longestMs = 0;
   for (let listed = 0; listed < keys; listed += pageKeys) {
     const request = { ...all, key, limit: BigInt(pageKeys), revision: BigInt(revision) };
+    longestMs = Math.max(longestMs, longestSliceMs(client, request));
+    const startMs = countedMs();
     const page = range(client, request);
+    longestMs = Math.max(longestMs, countedMs() - startMs);
     equal(page.kvs.length, pageKeys);
     equal(Number(page.count), keys - listed);
     equal(page.more, listed + pageKeys < keys);
-    const bytes = bytesOf(request);
-    longestMs = Math.max(
-      longestMs,
-      ownMsOf(() => client.reply("ETCD", "RANGE", bytes)),
-    );
     key = Buffer.concat([page.kvs.at(-1)!.key, Buffer.from([0])]);
   }
   return longestMs;
@@ -147,14 +145,13 @@ test("leases that expire in the same second do so in batches, none of which stal
   const parts: number[] = [];
   for (let left = 1; left > 0; )
     parts.push(
-      cpuMsOf(() => {
+      countedMsOf(() => {
         left = client.engine.advance(client.now, limits.expiredPerTick);
       }),
     );
   equal(client.run("DBSIZE").replace(":", ""), "0");
-  // Some batches include a garbage collection.
-  const usualMs = parts.sort((a, b) => a - b)[Math.floor(parts.length * 0.9)]!;
-  ok(usualMs < pauseMsMax * slowness(), `${usualMs} ms`);
+  const longestMs = Math.max(...parts);
+  ok(longestMs < pauseMsMax, `${longestMs} ms`);
 });
 
 test("leases that all expire at once cause no election", async (t) => {
@@ -182,7 +179,7 @@ test("leases that all expire at once cause no election", async (t) => {
     until(() => nodes.every(({ engine }) => engine.keyspaces[0]!.records === 0)),
   );
   equal(terms(), before);
-  // These members have long timeouts and pause together. The CPU time shows that members with default
+  // These members have long timeouts and pause together. The counted time shows that members with default
   // timeouts would also have heard from their leader.
   const electionMs = 500;
   ok(turnMs < electionMs, `${turnMs} ms`);

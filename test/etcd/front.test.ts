@@ -2,11 +2,11 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { after, before, test } from "node:test";
-import { limits } from "../../src/base/limits.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { converse } from "../support/server-harness.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 /** The behaviour of the port itself: passwords, limits, the gateway and shutdown. */
 
@@ -181,10 +181,11 @@ test("a stopping node does not wait for clients that are idle or have sent nothi
   await once(silent, "connect");
   // The server has accepted a client once it replies to the next one.
   await (await fetch(`http://127.0.0.1:${stopping.port}/version`)).text();
-  const startMs = performance.now();
+  // A node that waited for them would now never stop.
+  using _ = lowerLimits({ shutdownMsMax: 2 ** 30 });
+  const closed = once(silent.resume(), "close");
   await stopping[Symbol.asyncDispose]();
-  ok(performance.now() - startMs < limits.shutdownMsMax / 2);
-  silent.destroy();
+  await closed;
 });
 
 test("a stopping node cancels watches, so that their clients resume elsewhere", async () => {

@@ -25,21 +25,6 @@ async function post(path: string, body: string): Promise<string> {
 const nested = (depth: number): string =>
   `${'{"success":[{"request_txn":'.repeat(depth - 1)}{"success":[{"request_put":{"key":"YQ=="}}]}${"}]}".repeat(depth - 1)}`;
 
-test("the gateway refuses large wrong requests in linear time, with a short error", async () => {
-  const start = process.cpuUsage();
-  for (const [path, body] of [
-    ["kv/range", `{"key":"YQ==","limit":${"1".repeat(200_000)}.0}`],
-    ["kv/range", `{"key":"YQ==","limit":"${"1".repeat(200_000)}"}`],
-    ["kv/range", `{"key":"${'\\"'.repeat(100_000)}`],
-    ["watch", `{"create_request":{"key":"${'\\"'.repeat(100_000)}`],
-    ["kv/range", `{"limit":${"[".repeat(50_000)}${"]".repeat(50_000)}}`],
-    ["kv/range", '{"sort_order":{"toString":1}}'],
-    ["kv/txn", nested(10_000)],
-  ] as const)
-    match(await post(path, body), /^400 .{1,400}$/s);
-  ok(process.cpuUsage(start).user < 5_000_000);
-});
-
 test("the gateway executes transactions that are nested as deep as etcd allows", async () => {
   match(await post("kv/txn", nested(128)), /^200 .*response_put/);
   match(await post("kv/txn", nested(129)), /^400 .*too many operations/);

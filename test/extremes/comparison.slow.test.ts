@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { firstSeed } from "../support/seed.ts";
+import { testSize } from "../support/test-size.ts";
 import { Comparison, defaults } from "./comparison.ts";
 import { kinds, type Scenario, scenarioOf } from "./scenario.ts";
 import { type Step, single } from "./step.ts";
@@ -20,6 +21,18 @@ for (const kind of kinds) {
     }
   });
 }
+
+test("three engines agree on filters over 4 million nested JSON arrays, in bounded time and memory", async () => {
+  const seed = 151_695_431;
+  const nested = scenarioOf("json", seed);
+  const [document, filter] = [nested.steps[3]!.commands[0]![3]!, nested.steps[6]!.commands[0]![2]!];
+  assert.ok(
+    document.length > 8e6 && document.includes("]],[[") && filter.includes("@==$"),
+    "the seed's input",
+  );
+  const steps = testSize(nested.steps.slice(0, 7), nested.steps);
+  assert.equal(await comparison.run({ ...nested, steps }, seed), undefined);
+});
 
 function scenario(...steps: Step[]): Scenario {
   return { steps, read: () => single("PFCOUNT", "absent") };

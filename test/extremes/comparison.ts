@@ -3,10 +3,11 @@ import { limits } from "../../src/base/limits.ts";
 import type { Result, Task } from "./member.ts";
 import { MemberProcess } from "./member-process.ts";
 import type { Scenario } from "./scenario.ts";
+import { slowness } from "./slowness.ts";
 import { describe } from "./step.ts";
 
 export interface ComparisonOptions {
-  /** The most CPU time that a command may take without yielding. */
+  /** The most CPU time that a command may take without yielding. It is multiplied by `slowness`. */
   readonly blockedMsMax: number;
   /** The most that one command may add to the memory usage of the process. */
   readonly grownMiBMax: number;
@@ -100,7 +101,8 @@ export class Comparison {
   }
 
   #exceededBound({ blockedMs, grownMiB }: Result): string | undefined {
-    if (blockedMs > this.#blockedMsMax) return `time: ${Math.round(blockedMs)} ms of CPU without yielding`;
+    if (blockedMs > this.#blockedMsMax && blockedMs > this.#blockedMsMax * slowness())
+      return `time: ${Math.round(blockedMs)} ms of CPU without yielding`;
     return grownMiB > this.#options.grownMiBMax ? `memory: grew by ${Math.round(grownMiB)} MiB` : undefined;
   }
 

@@ -7,7 +7,6 @@ import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { encodeFunctions } from "../../src/rdb/functions.ts";
 import { commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";
-import { workedMs } from "../support/engine/work.ts";
 import { payload } from "../support/rdb/old-forms.ts";
 import { withLimits } from "../support/with-limits.ts";
 import { restored } from "./member.ts";
@@ -106,19 +105,6 @@ test("XCLAIM stops building a reply that no client can receive, and still claims
   assert.equal(client.run("XPENDING", "stream", "group", "-", "+", 1), '[["1-0", "consumer", 0, 1001]]');
 });
 
-test("LEASE GRANT finds the first unused id without trying every id before it", () => {
-  const client = newestClient();
-  const grant = ["LEASE", "GRANT", 60_000];
-  const startMs = workedMs();
-  assert.deepEqual(
-    client.transaction(...times(9000, () => grant)),
-    times(9000, (i) => String(i + 1)),
-  );
-  assert.ok(workedMs() - startMs < 10_000, "40 million lookups take much longer");
-  for (const id of [77, 78, 4096]) client.run("LEASE", "REVOKE", id);
-  assert.deepEqual(client.transaction(grant, grant, grant, grant), ["77", "78", "4096", "9001"]);
-});
-
 test("FUNCTION RESTORE stops decompressing at the size limit of all libraries", () => {
   const library = encodeFunctions([Buffer.alloc(1 << 20)]).subarray(0, -10);
   const body = Buffer.concat(times(100, () => library));
@@ -137,34 +123,4 @@ test("FLUSHDB keeps the same history on members whose records take different amo
   assert.ok(used! > 16 << 20 && packed! < 16 << 20, `${used} and ${packed} bytes`);
   for (const member of [client, other]) member.run("FLUSHDB");
   assert.equal(stateHash(client.engine), stateHash(other.engine));
-});
-
-test("PFCOUNT and PFMERGE read a key once, however often it is named", () => {
-  const client = newestClient();
-  client.run("PFADD", "sketch", ...times(1000, (i) => i));
-  const keys = times(20_000, () => "sketch");
-  const msOf = (...words: string[]) => {
-    const startMs = workedMs();
-    assert.doesNotMatch(client.run(...words), /^-/);
-    return workedMs() - startMs;
-  };
-  // EXISTS looks up the same keys.
-  const msMax = 8 * msOf("EXISTS", ...keys) + 100;
-  assert.ok(msOf("PFCOUNT", ...keys) < msMax && msOf("PFMERGE", "merged", ...keys) < msMax);
-  assert.equal(client.run("PFCOUNT", "merged"), client.run("PFCOUNT", "sketch"));
-});
-
-test("matching one key does not outlast the time limit of a script", () => {
-  const client = newestClient();
-  client.run("KVORUM", "SCRIPTTIME", 10);
-  client.run("SET", "a".repeat(limits.keyBytesMax), "v");
-  const pattern = `*${"a".repeat(2_000)}b`;
-  const startMs = workedMs();
-  assert.equal(client.run("KEYS", pattern), "[]");
-  const completeMs = workedMs() - startMs;
-  assert.match(
-    client.run("EVAL", "return redis.pcall('KEYS', ARGV[1])", 0, pattern),
-    /^-TOO_LARGE .*stopped/,
-  );
-  assert.ok(workedMs() - startMs < 1.5 * completeMs);
 });

@@ -20,7 +20,7 @@ const program = new Command("npm run extremes --")
   )
   .option(
     "--cpu-ms <number>",
-    "CPU time that a command may take without yielding",
+    "CPU time that a command may take without yielding; a slow machine gets proportionally more",
     positive,
     defaults.blockedMsMax,
   )

@@ -112,17 +112,22 @@ function etcd(random: Prng): Scenario {
 }
 
 function json(random: Prng): Scenario {
+  const steps = [
+    single("SESSION", "OPEN", 3_600_000),
+    single("KVORUM", "SCRIPTTIME", random.pick([10, 10, 150])),
+    ...(random.chance(0.3) ? [single("ETCD", "KEEP", "")] : []),
+    // Writes soon destroy the shape of a document, so the keys are replaced several times.
+    ...times(4, () => [...jsonDataset(random), ...times(8, () => jsonStep(random))]).flat(),
+  ];
+  const hasNestedArrays = steps.some(({ commands: [words] }) =>
+    words!.some((word) => word.length > 100_000 && word.includes("]],[[")),
+  );
   return {
-    steps: [
-      single("SESSION", "OPEN", 3_600_000),
-      single("KVORUM", "SCRIPTTIME", random.pick([10, 10, 150])),
-      ...(random.chance(0.3) ? [single("ETCD", "KEEP", "")] : []),
-      // Writes soon destroy the shape of a document, so the keys are replaced several times.
-      ...times(4, () => [...jsonDataset(random), ...times(8, () => jsonStep(random))]).flat(),
-    ],
+    steps,
     read: (other) => stepOf(jsonRead(other)),
-    // A JSON command never yields, and may use the 5 s of `limits.atOnceWorkMax`.
-    cpuFactor: 4,
+    // A JSON command never yields, and may use the 5 s of `limits.atOnceWorkMax`. On many nested arrays,
+    // that work takes up to 26 s. Counting more for them would reject commands that earlier releases execute.
+    cpuFactor: hasNestedArrays ? 13 : 4,
   };
 }
 

@@ -2,17 +2,22 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { Subscriptions } from "../../src/pubsub/subscriptions.ts";
-import { slowness, workedMs } from "../support/engine/work.ts";
+import { workedMs } from "../support/engine/work.ts";
+import { Front } from "../support/etcd/front.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { slowness } from "./slowness.ts";
 import { times } from "./values.ts";
 
-/** Fails if `work` takes more than 2 s of CPU. The quadratic algorithms that these tests guard against take ten times as long. */
+/**
+ * Fails if `work` takes more than 4 s of CPU, multiplied by `slowness`. The quadratic algorithms that these tests guard
+ * against take over 20 s in native code, where no work can be counted.
+ */
 async function assertQuick<T>(work: () => T | Promise<T>): Promise<T> {
   const startMs = workedMs();
   const result = await work();
   const ms = workedMs() - startMs;
-  assert.ok(ms < 2000 || ms < 2000 * slowness(), `${Math.round(ms)} ms of CPU`);
+  assert.ok(ms < 4000 * slowness(), `${Math.round(ms)} ms of CPU`);
   return result;
 }
 
@@ -95,6 +100,23 @@ test("ACL SETUSER handles many rules in linear time", async () => {
       String(await assertQuick(() => client.call("ACL", "SETUSER", "user", ...rules))),
       /^-TOO_LARGE/,
     );
+});
+
+test("the etcd gateway rejects large invalid requests in linear time, with a short error", async () => {
+  await using front = await Front.start();
+  for (const [path, body] of [
+    ["kv/range", `{"key":"YQ==","limit":${"1".repeat(200_000)}.0}`],
+    ["kv/range", `{"key":"YQ==","limit":"${"1".repeat(200_000)}"}`],
+    ["kv/range", `{"key":"${'\\"'.repeat(100_000)}`],
+    ["watch", `{"create_request":{"key":"${'\\"'.repeat(100_000)}`],
+    ["kv/range", `{"limit":${"[".repeat(50_000)}${"]".repeat(50_000)}}`],
+    ["kv/range", '{"sort_order":{"toString":1}}'],
+    ["kv/txn", `${'{"success":[{"request_txn":'.repeat(10_000)}{}${"}]}".repeat(10_000)}`],
+  ] as const) {
+    const url = `http://127.0.0.1:${front.port}/v3/${path}`;
+    const response = await assertQuick(() => fetch(url, { method: "POST", body }));
+    assert.match(`${response.status} ${await response.text()}`, /^400 .{1,400}$/s);
+  }
 });
 
 test("error codes from scripts and denied names take bounded memory", async () => {

@@ -1,15 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { slowness } from "../support/engine/work.ts";
-import { Conversation, local } from "../support/server/conversation.ts";
 import { fill } from "../support/server/fill.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { Neighbour } from "../support/server/neighbour.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { WorkClock } from "../support/server/turn-clock.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** Whatever one client asks for, the others are served in between. */
@@ -98,26 +94,6 @@ test("a client that leaves while its KEYS is answered leaves nothing behind", as
   assert.equal(((await client.call("KEYS", "key:77?")) as string[]).length, 10);
 });
 
-test("FLUSHALL of a large database removes nothing key by key", async () => {
-  await using node = await SpawnedNode.start();
-  using client = await RawClient.connect(node.port);
-  // Takes the best of several attempts, because other load on the machine varies.
-  let share = Number.POSITIVE_INFINITY;
-  for (let i = 0; i < 5 && share > 1 / 3; i++) {
-    let startMs = performance.now();
-    await fill(client, keys);
-    const fillMs = performance.now() - startMs;
-    startMs = performance.now();
-    assert.equal(await client.call("FLUSHALL"), "OK");
-    share = Math.min(share, (performance.now() - startMs) / fillMs);
-  }
-  // Less than a hundredth, if it is done in one step.
-  assert.ok(share <= 1 / 3, `${share.toFixed(3)} of the time that filling it took`);
-  assert.equal(await client.call("DBSIZE"), 0);
-  await fill(client, 5_000);
-  assert.equal(await client.call("DBSIZE"), 5_000);
-});
-
 test("DEBUG SLEEP keeps its own connection waiting, in order, and no other", async () => {
   await using node = await SpawnedNode.start();
   using sleeper = await RawClient.connect(node.port);
@@ -131,125 +107,3 @@ test("DEBUG SLEEP keeps its own connection waiting, in order, and no other", asy
   assert.ok(between > 3, `${between} commands of another client were answered meanwhile`);
   assert.deepEqual(await sleeper.replies(2), ["OK", 1]);
 });
-
-type Words = readonly (string | number | Buffer)[];
-
-/** What one client sends at once. */
-interface Burden {
-  readonly what: string;
-  /** Data in addition to key:0, key:1 and so on. */
-  readonly before?: readonly Words[];
-  readonly commands: readonly Words[];
-}
-
-const huge = Buffer.alloc(limits.valueBytesMax, "v");
-const times = (count: number, make: (i: number) => Words): Words[] =>
-  Array.from({ length: count }, (_, i) => make(i));
-const someKeys = (count: number): string[] =>
-  Array.from({ length: count }, (_, i) => `key:${(i * 7919) % keys}`);
-const inTransaction = (commands: readonly Words[]): Words[] => [["MULTI"], ...commands, ["EXEC"]];
-
-/** As many as are estimated to fit in the time limit. */
-const burdens: readonly Burden[] = [
-  {
-    what: "LCS of values as long as may be",
-    before: [["MSET", "a", "ab".repeat(1_000), "b", "ba".repeat(1_000)]],
-    commands: times(20, () => ["LCS", "a", "b", "IDX"]),
-  },
-  {
-    what: "SCAN with the largest COUNT",
-    commands: times(100, () => ["SCAN", 0, "COUNT", 20_000]),
-  },
-  {
-    what: "SCAN with a nasty pattern",
-    before: [["SET", "a".repeat(60_000), "x"]],
-    commands: times(5, () => ["SCAN", 0, "COUNT", 20_000, "MATCH", "*a*a*a*a*a*a*a*b"]),
-  },
-  { what: "KEYS with a nasty pattern", commands: times(3, () => ["KEYS", "*k*e*y*1*2*3*4*5*x"]) },
-  {
-    what: "MGET of 64 MiB",
-    before: [["SET", "half", huge.subarray(limits.valueBytesMax / 2)]],
-    commands: times(3, () => ["MGET", "half", "half"]),
-  },
-  { what: "SET of the largest value", commands: times(3, () => ["SET", "huge", huge]) },
-  {
-    what: "SETRANGE of the largest value",
-    commands: times(10, (i) => ["SETRANGE", `r${i}`, huge.length - 1, "x"]),
-  },
-  {
-    what: "COPY of the largest value",
-    before: [["SET", "huge", huge]],
-    commands: times(20, (i) => ["COPY", "huge", `c${i % 4}`, "REPLACE"]),
-  },
-  {
-    what: "APPEND and EXPIRE to the largest value",
-    before: [["SET", "huge", huge.subarray(1000)]],
-    commands: times(20, (i) => (i % 2 === 0 ? ["APPEND", "huge", "x"] : ["EXPIRE", "huge", 1000])),
-  },
-  {
-    what: "WATCH of 4,096 keys",
-    commands: [["WATCH", ...someKeys(4_096)], ["UNWATCH"]],
-  },
-  { what: "DEL of 16,000 keys", commands: [["DEL", ...someKeys(16_000)]] },
-  { what: "10^6 commands at once", commands: times(1_000_000, () => ["INCR", "n"]) },
-  { what: "FLUSHALL", commands: [["FLUSHALL"]] },
-  {
-    what: "all members of a large set",
-    before: times(keys / 5_000, (i) => ["SADD", "s", ...pairs(i * 5_000, 5_000)]),
-    commands: times(3, () => ["SMEMBERS", "s"]),
-  },
-  {
-    what: "a transaction of 10,000 SETs",
-    commands: inTransaction(times(10_000, (i) => ["SET", `t${i}`, "v".repeat(32)])),
-  },
-  {
-    what: "a transaction of LCS, as long as may be",
-    before: [["MSET", "a", "ab".repeat(200), "b", "ba".repeat(200)]],
-    commands: inTransaction(times(25, () => ["LCS", "a", "b"])),
-  },
-];
-
-/**
- * Ten times the limit of an event loop iteration plus a command of 20 ms that overruns it. The margin covers cold
- * code, garbage collection, and the test network's copying of replies, which the OS normally does. Unbounded
- * work takes seconds. The `pause` benchmark measures how long iterations really take.
- */
-const turnMsMax = 10 * (limits.turnMsMax + 20);
-
-const filling = inOnePiece(times(keys / 5_000, (i) => ["MSET", ...pairs(i * 5_000, 5_000)]));
-
-for (const { what, before = [], commands } of burdens) {
-  test(`no event loop iteration exceeds its limit, and other clients are served in between: ${what}`, async () => {
-    let longestMs = Number.POSITIVE_INFINITY;
-    for (let round = 0; round < 3 && longestMs > turnMsMax; round++) {
-      const clock = new WorkClock();
-      const conversation = new Conversation(local, "calm", {}, clock);
-      await conversation.open(1);
-      conversation.take({ client: 0, sends: Buffer.concat([filling, inOnePiece(before)]) });
-      const { replies } = conversation.clients[0]!;
-      replies.length = 0;
-      clock.longestTurnMs = 0;
-      conversation.take({ client: 0, sends: inOnePiece(commands) });
-      assert.equal(refusals(replies), 0);
-      longestMs = Math.min(longestMs, clock.longestTurnMs / slowness());
-    }
-    assert.ok(longestMs <= turnMsMax, `a turn took ${longestMs.toFixed(1)} ms`);
-  });
-}
-
-function pairs(from: number, count: number): string[] {
-  return Array.from({ length: count }, (_, i) => [`key:${from + i}`, "x"]).flat();
-}
-
-function inOnePiece(commands: readonly Words[]): Buffer {
-  return Buffer.concat(commands.map((words) => encodeRequest(words.map(argument))));
-}
-
-/** The errors among the replies, except those about a pattern that is too costly. */
-function refusals(replies: readonly Buffer[]): number {
-  return replies.filter((reply) => reply.includes("TOO_LARGE") && !reply.includes("pattern")).length;
-}
-
-function argument(word: string | number | Buffer): string | Buffer {
-  return typeof word === "number" ? String(word) : word;
-}

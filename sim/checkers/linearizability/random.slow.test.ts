@@ -140,15 +140,16 @@ test("a stale value in a long history is found", () => {
   }
 });
 
-test("100,000 operations on one key are a matter of seconds, right or wrong", () => {
-  const start = performance.now();
-  assert.ok(isAccepted(rightHistory(new Prng(1), 100_000, 12, 0.0005)));
+test("100,000 operations on one key are decided in a bounded number of steps, right or wrong", () => {
+  const options = { stepsMax: 50_000_000 };
+  assert.deepEqual(
+    checkLinearizability(rightHistory(new Prng(1), 100_000, 12, 0.0005), options).violations,
+    [],
+  );
   const history = rightHistory(new Prng(2), 100_000, 12, 0);
   const at = history.findLastIndex(({ action, reply }) => action.type === "get" && reply !== null);
   const wrong = history.with(at, { ...history[at]!, reply: "never" });
-  assert.match(checkLinearizability(wrong).violations[0]!.text, /✗ p\d get x → "never"/);
-  const ms = performance.now() - start;
-  assert.ok(ms < 120_000, `${ms} ms, on a machine that may be busy`);
+  assert.match(checkLinearizability(wrong, options).violations[0]!.text, /✗ p\d get x → "never"/);
 });
 
 test("a wrong history with unknown outcomes is decided", () => {

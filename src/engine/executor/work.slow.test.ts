@@ -2,24 +2,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../test/support/chance.ts";
 import {
-  addAllCollections,
   addCollections,
-  budgetMs,
   commandsMax,
   execute,
   filled,
   itemOf,
   makers,
   ordinary,
-  passingCommands,
-  shareOfTime,
   type Words,
 } from "../../../test/support/engine/costly-transactions.ts";
 import { dump, firstDifference } from "../../../test/support/engine/dump.ts";
-import { EngineClient, newestClient } from "../../../test/support/engine/harness.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../test/support/engine/random-writes.ts";
 import { loadedCopy } from "../../../test/support/engine/snapshot-chunks.ts";
-import { slowness } from "../../../test/support/engine/work.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { Engine } from "../engine.ts";
@@ -27,38 +22,6 @@ import { limitsOf } from "../replicated-limits.ts";
 import { SnapshotImage } from "../snapshot/image.ts";
 import { stateHash } from "../snapshot/state-hash.ts";
 import { introducedIn } from "../version.ts";
-
-/**
- * Finds commands that do not count their work at all (a walk over keys, a copy of values): their transaction takes many
- * times too long on any machine. `npm run bench -- --only command-cost` measures how well the counted work fits.
- */
-const sharesMax = 10;
-const tries = 5;
-
-/** Asserts that one of several measurements stays within `sharesMax`, allowing for a slow machine. */
-function assertShort(what: string, measure: () => number): void {
-  let shares = Number.POSITIVE_INFINITY;
-  for (let i = 0; i < tries && shares > sharesMax; i++) {
-    shares = measure();
-    if (shares > sharesMax) shares /= slowness();
-  }
-  assert.ok(shares <= sharesMax, `${what}: ${shares.toFixed(2)} times as long`);
-}
-
-for (const [what, make] of Object.entries(makers))
-  test(`a transaction of maximum size does not block others for long: ${what}`, () =>
-    assertShort(what, () => shareOfTime(make)));
-
-test("a transaction of commands that iterate over whole collections does not block others for long", () => {
-  // Each transaction is rolled back, so all can share one engine.
-  const engine = newestClient().engine;
-  addAllCollections(engine);
-  engine.scriptTime.setLimit(budgetMs);
-  for (const line of passingCommands) {
-    const words = line.split(" ");
-    assertShort(line, () => shareOfTime(() => words, engine));
-  }
-});
 
 test("10,000 typical commands fit into the lowest time limit", () => {
   const engine = filled();

@@ -68,27 +68,3 @@ test("keys with too many bytes are rejected together, and already watched keys s
   assert.equal(watches.add(0, watch("small", "x".repeat(bytes)), absent), refusal);
   assert.deepEqual([watches.all.length, watches.bytes], [most, most * bytes]);
 });
-
-/** The shortest time of several runs. */
-function quickestMs(work: () => void): number {
-  return Math.min(
-    ...Array.from({ length: 7 }, () => {
-      const startMs = performance.now();
-      work();
-      return performance.now() - startMs;
-    }),
-  );
-}
-
-test("watching a key is no slower with thousands of watched keys than with a few", () => {
-  using _limits = lowerLimits({ watchedKeysMax: 4_096 });
-  const parts = 64;
-  const all = watch(...numbered(0, limits.watchedKeysMax));
-  const few = watch(...numbered(0, limits.watchedKeysMax / parts));
-  const together = quickestMs(() => new Watches().add(0, all, absent));
-  const apart = quickestMs(() => {
-    for (let i = 0; i < parts; i++) new Watches().add(0, few, absent);
-  });
-  // If each key were compared with all keys before it, the ratio would be 64.
-  assert.ok(together < 16 * apart, `${together} ms for all of them, ${apart} ms for a few at a time`);
-});

@@ -6,11 +6,10 @@ import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import type { Word } from "./harness.ts";
-import { workedMs } from "./work.ts";
 
 /**
  * A command with its arguments. This file builds the longest transactions that a client can queue, for every
- * kind of cost. work.slow.test.ts executes them.
+ * kind of cost. uncounted-work.slow.test.ts executes them.
  */
 export type Words = readonly Word[];
 
@@ -217,7 +216,7 @@ export const commandsMax = 10_000;
 const bytesMax = 12 * 1_048_576;
 
 /** Returns a transaction of such commands that is as long as `commandsMax` and `bytesMax` allow. */
-function longest(make: (i: number) => Words): Arguments {
+export function longest(make: (i: number) => Words): Arguments {
   const queued = [];
   let bytes = 0;
   while (queued.length < commandsMax) {
@@ -227,15 +226,4 @@ function longest(make: (i: number) => Words): Arguments {
     queued.push(command);
   }
   return encodeTransaction([], queued);
-}
-
-/**
- * Runs the longest transaction of such commands, and returns its CPU time as a fraction of a transaction's
- * time budget. The time counts whether it commits or is rolled back.
- */
-export function shareOfTime(make: (i: number) => Words, engine: Engine = filled(make(0))): number {
-  const item = longest(make);
-  const startMs = workedMs();
-  execute(engine, item);
-  return (workedMs() - startMs) / engine.scriptTime.limitMs;
 }

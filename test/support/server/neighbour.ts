@@ -2,14 +2,12 @@ import assert from "node:assert/strict";
 import { RawClient } from "./raw-client.ts";
 
 /**
- * A well-behaved client that sends commands continuously, to check that it gets correct and timely replies
+ * A well-behaved client that sends commands continuously, to check that it gets correct replies
  * whatever other clients do.
  */
 export class Neighbour {
   /** The number of commands that got the expected reply. */
   answered = 0;
-  /** The highest latency so far, in ms. */
-  worstMs = 0;
   readonly #client: RawClient;
   readonly #key: string;
   readonly #work: Promise<void>;
@@ -48,14 +46,12 @@ export class Neighbour {
 
   async #loop(): Promise<void> {
     for (let turn = 0; this.#isWorking; turn++) {
-      const startMs = performance.now();
       const isWrite = turn % 2 === 0;
       const value = String(turn - (turn % 2));
       const reply = await (isWrite
         ? this.#client.call("SET", this.#key, value)
         : this.#client.call("GET", this.#key));
       assert.equal(reply, isWrite ? "OK" : value, "the neighbour noticed something");
-      this.worstMs = Math.max(this.worstMs, performance.now() - startMs);
       this.answered++;
       this.#onAnswer();
     }

@@ -1,6 +1,5 @@
 import { assert } from "../../../src/base/assert.ts";
 import type { Clock, Timer } from "../../../src/platform/clock.ts";
-import { workedMs } from "../engine/work.ts";
 
 /** The maximum event loop iterations per `run`. Only a connection in a busy loop reaches it. */
 const turnsMax = 200_000;
@@ -15,8 +14,6 @@ export class TurnClock implements Clock {
   /** The number of calls of `monotonicMs`. Each advances the time by `msPerLook`. */
   looks = 0;
   msPerLook = 0;
-  /** The CPU time of the longest event loop iteration so far. Only `WorkClock` measures it. */
-  longestTurnMs = 0;
   #ms = 1_700_000_000_000;
   #tasks: (() => void)[] = [];
   readonly #repeating: Set<() => void> = new Set();
@@ -29,11 +26,6 @@ export class TurnClock implements Clock {
     this.looks++;
     this.#ms += this.msPerLook;
     return this.#ms;
-  }
-
-  /** The CPU time that this process has used, in ms. It is always 0 except in `WorkClock`. */
-  workedMs(): number {
-    return 0;
   }
 
   after(delayMs: number, task: () => void): Timer {
@@ -66,25 +58,12 @@ export class TurnClock implements Clock {
   run(io: () => boolean): void {
     for (let turns = 0; turns < turnsMax; turns++) {
       this.turns++;
-      const startMs = this.workedMs();
       const isBusy = io();
       const tasks = this.#tasks;
       this.#tasks = [];
       if (!isBusy && tasks.length === 0) return;
       for (const task of tasks) task();
-      this.longestTurnMs = Math.max(this.longestTurnMs, this.workedMs() - startMs);
     }
     assert(false, "the event loop comes to rest");
-  }
-}
-
-/** A clock that follows this process's CPU time, so that other load on the machine does not affect it. */
-export class WorkClock extends TurnClock {
-  override monotonicMs(): number {
-    return workedMs();
-  }
-
-  override workedMs(): number {
-    return workedMs();
   }
 }
