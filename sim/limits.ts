@@ -42,8 +42,8 @@ export const simLimits = {
    * endless loop.
    */
   seedMsMax: 180_000,
-  /** The number of seeds after which an undetected planted bug counts as escaped. They take a few minutes. */
-  mutantSeedsMax: 500,
+  /** The number of schedules after which `--mutants` reports a bug as escaped. */
+  mutantSeedsMax: 200,
   /** A state that none of this many seeds has reached counts as not covered by the simulator. */
   seedsOfLongRun: 1_000,
   /** The maximum number of violations that one checker reports. The first is usually the most useful. */

@@ -23,16 +23,19 @@ const whole = (word: string): number => {
 };
 
 program
-  .option("--seed <number>", "the first seed", whole, 1)
+  .option(
+    "--seed <number>",
+    "the first seed; defaults to 1, or with --mutants to the recorded schedule",
+    whole,
+  )
   .option("--seeds <number>", "the number of seeds to run; defaults to one unless --minutes is given", whole)
   .option("--minutes <number>", "run seeds for this many minutes", Number)
   .option("--threads <number>", "the number of seeds to run in parallel", whole, 2)
   .option("--patience <seconds>", "the timeout after which a seed fails as stuck", Number)
   .option("--shrink", "minimize the first failure")
-  .option(
-    "--mutants [names...]",
-    "plant all or the named bugs, and report which checkers find them in up to 500 seeds",
-  )
+  .option("--mutants [names...]", "plant all or the named bugs, and report which checkers find them")
+  .option("--scenario <name>", "with --mutants, use this scenario instead of the recorded one")
+  .option("--record", "with --mutants, save the scenario and schedule of each catch")
   .option("--seconds <number>", "the simulated duration of faults for each seed", whole)
   .option(
     "--shards <number>",
@@ -72,6 +75,8 @@ program
   .option("--faults <list>", "only these kinds of faults, separated by commas, or none")
   .option("--calm", "no network faults except partitions and slow links")
   .action(async (options: SeedOptions) => {
+    if (options.mutants === undefined && (options.record || options.scenario !== undefined))
+      throw new KvorumError("ERR", "--record and --scenario require --mutants");
     const isFine =
       options.mutants === undefined ? runSeeds(seedsOf(options)) : runMutants(mutantsOf(options));
     if (!(await isFine)) process.exitCode = exitCodes.found;
@@ -96,13 +101,15 @@ try {
 }
 
 interface SeedOptions {
-  readonly seed: number;
+  readonly seed?: number;
   readonly seeds?: number;
   readonly minutes?: number;
   readonly threads: number;
   readonly patience?: number;
   readonly shrink?: true;
   readonly mutants?: true | readonly string[];
+  readonly scenario?: string;
+  readonly record?: true;
   readonly seconds?: number;
   readonly shards?: number;
   readonly stalls?: number;
@@ -123,7 +130,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
   const { shrink, faults, calm, seconds, shards, aims, voters, learners, clients, programs, applications } =
     options;
   return {
-    first: seed,
+    first: seed ?? 1,
     count: seeds ?? (minutes === undefined ? 1 : Number.POSITIVE_INFINITY),
     minutes: minutes ?? Number.POSITIVE_INFINITY,
     threads: Math.max(1, threads),
@@ -149,11 +156,10 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
   };
 }
 
-/** Every planted bug runs against the same seeds, whatever they draw, as the unmodified code does. */
 function mutantsOf(options: SeedOptions): MutantsOptions {
-  const { first, threads, run, print } = seedsOf(options);
-  const names = Array.isArray(options.mutants) ? options.mutants : [];
-  return { names, first, most: options.seeds ?? simLimits.mutantSeedsMax, threads, run, print };
+  const { mutants, scenario, seed: first, seeds: count = simLimits.mutantSeedsMax, record } = options;
+  const names = Array.isArray(mutants) ? mutants : [];
+  return { ...seedsOf(options), names, scenario, first, count, records: record === true };
 }
 
 function aimsOf(list: string): string[] {

@@ -44,7 +44,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
   ],
   cluster: ["test/chaos/", "test/cluster/", "test/soak/"],
   operations: ["bench/", "test/cli/", "test/http/", "test/image/", "test/settings/"],
-  planted: ["sim/mutants/", "test/paper/", "test/raft/"],
+  planted: ["sim/mutants/"],
   protocols: [
     ...[
       "test/differential/",

@@ -13,6 +13,13 @@ export interface Checker {
   finish(): readonly Violation[];
 }
 
+let listener: ((violation: Violation) => void) | undefined;
+
+/** Sets the function that receives each violation as soon as a checker of this thread finds it. */
+export function observeViolations(next: typeof listener): void {
+  listener = next;
+}
+
 /** Collects the violations of one checker, without duplicates and up to a limit. */
 export class Violations {
   readonly #checker: string;
@@ -23,6 +30,7 @@ export class Violations {
   }
 
   add(text: string): void {
+    listener?.({ checker: this.#checker, text });
     if (this.#texts.size < simLimits.violationsMax) this.#texts.add(text);
   }
 

@@ -1,58 +1,75 @@
+import type { Violation } from "../checkers/checker.ts";
+import { simLimits } from "../limits.ts";
 import type { RunOptions } from "../run/options.ts";
 import { SeedPool } from "../run/pool.ts";
 import type { RunResult } from "../run/run.ts";
-import { knownRuns } from "./known-runs.ts";
-import type { Mutant } from "./mutant.ts";
+import { unfinished } from "../run/seed-thread.ts";
+import type { Patch } from "./mutant.ts";
 import { Planted } from "./plant.ts";
 
-export interface HuntOptions {
-  /** The first seed. */
-  readonly first: number;
-  /** The number of seeds after which an undetected bug counts as escaped. */
-  readonly most: number;
-  readonly threads: number;
-  readonly run: RunOptions;
-}
+/** The result of a search. `schedule` is the last one that was tried. */
+export type Outcome =
+  | { readonly verdict: "escaped"; readonly schedule: number }
+  | {
+      readonly verdict: "caught" | "unfinished" | "control failed";
+      readonly schedule: number;
+      readonly violation: Violation;
+    };
 
-export interface Catch {
-  /** The number of seeds run, including the one that failed. */
-  readonly seeds: number;
-  /** The checkers that found a violation, in the order of their reports. */
-  readonly checkers: readonly string[];
-  readonly text: string;
-}
+/** Searches for planted bugs with the simulator. */
+export class Hunter implements AsyncDisposable {
+  readonly #planted: Planted;
+  readonly #pool: SeedPool;
+  /** Bugs with the same options and schedule share a control run. */
+  readonly #controls: Map<string, Promise<RunResult>> = new Map();
 
-/** Runs seeds with the bug planted until one fails. Returns undefined if the bug escaped. */
-export async function hunt(
-  mutant: Mutant,
-  { first, most, threads, run }: HuntOptions,
-): Promise<Catch | undefined> {
-  using planted = new Planted(mutant);
-  const pool = new SeedPool(threads, { script: planted.seedWorker });
-  const failures: RunResult[] = [];
-  let next = first;
-  const work = async (): Promise<void> => {
-    while (next < first + most && failures.length === 0) {
-      const result = await pool.run(next++, { ...mutant.run, ...run });
-      if (result.violations.length > 0) failures.push(result);
+  constructor(patches: readonly Patch[], threads = 1, timeoutMs: number = simLimits.seedMsMax) {
+    this.#planted = new Planted(patches);
+    this.#pool = new SeedPool(threads, { script: this.#planted.seedWorker, timeoutMs });
+  }
+
+  /**
+   * Runs up to `count` schedules with a bug, until one has a violation. That is a catch only if the control run,
+   * which differs only in lacking the bug, has none. A real-time timeout or a dead thread is never a catch.
+   */
+  async hunt(bug: string, options: RunOptions, first: number, count: number): Promise<Outcome> {
+    for (let schedule = first; schedule < first + count; schedule++) {
+      const { violations, traceHash } = await this.#pool.run(schedule, { ...options, bug, failsFast: true });
+      const [violation] = violations;
+      if (violation === undefined) continue;
+      if (traceHash === unfinished) return { verdict: "unfinished", schedule, violation };
+      const [withoutBug] = (await this.#control(schedule, options)).violations;
+      return withoutBug === undefined
+        ? { verdict: "caught", schedule, violation }
+        : { verdict: "control failed", schedule, violation: withoutBug };
     }
-  };
-  await Promise.all(Array.from({ length: threads }, work));
-  await pool.close();
-  // Use the lowest failing seed, so that the result does not depend on the number of threads.
-  const [found] = failures.sort((a, b) => a.seed - b.seed);
-  return found && catchOf(found, first);
+    return { verdict: "escaped", schedule: first + count - 1 };
+  }
+
+  /** Runs a schedule without a bug. */
+  run(schedule: number, options: RunOptions): Promise<RunResult> {
+    return this.#pool.run(schedule, { ...options, failsFast: true });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#pool.close();
+    this.#planted[Symbol.dispose]();
+  }
+
+  #control(schedule: number, options: RunOptions): Promise<RunResult> {
+    const key = JSON.stringify([schedule, options]);
+    if (!this.#controls.has(key)) this.#controls.set(key, this.run(schedule, options));
+    return this.#controls.get(key)!;
+  }
 }
 
-/** Like `hunt`, for at most `most` seeds of the bug's known run. Returns undefined if it has none. */
-export async function huntKnown(mutant: Mutant, most: number): Promise<Catch | undefined> {
-  const known = knownRuns[mutant.name];
-  if (known === undefined) return undefined;
-  const { seed: first, ...run } = known;
-  return hunt(mutant, { first, most, threads: 1, run });
-}
+/** The maximum length of a checker's message in the description of a catch. */
+const lineMax = 200;
 
-function catchOf({ seed, violations }: RunResult, first: number): Catch {
-  const checkers = [...new Set(violations.map(({ checker }) => checker))];
-  return { seeds: seed - first + 1, checkers, text: violations[0]!.text };
+/** Describes a catch in one line, and any other outcome in full. */
+export function describeOutcome(outcome: Outcome): string {
+  if (outcome.verdict === "escaped") return `escaped up to schedule ${outcome.schedule}`;
+  const { verdict, schedule, violation } = outcome;
+  const text = verdict === "caught" ? violation.text.split("\n")[0]!.slice(0, lineMax) : violation.text;
+  return `${verdict} in schedule ${schedule}, ${violation.checker}: ${text}`;
 }

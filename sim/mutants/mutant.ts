@@ -1,10 +1,10 @@
-import type { RunOptions } from "../run/options.ts";
-
 /** A text replacement that plants a bug in a built file. */
 export interface Patch {
+  /** The name for the command line, in kebab case. */
+  readonly name: string;
   /** The path relative to the built `src` folder, such as "raft/raft.js". */
   readonly file: string;
-  /** The correct text, which must occur exactly once in the file. */
+  /** The correct text, which must occur exactly once in the file. Only a function body can be changed. */
   readonly right: string;
   readonly wrong: string;
   /** A second replacement in the same file, for a rule that is enforced twice. */
@@ -17,14 +17,12 @@ export interface Patch {
  * - `storm`: randomized runs of bare Raft cores, test/support/raft/storm.ts;
  * - `paper`: tests of individual claims in the Raft papers, test/paper. Only these find bugs that break no
  *   guarantee but disrupt a cluster, stall it or exhaust its memory;
- * - `etcd`: the comparison with a real etcd across restarts, test/etcd/restart-differential.slow.test.ts.
+ * - `etcd`: the comparison with a real etcd across restarts, test/etcd/restart-differential.ts.
  */
 export type Finder = "simulator" | "storm" | "paper" | "etcd";
 
 /** A plausible bug, or one that another implementation has had. */
 export interface Mutant extends Patch {
-  /** The name for the command line, in kebab case. */
-  readonly name: string;
   /** What the node does with the bug. */
   readonly bug: string;
   /** The rule that the bug breaks, with its source. */
@@ -35,19 +33,4 @@ export interface Mutant extends Patch {
    */
   readonly point?: number;
   readonly foundBy: readonly Finder[];
-  /**
-   * The shards, programs and faults that runs need in order to reach the bug, if ordinary runs rarely do.
-   */
-  readonly run?: Pick<
-    RunOptions,
-    | "shards"
-    | "stalls"
-    | "failovers"
-    | "commands"
-    | "operations"
-    | "programs"
-    | "applications"
-    | "faults"
-    | "aims"
-  >;
 }

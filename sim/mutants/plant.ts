@@ -1,4 +1,3 @@
-import assert from "node:assert/strict";
 import {
   mkdirSync,
   mkdtempSync,
@@ -10,6 +9,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { instrument } from "./instrument.ts";
 import type { Patch } from "./mutant.ts";
 
 const built = join(import.meta.dirname, "../..");
@@ -17,40 +18,30 @@ const built = join(import.meta.dirname, "../..");
 const simulatorFolders = ["src", "sim", "test/differential", "test/json", "test/support"];
 
 /**
- * A temporary copy of the build with one bug planted, so that production code needs no switch for it. Without
- * a patch, the copy equals the original. Disposal removes the folder.
+ * A temporary copy of the build with planted bugs, each inactive until `enableBug` selects it. One process can
+ * therefore try all of them without loading and optimizing the code again. Disposal removes the copy.
  */
 export class Planted {
   readonly folder: string;
 
-  /** `rooms` lists the folders of the build to copy, such as "src/raft" or "sim". */
-  constructor(patch: Patch | undefined, rooms: readonly string[] = simulatorFolders) {
+  /** `folders` lists the folders of the build to copy, such as "src/raft" or "sim". */
+  constructor(patches: readonly Patch[], folders: readonly string[] = simulatorFolders) {
     this.folder = mkdtempSync(join(tmpdir(), "kvorum-mutant-"));
     try {
-      for (const room of rooms) copyCode(join(built, room), join(this.folder, room));
+      for (const folder of folders) copyCode(join(built, folder), join(this.folder, folder));
       writeFileSync(join(this.folder, "package.json"), '{"type":"module"}');
       symlinkSync(join(built, "../node_modules"), join(this.folder, "node_modules"));
-      if (patch !== undefined) writeFileSync(this.pathOf(patch.file), this.patched(patch));
+      for (const [file, source] of plantedSources(patches))
+        writeFileSync(join(this.folder, "src", file), source);
     } catch (error) {
       this[Symbol.dispose]();
       throw error;
     }
   }
 
-  /** Returns the path in the copy of a built source file such as "raft/raft.js". */
-  pathOf(file: string): string {
-    return join(this.folder, "src", file);
-  }
-
-  /** Returns the text of the patch's file with the bug applied. */
-  patched(patch: Patch): string {
-    const { file, also } = patch;
-    let source = readFileSync(this.pathOf(file), "utf8");
-    for (const { right, wrong } of also === undefined ? [patch] : [patch, also]) {
-      assert.equal(source.split(right).length - 1, 1, `the bug finds its place in ${file} once: ${right}`);
-      source = source.replace(right, () => wrong);
-    }
-    return source;
+  /** Imports a module of the copy, such as "src/raft/index.js". */
+  load<Module>(file: string): Promise<Module> {
+    return import(pathToFileURL(join(this.folder, file)).href);
   }
 
   /** The script of a worker thread that runs seeds on the copy. */
@@ -61,6 +52,14 @@ export class Planted {
   [Symbol.dispose](): void {
     rmSync(this.folder, { recursive: true });
   }
+}
+
+/** Returns the new text of each built file that the patches change. */
+export function plantedSources(patches: readonly Patch[]): [file: string, source: string][] {
+  return [...new Set(patches.map(({ file }) => file))].map((file) => {
+    const own = patches.filter((patch) => patch.file === file);
+    return [file, instrument(readFileSync(join(built, "src", file), "utf8"), own)];
+  });
 }
 
 /**

@@ -55,7 +55,6 @@ export const readLeases: readonly Mutant[] = [
     bug: "A holder keeps reading after its lease has expired.",
     ...coversCommits,
     foundBy: ["simulator"],
-    run: { faults: ["partition"] },
     file: "raft/read-lease.js",
     right: "raft.leaseClock() >= this.#untilMs",
     wrong: "this.#untilMs <= 0",

@@ -205,7 +205,6 @@ export const reads: readonly Mutant[] = [
     bug: "A queued read is executed between two slices of a write to its keys.",
     rule: "A write is atomic, even if it is applied in slices (docs/concepts/long-commands.md).",
     foundBy: ["simulator"],
-    run: { applications: 1 },
     file: "replica/read/read-queue.js",
     right: "if (waitsForLongWrite(engine, command, db))",
     wrong: "if (false)",

@@ -1,9 +1,8 @@
 import type { Mutant } from "./mutant.ts";
 
-const inCommands = {
+const oneReply = {
   rule: "Each command gets exactly one reply, in order, as from a single node.",
   foundBy: ["simulator"],
-  run: { commands: 30 },
 } as const;
 
 /** Bugs in the order and number of a connection's replies. */
@@ -11,7 +10,7 @@ export const replies: readonly Mutant[] = [
   {
     name: "long-read-answered-twice",
     bug: "A queued read that continues in slices is reported as answered after its first slice too.",
-    ...inCommands,
+    ...oneReply,
     file: "replica/read/read-queue.js",
     right: "this.#parts.longReads.add(origin, rest);",
     wrong: "{ this.#parts.longReads.add(origin, rest); origin.answered(); }",
@@ -19,9 +18,8 @@ export const replies: readonly Mutant[] = [
   {
     name: "error-overtakes-reply",
     bug: "A read that has timed out gets its error while an earlier write of its connection is unanswered.",
-    rule: inCommands.rule,
+    rule: oneReply.rule,
     foundBy: ["simulator"],
-    run: { stalls: 10 },
     file: "replica/read/read-queue.js",
     right: "queued.after?.isDone === false",
     wrong: "queued.after?.isDone === false && queued.first.group.error === undefined",

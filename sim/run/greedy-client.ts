@@ -6,6 +6,7 @@ import { Prng } from "../prng.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import { ClientLink } from "./client-link.ts";
 import type { SimNode } from "./node.ts";
+import type { RunOptions } from "./options.ts";
 
 /** The lowered limit. The session table is full after a few seconds, so other clients see both states. */
 const sessionsMax = 16;
@@ -39,8 +40,8 @@ export class GreedyClient<Node extends { readonly id: string } = SimNode> implem
   /** The number of commands without a reply. */
   pending = 0;
 
-  static isIn(seed: number): boolean {
-    return seed % 8 === 7;
+  static isIn(seed: number, { parameters }: RunOptions): boolean {
+    return parameters?.leaksSessions ?? seed % 8 === 7;
   }
 
   constructor(seed: number, scheduler: Scheduler, transport: Send<Node>) {

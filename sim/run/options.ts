@@ -1,9 +1,10 @@
 import { calmNetwork } from "../network/network.ts";
 import type { Knobs, StormFault } from "../world/knobs.ts";
+import type { RunParameters } from "./parameters.ts";
 import type { WorkloadOptions } from "./workload.ts";
 
 /** Overrides for the parameters that a seed would draw. */
-export interface RunOptions {
+export interface RunSize {
   /** Simulated seconds of the safety phase. */
   readonly seconds?: number;
   /** Selects a run in which the cluster is split until it has this many shards: see sim/shards. */
@@ -29,6 +30,15 @@ export interface RunOptions {
   readonly faults?: readonly StormFault[];
   /** Disables network faults, except partitions and slow links. */
   readonly isCalm?: boolean;
+}
+
+export interface RunOptions extends RunSize {
+  /** Replaces the drawn parameters. The other options still override these. */
+  readonly parameters?: RunParameters;
+  /** The name of the planted bug to enable. It needs a `SeedPool` on a `Planted` build. */
+  readonly bug?: string;
+  /** In a `SeedPool`, ends the run at its first violation and reports only that one. */
+  readonly failsFast?: boolean;
 }
 
 export const usualSeconds = 30;

@@ -5,17 +5,22 @@ import { SeedPool } from "./pool.ts";
 import { Progress } from "./progress.ts";
 import type { RunResult } from "./run.ts";
 
+const bug = "at-tick";
+
 /** Calls `run` with a pool in which each node executes the code `deed` at its first tick. */
 async function poolAt(
   deed: string,
   timeoutMs: number,
   run: (pool: SeedPool) => Promise<void>,
 ): Promise<void> {
-  using planted = new Planted({
-    file: "raft/raw-node.js",
-    right: "tick(elapsed = 1) {",
-    wrong: `tick(elapsed = 1) { ${deed}`,
-  });
+  using planted = new Planted([
+    {
+      name: bug,
+      file: "raft/raw-node.js",
+      right: "tick(elapsed = 1) {",
+      wrong: `tick(elapsed = 1) { ${deed}`,
+    },
+  ]);
   const pool = new SeedPool(1, { timeoutMs, script: planted.seedWorker });
   try {
     await run(pool);
@@ -31,7 +36,7 @@ function textOf({ violations }: RunResult): string {
 
 test("a seed that runs in a circle fails, and says where it is", async () => {
   await poolAt("function circle() { for (;;); } circle();", 6_000, async (pool) => {
-    const result = await pool.run(3, {});
+    const result = await pool.run(3, { bug });
     const text = textOf(result);
     assert.match(text, /^Stands still: no end after 6 s/);
     assert.match(text, /come to \d+\.\d{3} ms of simulated time, [1-9]\d* events/);
@@ -44,7 +49,7 @@ test("a seed that runs in a circle fails, and says where it is", async () => {
 test("a seed in a circle of promises fails too", async () => {
   const circle = "void (async function circle() { for (;;) await undefined; })();";
   await poolAt(circle, 6_000, async (pool) => {
-    assert.match(textOf(await pool.run(3, {})), /^Stands still: .*\nit does not even hear a debugger/);
+    assert.match(textOf(await pool.run(3, { bug })), /^Stands still: .*\nit does not even hear a debugger/);
   });
 });
 
@@ -53,8 +58,8 @@ test("a thread that ends takes its seed with it, and no other one", async () => 
   process.env.KVORUM_ENDS = "1";
   await poolAt("if (process.env.KVORUM_ENDS) process.exit(7);", 60_000, async (pool) => {
     delete process.env.KVORUM_ENDS;
-    assert.match(textOf(await pool.run(3, { seconds: 1 })), /The thread has ended with 7/);
-    const { violations, events } = await pool.run(3, { seconds: 1 });
+    assert.match(textOf(await pool.run(3, { bug, seconds: 1 })), /The thread has ended with 7/);
+    const { violations, events } = await pool.run(3, { bug, seconds: 1 });
     assert.deepEqual(violations, []);
     assert.ok(events > 0);
   });

@@ -18,10 +18,16 @@ export class Progress {
   /** The end of the current simulated second, and the event count at its start. */
   #untilMs = 0;
   #before = 0;
+  #isStopped = false;
 
   constructor(shared: SharedProgress = sharedProgress()) {
     this.#shared = shared;
     shared.fill(0, 0, 2);
+  }
+
+  /** Ends the run after the current event. */
+  stop(): void {
+    this.#isStopped = true;
   }
 
   /** Must be called after each event. Throws if one simulated second has implausibly many events. */
@@ -30,7 +36,7 @@ export class Progress {
     shared[0] = nowMs;
     shared[1] = events;
     // Terminating a worker does not stop an endless chain of microtasks, so the run has to stop itself.
-    if (shared[2] === 1) throw new StandStill("Stopped from outside.");
+    if (shared[2] === 1 || this.#isStopped) throw new StandStill("Stopped from outside.");
     if (nowMs >= this.#untilMs) {
       this.#untilMs = nowMs + 1_000;
       this.#before = events;

@@ -21,7 +21,8 @@ import { sliceEtcdRequests } from "./etcd/slicing.ts";
 import { GreedyClient, sendOverLink } from "./greedy-client.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
 import { ClusterOperator } from "./operator.ts";
-import { limited, type RunOptions } from "./options.ts";
+import { limited, type RunOptions, type RunSize } from "./options.ts";
+import { knobsOf } from "./parameters.ts";
 import { drawPrograms, Programs } from "./programs/programs.ts";
 import { Progress, StandStill } from "./progress.ts";
 import { votersOf } from "./raft-observer.ts";
@@ -87,6 +88,7 @@ export class SimRun {
   readonly world: SimWorld;
   readonly #seed: number;
   readonly #seconds: number;
+  readonly #leaksSessions: boolean;
   readonly #nodes: SimNode[] = [];
   readonly #clients: SimClient[] = [];
   readonly #watch: ClusterObserver;
@@ -104,8 +106,13 @@ export class SimRun {
     this.#seed = seed;
     this.#progress = progress;
     const random = new Prng(seed);
-    const knobs = drawKnobs(random);
-    const drawn = { knobs, workload: drawWorkload(new Prng(random.uint32()), knobs.voters) };
+    const { parameters } = options;
+    this.#leaksSessions = GreedyClient.isIn(seed, options);
+    const knobs = parameters === undefined ? drawKnobs(random) : knobsOf(parameters);
+    const drawn = {
+      knobs,
+      workload: parameters?.workload ?? drawWorkload(new Prng(random.uint32()), knobs.voters),
+    };
     const { knobs: own, workload, seconds } = limited(drawn, options);
     this.world = new SimWorld(random, own);
     this.#seconds = seconds;
@@ -119,13 +126,14 @@ export class SimRun {
     this.#watch.onDied = (nodeProcess) => this.#died(nodeProcess);
     this.#watch.onRefused = (nodeProcess, error) => this.#refused(nodeProcess, error);
     this.world.leading = () => this.#leading;
-    const usual = drawPrograms(seed);
+    const usual = parameters === undefined ? drawPrograms(seed) : { programs: 0, applications: 0 };
     const { programs = usual.programs, applications = usual.applications } = options;
     const counts = { programs, applications };
     if (programs + applications > 0)
-      this.#programs = new Programs({ world: this.world, nodes: this.#nodes, seed, counts });
+      this.#programs = new Programs({ world: this.world, nodes: this.#nodes, seed, counts, parameters });
     // Members are exempt from the session limit only after an upgrade, which a run may never complete.
-    if (GreedyClient.isIn(seed) || workload.usesLeases) this.world.network.oldReleases = 0;
+    if (parameters !== undefined || this.#leaksSessions || workload.usesLeases)
+      this.world.network.oldReleases = 0;
     this.#addNodes(first);
     this.#addClients();
     this.#operator = new ClusterOperator(this.world, this.#nodes);
@@ -136,12 +144,12 @@ export class SimRun {
     const words = [describeKnobs(this.world.knobs), describeWorkload(this.#workload)];
     if (programs > 0) words.push(`${programs} programs`);
     if (applications > 0) words.push(`${applications} applications`);
-    if (GreedyClient.isIn(this.#seed)) words.push("a client leaks sessions");
+    if (this.#leaksSessions) words.push("a client leaks sessions");
     return words.join("; ");
   }
 
   /** The dimensions of the run that shrinking can reduce. */
-  get size(): Required<RunOptions> {
+  get size(): Required<RunSize> {
     const { voters, learners, faults, network } = this.world.knobs;
     const isCalm = network === calmNetwork;
     const { programs = 0, applications = 0 } = this.#programs?.counts ?? {};
@@ -165,7 +173,7 @@ export class SimRun {
   async run(): Promise<RunResult> {
     using _ = sliceEtcdRequests();
     observeReached((point) => this.#reached.count(point));
-    using greedy = GreedyClient.isIn(this.#seed)
+    using greedy = this.#leaksSessions
       ? new GreedyClient(
           this.#seed,
           this.world.scheduler,

@@ -8,6 +8,9 @@ import { runOf } from "./run-of.ts";
 import type { SeedTask } from "./seed-worker.ts";
 import { whereIs } from "./where.ts";
 
+/** The trace hash of a run that exceeded its real-time limit or whose thread died. */
+export const unfinished = "unfinished";
+
 /** Why a seed has no result, and the end of its trace if that is available. */
 interface Loss {
   readonly text: string;
@@ -81,7 +84,7 @@ export class SeedThread {
   #lost(seed: number, options: RunOptions, { text, traceLines }: Loss): RunResult {
     const [simulatedMs = 0, events = 0] = this.#progress;
     return {
-      ...{ seed, simulatedMs, events, traceLines, traceHash: "unfinished" },
+      ...{ seed, simulatedMs, events, traceLines, traceHash: unfinished },
       violations: [{ checker: "crash", text }],
       description: runOf(seed, options).description,
       operations: { known: 0, unknown: 0, failed: 0 },

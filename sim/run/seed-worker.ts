@@ -1,4 +1,6 @@
 import { parentPort, workerData } from "node:worker_threads";
+import { observeViolations, type Violation } from "../checkers/checker.ts";
+import { enableBug } from "../mutants/switch.ts";
 import type { RunOptions } from "./options.ts";
 import { Progress } from "./progress.ts";
 import type { RunResult } from "./run.ts";
@@ -23,10 +25,20 @@ parentPort?.on("message", async ({ seed, options }: SeedTask) => {
 
 async function resultOf(seed: number, options: RunOptions): Promise<RunResult> {
   unhandled = [];
-  const run = runOf(seed, options, new Progress(workerData));
+  using _ = enableBug(options.bug);
+  const progress = new Progress(workerData);
+  let first: Violation | undefined;
+  observeViolations((violation) => {
+    if (!options.failsFast) return;
+    first ??= violation;
+    progress.stop();
+  });
+  const run = runOf(seed, options, progress);
   showTrace(run);
   const result = await run.run();
   await new Promise((resolve) => setImmediate(resolve));
+  // The final checks of a stopped run also report its unfinished work.
+  if (first !== undefined) return { ...result, violations: [first] };
   const more = unhandled.map((text) => ({ checker: "crash", text: `A node has failed: ${text}` }));
   return { ...result, violations: [...result.violations, ...more] };
 }

@@ -7,7 +7,8 @@ import { SeedPool } from "./pool.ts";
 import type { RunResult } from "./run.ts";
 import { shrink } from "./shrink.ts";
 
-const initial = testSize({ seconds: 2, programs: 0, applications: 0 }, {});
+const bug = "linearizable-reads-stale";
+const initial = { bug, ...testSize({ seconds: 2, programs: 0, applications: 0 }, {}) };
 
 async function firstFailure(pool: SeedPool): Promise<RunResult> {
   for (let seed = 1; ; seed++) {
@@ -17,7 +18,7 @@ async function firstFailure(pool: SeedPool): Promise<RunResult> {
 }
 
 test("a failure becomes smaller, and what is left fails in the same way each time", async () => {
-  using planted = new Planted(mutants.find(({ name }) => name === "linearizable-reads-stale")!);
+  using planted = new Planted(mutants.filter(({ name }) => name === bug));
   const pool = new SeedPool(1, { script: planted.seedWorker });
   try {
     const failure = await firstFailure(pool);

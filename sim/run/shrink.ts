@@ -1,10 +1,10 @@
-import type { RunOptions } from "./options.ts";
+import type { RunOptions, RunSize } from "./options.ts";
 import type { SeedPool } from "./pool.ts";
 import type { RunResult } from "./run.ts";
 import { runOf } from "./run-of.ts";
 
 /** The dimensions of a run: the drawn values, with any reductions applied. */
-type Size = Required<RunOptions>;
+type Size = Required<RunSize>;
 
 /** The ways to reduce a run. Each lists its smallest candidates first. */
 const ways: readonly ((size: Size) => Partial<Size>[])[] = [

@@ -42,7 +42,8 @@ async function ask(session: Session, worker: Worker, expression: string): Promis
     scripts.set(scriptId, url);
   });
   const paused = new Promise<Paused>((resolve) => thread.on("Debugger.paused", resolve));
-  void thread.call("Debugger.enable");
+  // This can outlast the timeout. A pause that is already queued by then would never be resumed.
+  await thread.call("Debugger.enable");
   void thread.call("Debugger.pause");
   const { callFrames } = await paused;
   const { result } = await thread.call("Runtime.evaluate", { expression, returnByValue: true });

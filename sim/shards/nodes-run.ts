@@ -6,7 +6,7 @@ import { SessionIds } from "../checkers/shards/session-ids.ts";
 import type { Operation } from "../history/history.ts";
 import { SimSockets } from "../network/sockets.ts";
 import { Prng } from "../prng.ts";
-import type { RunOptions } from "../run/options.ts";
+import type { RunOptions, RunSize } from "../run/options.ts";
 import { Progress, StandStill } from "../run/progress.ts";
 import type { RunResult } from "../run/run.ts";
 import { SimWorld } from "../world/world.ts";
@@ -54,7 +54,7 @@ export abstract class NodesRun {
   protected abstract findings(): Pick<RunResult, "violations" | "reached">;
 
   /** The dimensions of the run that shrinking can reduce. */
-  get size(): Required<RunOptions> {
+  get size(): Required<RunSize> {
     const { shards, members, clients, seconds, isCalm } = this.plan;
     const faults = this.plan.faults.kinds.filter((fault) => fault !== "snapshot");
     return {

@@ -1,6 +1,7 @@
 import { limits } from "../../src/base/limits.ts";
 import type { Prng } from "../prng.ts";
 import { type RunOptions, usualSeconds } from "../run/options.ts";
+import { knobsOf } from "../run/parameters.ts";
 import { drawKnobs, type Knobs } from "../world/knobs.ts";
 import { type FaultOptions, splitFaults } from "./faults.ts";
 import type { Flags } from "./node.ts";
@@ -27,13 +28,36 @@ export interface Plan {
   readonly flags: Flags;
 }
 
+/** The random part of a plan. */
+export interface SplitParameters
+  extends Pick<Plan, "members" | "isCalm" | "flags">,
+    Pick<FaultOptions, "aimChance" | "every"> {
+  /** Whether a write needs all members, in runs with one shard. */
+  readonly writesToAll: boolean;
+}
+
+function drawSplits(random: Prng): SplitParameters {
+  return {
+    members: random.pick([1, 3, 3, 3]),
+    isCalm: random.chance(0.5),
+    aimChance: random.pick([0.15, 0.3, 0.6]),
+    every: { minMs: 100, meanMs: random.pick([1_500, 10_000]) },
+    flags: {
+      redirect: random.pick(["forward", "forward", "moved"]),
+      "read-mode": random.pick(["linearizable", "lease", "quorum"]),
+      "election-timeout": random.pick(["200", "500"]),
+      "write-timeout": random.pick(["1000", "5000"]),
+    },
+    writesToAll: random.chance(0.25),
+  };
+}
+
 export function drawPlan(random: Prng, options: RunOptions): Plan {
-  const drawn = { members: random.pick([1, 3, 3, 3]), isCalm: random.chance(0.5) };
+  const drawn = options.parameters?.splits ?? drawSplits(random);
   const { stalls = 0, failovers = 0, commands = 0, operations = 0 } = options;
   const isTimed = stalls + failovers + commands > 0;
-  if (failovers > 0) drawn.members = 3;
-  const { shards = operations > 0 ? 4 : stalls + commands > 0 ? 1 : 2, voters: members = drawn.members } =
-    options;
+  const { shards = operations > 0 ? 4 : stalls + commands > 0 ? 1 : 2 } = options;
+  const members = options.voters ?? (failovers > 0 ? 3 : drawn.members);
   const allowed: readonly string[] = options.faults ?? (isTimed ? [] : splitFaults);
   return {
     shards,
@@ -48,24 +72,25 @@ export function drawPlan(random: Prng, options: RunOptions): Plan {
     faults: {
       kinds: splitFaults.filter((fault) => fault === "snapshot" || allowed.includes(fault)),
       aims: options.aims ?? [],
-      aimChance: random.pick([0.15, 0.3, 0.6]),
-      every: { minMs: 100, meanMs: random.pick([1_500, 10_000]) },
+      aimChance: drawn.aimChance,
+      every: drawn.every,
     },
     flags: {
-      redirect: random.pick(["forward", "forward", "moved"]),
+      ...drawn.flags,
       "notify-keyspace-events": "Ex",
-      "read-mode": random.pick(["linearizable", "lease", "quorum"]),
-      "election-timeout": random.pick(["200", "500"]),
-      "write-timeout": random.pick(["1000", "5000"]),
       ...(isTimed && { redirect: "forward", "write-timeout": "5000" }),
       ...(commands > 0 && { databases: "64" }),
-      ...(shards === 1 && random.chance(0.25) && { "write-quorum": String(members) }),
+      ...(shards === 1 && drawn.writesToAll && { "write-quorum": String(members) }),
     },
   };
 }
 
 /** Draws the machines' parameters. Their disks sync fast enough for a learner to catch up with small segments. */
-export function drawMachines(random: Prng, { stalls, failovers, commands, operations }: RunOptions): Knobs {
+export function drawMachines(
+  random: Prng,
+  { stalls, failovers, commands, operations, parameters }: RunOptions,
+): Knobs {
+  if (parameters !== undefined) return knobsOf(parameters);
   const knobs = drawKnobs(random);
   // Deadlines are checked against simulated time, and no member may stall by chance.
   const quick = { minMs: 0.05, meanMs: 0.2 };

@@ -8,12 +8,13 @@ import {
   type Restored,
   type Write,
 } from "../../../src/raft/index.ts";
-import { coreAt, withMutant } from "../../../test/support/raft/core.ts";
 import type { Core } from "../../../test/support/raft/member.ts";
 import type { MemoryDisk } from "../../../test/support/raft/memory-disk.ts";
 import { RaftStorm } from "../../../test/support/raft/storm.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import { mutants } from "../../mutants/index.ts";
+import { Planted } from "../../mutants/plant.ts";
+import { enableBug } from "../../mutants/switch.ts";
 import { ClusterCheckers } from "./index.ts";
 import type { Observation } from "./observation.ts";
 
@@ -110,8 +111,17 @@ const planted: readonly [name: string, checker: RegExp][] = [
 
 for (const [name, checker] of planted) {
   test(`the checkers find ${name}`, async () => {
-    const core = await withMutant(mutants.find((mutant) => mutant.name === name)!, coreAt);
-    for (let seed = 1; seed <= 300; seed++) if (checker.test(run(core, seed).join("\n"))) return;
+    using copy = new Planted(
+      mutants.filter((mutant) => mutant.name === name),
+      ["src/base", "src/raft"],
+    );
+    const core = await copy.load<Core>("src/raft/raw-node.js");
+    using _ = enableBug(name);
+    for (let seed = 1; seed <= 300; seed++) {
+      if (!checker.test(run(core, seed).join("\n"))) continue;
+      assert.deepEqual(run({ RawNode }, seed), [], "the control run fails too");
+      return;
+    }
     assert.fail("not found");
   });
 }

@@ -11,6 +11,7 @@ import type { SimWatcher } from "../coordination/watcher.ts";
 import { EtcdUsers } from "../etcd/etcd-users.ts";
 import type { NodeProcess, SimNode } from "../node.ts";
 import { serverOf } from "../node-server.ts";
+import type { RunParameters } from "../parameters.ts";
 import type { Program, ProgramParts } from "./program.ts";
 
 /** The number of programs in a run, by kind. */
@@ -40,6 +41,7 @@ export interface ProgramsParts {
   readonly nodes: readonly SimNode[];
   readonly seed: number;
   readonly counts: ProgramCounts;
+  readonly parameters: RunParameters | undefined;
 }
 
 /**
@@ -73,7 +75,7 @@ export class Programs {
     this.#sockets = new SimSockets(world.scheduler, new Prng(random.uint32()));
     // The features that programs use are unavailable until the last node with an old release is upgraded.
     world.network.oldReleases = random.pick([0, 0, 0, 0.2]);
-    this.#historyBytesMax = random.pick([1 << 28, 20_000, 2_000]);
+    this.#historyBytesMax = parts.parameters?.historyBytesMax ?? random.pick([1 << 28, 20_000, 2_000]);
     this.#teams = [
       [new Coordination(world.knobs, world.scheduler, nodes), counts.programs],
       [new Applications(world), counts.applications && counts.applications + 1],

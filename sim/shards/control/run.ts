@@ -4,7 +4,7 @@ import type { Dialer } from "../../../src/platform/net/net-connect.ts";
 import { ReplyError } from "../../../src/protocol/reply.ts";
 import { SimProcess } from "../../machine/process.ts";
 import { emptyWrite, GreedyClient } from "../../run/greedy-client.ts";
-import type { RunOptions } from "../../run/options.ts";
+import type { RunOptions, RunSize } from "../../run/options.ts";
 import type { Progress } from "../../run/progress.ts";
 import type { RunResult } from "../../run/run.ts";
 import { FaultCounts } from "../../world/fault-counts.ts";
@@ -50,6 +50,7 @@ export class ControlRun extends NodesRun {
   protected readonly observer: ShardObserver<HostedNode>;
   readonly #hosts: readonly Host[];
   readonly #kinds: readonly StormFault[];
+  readonly #leaksSessions: boolean;
   readonly #faults: HostFaults;
   readonly #administrator: Administrator;
   readonly #auditor: Auditor;
@@ -70,7 +71,9 @@ export class ControlRun extends NodesRun {
       .slice(0, plan.members)
       .map((id) => `${id}=${id}:17000`)
       .join();
-    const flags = { ...plan.flags, shards: String(Math.min(plan.shards - 1, random.pick([1, 1, 2])) || 1) };
+    this.#leaksSessions = GreedyClient.isIn(seed, options);
+    const initialShards = options.parameters?.initialShards ?? random.pick([1, 1, 2]);
+    const flags = { ...plan.flags, shards: String(Math.min(plan.shards - 1, initialShards) || 1) };
     const onJoin = (host: Host): void => this.#faults.aimAtJoin(host, plan.faults.aimChance);
     const hostParts = { world, sockets, onJoin, onDiskCall: this.#onDiskCall.bind(this) };
     this.#hosts = ids.map(
@@ -106,11 +109,11 @@ export class ControlRun extends NodesRun {
       `${plan.operations} operations on ${ids.length} machines, ${plan.members} of them founders`,
       ...Object.entries(flags).map(([name, value]) => `${name} ${value}`),
       `faults ${this.#kinds.join(", ")}`,
-      ...(GreedyClient.isIn(seed) ? ["a client leaks sessions"] : []),
+      ...(this.#leaksSessions ? ["a client leaks sessions"] : []),
     ].join("; ");
   }
 
-  override get size(): Required<RunOptions> {
+  override get size(): Required<RunSize> {
     return { ...super.size, faults: this.#kinds };
   }
 
@@ -121,7 +124,7 @@ export class ControlRun extends NodesRun {
     });
     if (!isFounded) return;
     for (const node of this.nodes) void this.#health.watch(node);
-    using greedy = GreedyClient.isIn(this.seed) ? this.#leakSessions() : undefined;
+    using greedy = this.#leaksSessions ? this.#leakSessions() : undefined;
     if (!(await this.#operate()) || !(await this.#drain())) return;
     await this.#audit();
     if (greedy !== undefined) await this.#expectWrites(greedy);
@@ -231,7 +234,7 @@ export class ControlRun extends NodesRun {
       permanentKeys,
       [...workloadKeys, ...queueKeys],
     );
-    const alarm = GreedyClient.isIn(this.seed) ? "too many sessions" : undefined;
+    const alarm = this.#leaksSessions ? "too many sessions" : undefined;
     await this.#complete("a member is not ready, or has an alarm", () =>
       this.#administrator.untilHealthy(alarm),
     );

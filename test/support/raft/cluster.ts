@@ -12,13 +12,12 @@ import {
   type LogIndex,
   type Message,
   type NodeId,
-  type RawNode,
+  RawNode,
   type ReadToken,
   type Ready,
   type Refusal,
   type Term,
 } from "../../../src/raft/index.ts";
-import { core } from "./core.ts";
 import { Member } from "./member.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 
@@ -102,19 +101,24 @@ export class Cluster {
     const place = this.#members.size;
     const random = (below: number) => Math.min(place, below - 1);
     this.applied.set(id, []);
-    const member = new Member(core, { ...quickConfig, random, ...config, ...configOf?.(id), id }, disk, {
-      ready: (_, ready) => {
-        this.network.push(...ready.messages);
-        for (const { token, index } of ready.reads) this.reads.push({ id, token, index });
-        for (const token of ready.failedReads) this.failedReads.push({ id, token });
-        onReady?.(id, ready);
+    const member = new Member(
+      { RawNode },
+      { ...quickConfig, random, ...config, ...configOf?.(id), id },
+      disk,
+      {
+        ready: (_, ready) => {
+          this.network.push(...ready.messages);
+          for (const { token, index } of ready.reads) this.reads.push({ id, token, index });
+          for (const token of ready.failedReads) this.failedReads.push({ id, token });
+          onReady?.(id, ready);
+        },
+        written: () => {},
+        applied: (_, { kind, payload }) => {
+          if (kind === COMMANDS) this.applied.get(id)!.push(payload.toString());
+        },
+        restored: () => {},
       },
-      written: () => {},
-      applied: (_, { kind, payload }) => {
-        if (kind === COMMANDS) this.applied.get(id)!.push(payload.toString());
-      },
-      restored: () => {},
-    });
+    );
     this.#members.set(id, member);
   }
 

@@ -1,0 +1,4 @@
+import { testCatches } from "./catch-tests.ts";
+import { raftGroup } from "./scenarios/raft-group.ts";
+
+testCatches(raftGroup);

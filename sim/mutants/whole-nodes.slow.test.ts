@@ -1,0 +1,4 @@
+import { testCatches } from "./catch-tests.ts";
+import { wholeNodes } from "./scenarios/whole-nodes.ts";
+
+testCatches(wholeNodes);

@@ -1,0 +1,25 @@
+import { defaultConfig } from "../../src/raft/index.ts";
+import type { SplitParameters } from "../shards/plan.ts";
+import type { Knobs } from "../world/knobs.ts";
+import type { WorkloadOptions } from "./workload.ts";
+
+/**
+ * Values for the parameters that a seed normally draws. With them, the seed selects only the schedule: the commands,
+ * delays and faults. This is plain data, because it is sent to a worker thread.
+ */
+export interface RunParameters {
+  readonly knobs: Omit<Knobs, "raft">;
+  readonly raft: Omit<Knobs["raft"], "toleratesLostTail">;
+  readonly workload: WorkloadOptions;
+  readonly splits: SplitParameters;
+  /** Whether a client fills the session table. */
+  readonly leaksSessions: boolean;
+  /** The size limit of the change history, in runs with programs. */
+  readonly historyBytesMax: number;
+  /** The number of shards at the start, in runs with the controller. */
+  readonly initialShards: number;
+}
+
+export function knobsOf({ knobs, raft }: RunParameters): Knobs {
+  return { ...knobs, raft: { ...defaultConfig, ...raft } };
+}
