@@ -8,7 +8,8 @@ import type { RunResult } from "./run.ts";
 import { shrink } from "./shrink.ts";
 
 const bug = "linearizable-reads-stale";
-const initial = { bug, ...testSize({ seconds: 2, programs: 0, applications: 0 }, {}) };
+/** Long enough that shortening the run outweighs the additional events of a cluster without faults. */
+const initial = { bug, ...testSize({ seconds: 8, programs: 0, applications: 0 }, {}) };
 
 async function firstFailure(pool: SeedPool): Promise<RunResult> {
   for (let seed = 1; ; seed++) {
