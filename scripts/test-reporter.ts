@@ -25,7 +25,8 @@ export default async function* reporter(events: AsyncIterable<TestEvent>): Async
     } else if (type === "test:pass" || type === "test:fail") {
       const path = [...reported.slice(0, data.nesting), data.name];
       if (type === "test:fail") send({ type: "failed", path, reason: describe(data.details.error) });
-      else if (data.skip !== undefined) send({ type: "skipped", path, reason: String(data.skip) });
+      else if ((data.skip ?? data.todo) !== undefined)
+        send({ type: "skipped", path, reason: String(data.skip ?? data.todo) });
       else send({ type: data.details.type === "suite" ? "suite-ended" : "passed", path });
     }
   }

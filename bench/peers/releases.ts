@@ -9,8 +9,8 @@ export type Product = "Redis" | "Valkey";
 
 /** The current release of each product on conda-forge, and the folder that `.ci/run` also installs it in. */
 const releases = {
-  Redis: { program: "redis-server", version: "8.8", folder: "redis-8.8" },
-  Valkey: { program: "valkey-server", version: "9", folder: "valkey-9" },
+  Redis: { program: "redis-server", version: "8.8", folder: "redis-server-8.8" },
+  Valkey: { program: "valkey-server", version: "9", folder: "valkey-server-9" },
 } as const;
 
 const cacheFolder = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "kvorum-tests");
