@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { firstSeed as first } from "../../test/support/seed.ts";
 import { testSize } from "../../test/support/test-size.ts";
 import { SimRun } from "./run.ts";
 import { runChecked } from "./run-checked.ts";
 
-/** KVORUM_SEED and KVORUM_SEEDS select other seeds. Use `npm run sim` for longer runs, as .ci/run does. */
-const first = Number(process.env.KVORUM_SEED ?? 1);
+/** KVORUM_TESTS_SEED and KVORUM_SEEDS select other seeds. Use `npm run sim` for longer runs. */
 const count = Number(process.env.KVORUM_SEEDS ?? testSize(4, 6));
 
 test("a seed is a run: the same one twice has one trace, another one has another", async () => {

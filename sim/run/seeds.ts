@@ -59,7 +59,6 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
     print(describeFailure(...(await shrink(pool, failures[0], options.run, print))));
   await pool.close();
   print(totals.report(performance.now() - startMs));
-  // End with the same summary line as the tests, so that .ci/run can add up both.
   print(`${totals.seeds - totals.failed} passed, ${totals.failed} failed`);
   // Restricted runs reach fewer named states, so only unrestricted ones must reach them all.
   const isWhole = Object.keys(options.run).every((option) => option === "shards");

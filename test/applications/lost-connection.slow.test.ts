@@ -52,7 +52,7 @@ const bullmq: Program = async ({ connect }, name, loseLeader) => {
   let isLost = false;
   const work = async (job: { readonly name: string }): Promise<void> => {
     done.push(job.name);
-    await until(() => isLost);
+    await until(() => isLost, 5, workloadTimeoutMs);
   };
   const concurrency = 5;
   const settings = { ...options, concurrency };

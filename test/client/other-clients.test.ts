@@ -21,9 +21,8 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-const inAMinute = Date.now() + 60_000;
-
 test("set accepts expiry options and conditions in the syntax of other clients", async () => {
+  const inAMinute = Date.now() + 60_000;
   const deadlines: readonly (readonly unknown[])[] = [
     [{ EX: 60 }],
     [{ ex: 60 }],

@@ -4,7 +4,7 @@ import { KvClient, type KvClientError } from "../../src/client/index.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 test("a subscription to channels or patterns yields text or bytes until the loop exits", async () => {
   await using node = await LiveServer.start();
@@ -109,7 +109,10 @@ test("with `cache`, a value is fetched once, until it changes", async () => {
     for (let before = -1; before !== reads(); await client.get("k")) before = reads();
   };
   await client.get("k");
-  while (node.server.tracking.trackers.size === 0) await client.get("k");
+  await repeatWhile(
+    () => node.server.tracking.trackers.size === 0,
+    () => client.get("k"),
+  );
   await untilKept();
   const before = reads();
   for (let i = 0; i < 100; i++) assert.equal(await client.get("k"), "1");

@@ -4,7 +4,7 @@ import { memoryOf } from "../../bench/measure/memory.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Cluster } from "../support/cluster.ts";
 import { requireRight } from "../support/programs.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 
 /** The container's memory limit in MiB, and the size of the values in bytes. */
 const [limitMiB, valueBytes] = (process.env.KVORUM_TESTS_CONTAINER ?? "256,4000").split(",").map(Number) as [
@@ -62,9 +62,9 @@ test("members stay within their memory limit through writes, snapshots and joins
   const saveAll = (members: readonly string[], command: string): Promise<unknown> =>
     Promise.all(members.map((id) => cluster.call(id, command)));
   const clear = (id: string): Promise<void> =>
-    until(async () => (await cluster.call(id, "FLUSHALL")) === "OK");
+    until(async () => (await cluster.call(id, "FLUSHALL")) === "OK", 50, workloadTimeoutMs);
   const catchUp = (id: string): Promise<void> =>
-    until(async () => typeof (await cluster.call(id, "DBSIZE")) === "number", 50);
+    until(async () => typeof (await cluster.call(id, "DBSIZE")) === "number", 50, workloadTimeoutMs);
   for (const id of ids) start(id, "--cluster", cluster.list);
   const leader = await cluster.leader("n1");
   const [follower, lagging] = ids.filter((id) => id !== leader) as [string, string];
@@ -96,7 +96,7 @@ test("members stay within their memory limit through writes, snapshots and joins
   // The second snapshot deletes the log before the first, so both nodes below have to receive a snapshot.
   for (let i = 0; i < 2; i++) {
     await cluster.call(leader, "SET", "between", "snapshots");
-    await until(async () => (await cluster.call(leader, "SAVE")) === "OK", 50);
+    await until(async () => (await cluster.call(leader, "SAVE")) === "OK", 50, workloadTimeoutMs);
   }
   start(lagging);
   start("n4", "--join", cluster.peersOf(leader));

@@ -9,7 +9,7 @@ import { entryKinds } from "../../src/log/entry.ts";
 import type { Timer } from "../../src/platform/clock.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 // Unlike a node, a member without a server has no socket that keeps the process alive while it waits for a timer.
 const keepsAlive = setInterval(() => {}, 1000);
@@ -376,7 +376,10 @@ test("a failed snapshot is retried only after a delay", async () => {
   assert.equal(retries, 0);
   clock.aheadMs += limits.snapshotRetryMs;
   clock.look();
-  while (!run.durable.lastSaveOk) await client.call("SET", "k0", "v");
+  await repeatWhile(
+    () => !run.durable.lastSaveOk,
+    () => client.call("SET", "k0", "v"),
+  );
   assert.equal(retries, 1);
   await run.close();
 });

@@ -6,6 +6,7 @@ import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { flood, info } from "../support/server/cache-load.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { repeatWhile } from "../support/until.ts";
 
 /** The setting `etcd-database` on a single node. */
 
@@ -127,7 +128,10 @@ test("the history of the etcd database neither is limited by maxmemory nor count
   await redis.call("ETCD", "KEEP", "");
   assert.deepEqual(await flood(redis, 100, () => ["SET", "cached", "v".repeat(10_000)]), []);
   const { budget, replica } = front.redis.server;
-  while (budget.overdueChanges().length > 0) await redis.call("PING");
+  await repeatWhile(
+    () => budget.overdueChanges().length > 0,
+    () => redis.call("PING"),
+  );
   assert.ok(replica.store.history.bytesOf(0) < 400_000, "other histories get a tenth of maxmemory");
   const request = { key: bytes("object"), revision };
   const { kvs } = await etcd.call("KV/Range", ["RangeRequest", request], "RangeResponse");

@@ -6,7 +6,7 @@ import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 const count = 400;
@@ -75,7 +75,12 @@ test("reads and watches see all of a large delete or none of it", async () => {
   const request: Draft<"DeleteRangeRequest"> = { ...prefix, prev_kv: true };
   const deleting = client.call("KV/DeleteRange", ["DeleteRangeRequest", request], "DeleteRangeResponse");
   let size = await redis.call("DBSIZE");
-  while (size === count) size = await redis.call("DBSIZE");
+  await repeatWhile(
+    () => size === count,
+    async () => {
+      size = await redis.call("DBSIZE");
+    },
+  );
   equal(size, 0);
   const { deleted, prev_kvs } = await deleting;
   deepEqual([deleted, prev_kvs.length], [BigInt(count), count]);

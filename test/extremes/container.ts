@@ -4,7 +4,7 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { Running } from "../support/command-line.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
-import { until } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 import { describe, type Step } from "./step.ts";
 
 export interface ContainerOptions {
@@ -193,10 +193,14 @@ class LimitedMembers {
   /** Waits until all members have applied the log. Throws if there is a finding. */
   async #check(input: string): Promise<void> {
     for (const id of this.#ids)
-      await until(async () => {
-        const reply = await this.#cluster.call(id, "DEL", "absent key").catch(String);
-        return reply === 0 || this.#finding !== undefined;
-      });
+      await until(
+        async () => {
+          const reply = await this.#cluster.call(id, "DEL", "absent key").catch(String);
+          return reply === 0 || this.#finding !== undefined;
+        },
+        5,
+        workloadTimeoutMs,
+      );
     const peaks = this.#measure();
     this.#options.trace?.(`peak ${peaks.join(", ")} MiB after ${input}`);
     if (this.#finding !== undefined) throw new Error(`${this.#finding}\n  input: ${input}`);

@@ -104,7 +104,7 @@ test("ACL SETUSER handles many rules in linear time", async () => {
 
 test("the etcd gateway rejects large invalid requests in linear time, with a short error", async () => {
   await using front = await Front.start();
-  for (const [path, body] of [
+  const requests = [
     ["kv/range", `{"key":"YQ==","limit":${"1".repeat(200_000)}.0}`],
     ["kv/range", `{"key":"YQ==","limit":"${"1".repeat(200_000)}"}`],
     ["kv/range", `{"key":"${'\\"'.repeat(100_000)}`],
@@ -112,11 +112,14 @@ test("the etcd gateway rejects large invalid requests in linear time, with a sho
     ["kv/range", `{"limit":${"[".repeat(50_000)}${"]".repeat(50_000)}}`],
     ["kv/range", '{"sort_order":{"toString":1}}'],
     ["kv/txn", `${'{"success":[{"request_txn":'.repeat(10_000)}{}${"}]}".repeat(10_000)}`],
-  ] as const) {
-    const url = `http://127.0.0.1:${front.port}/v3/${path}`;
-    const response = await assertQuick(() => fetch(url, { method: "POST", body }));
-    assert.match(`${response.status} ${await response.text()}`, /^400 .{1,400}$/s);
-  }
+  ] as const;
+  await assertQuick(async () => {
+    for (const [path, body] of requests) {
+      const url = `http://127.0.0.1:${front.port}/v3/${path}`;
+      const response = await fetch(url, { method: "POST", body });
+      assert.match(`${response.status} ${await response.text()}`, /^400 .{1,400}$/s);
+    }
+  });
 });
 
 test("error codes from scripts and denied names take bounded memory", async () => {

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RawNode } from "../../src/raft/index.ts";
 import { RaftStorm } from "../support/raft/storm.ts";
+import { firstSeed as first } from "../support/seed.ts";
 import { testSize } from "../support/test-size.ts";
 
 /**
- * Seeded runs of whole clusters (storm.ts), checked by checker.ts. KVORUM_SEED and KVORUM_SEEDS choose
+ * Seeded runs of whole clusters (storm.ts), checked by checker.ts. KVORUM_TESTS_SEED and KVORUM_SEEDS choose
  * others, and a failure names its seed.
  */
-const first = Number(process.env.KVORUM_SEED ?? 1);
 const count = Number(process.env.KVORUM_SEEDS ?? testSize(80, 200));
 
 test(`random runs keep every guarantee and recover (seeds ${first} to ${first + count - 1})`, () => {
@@ -18,7 +18,7 @@ test(`random runs keep every guarantee and recover (seeds ${first} to ${first + 
     try {
       storm.run(4_000);
     } catch (error) {
-      throw new Error(`KVORUM_SEED=${seed}: ${error}\n${storm.trace.slice(-40).join("\n")}`, {
+      throw new Error(`KVORUM_TESTS_SEED=${seed}: ${error}\n${storm.trace.slice(-40).join("\n")}`, {
         cause: error,
       });
     }

@@ -23,6 +23,7 @@ import { requireProgram } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { repeatWhile } from "../support/until.ts";
 
 async function makeCertificates(folder: string, ...options: readonly string[]): Promise<string> {
   const { code, stderr } = await runKvorum(["cert", folder, ...options]);
@@ -200,7 +201,12 @@ test("with certificate-only login, the holder of a user's certificate never beco
   assert.match(await put("client-guest"), /^400/);
   admin.destroy();
   let metrics = "";
-  while (!metrics.includes('{reason="tls handshake"} 1')) metrics = await ask("client", http, "/metrics");
+  await repeatWhile(
+    () => !metrics.includes('{reason="tls handshake"} 1'),
+    async () => {
+      metrics = await ask("client", http, "/metrics");
+    },
+  );
   const expiry = Date.parse(new X509Certificate(read(made, "node.crt")).validTo) / 1000;
   for (const line of [
     'kvorum_connections_ended_total{reason="tls-plain"} 1',

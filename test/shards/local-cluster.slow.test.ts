@@ -3,13 +3,13 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type Running, runKvorum, startKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 
-/** `kvorum cluster` listens on 127.0.0.1, so no other test may use these ports or those 10000 above. */
-const basePort = 21_640;
+const basePort = await reservePort(4);
 
 function stopping(running: Running): AsyncDisposable {
   return {

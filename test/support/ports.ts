@@ -2,20 +2,20 @@ import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
 
-/** The distance between a client port and its default peer port, in kvorum and in Redis Cluster. */
-const peerPortOffset = 10_000;
-/** Ports and their peer ports are below the ephemeral range, so that no outgoing connection takes them. */
+/** The distances from a client port to itself, and to the default ports for cluster clients and for peers. */
+const offsets = [0, 5_555, 10_000];
+/** All ports are below the ephemeral range, so that no outgoing connection takes them. */
 const range = { from: 10_000, to: 20_000 } as const;
 const drawsMax = 1_000;
 
 /**
- * Reserves `count` consecutive TCP ports of 127.0.0.1 and their peer ports until this process exits, and returns
+ * Reserves `count` consecutive TCP ports of 127.0.0.1 and their derived ports until this process exits, and returns
  * the first. No other caller in any process gets them, even while their server is down.
  */
 export async function reservePort(count = 1): Promise<number> {
   for (let draw = 0; draw < drawsMax; draw++) {
     const first = randomInt(range.from, range.to - count);
-    const ports = Array.from({ length: count }, (_, i) => [first + i, first + i + peerPortOffset]).flat();
+    const ports = Array.from({ length: count }, (_, i) => offsets.map((offset) => first + i + offset)).flat();
     const results = await Promise.all(ports.map(async (port) => (await lock(port)) && isUnused(port)));
     if (results.every(Boolean)) return first;
   }

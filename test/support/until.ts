@@ -15,6 +15,11 @@ export async function until(
   await poll(condition, intervalMs, timeoutMs);
 }
 
+/** Repeats `step` while `condition` is true, with the timeout of `until`. */
+export function repeatWhile(condition: () => boolean, step: () => Promise<unknown>): Promise<void> {
+  return until(() => !condition() || step().then(() => !condition()), 0);
+}
+
 /**
  * Resolves with the first truthy result of `read`, which it calls every `intervalMs` on the test's clock, or in every
  * event loop iteration if that is 0. Rejects after `timeoutMs`, even if `read` hangs, with its source text and the

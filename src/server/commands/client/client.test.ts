@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { LiveServer } from "../../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
-import { until } from "../../../../test/support/until.ts";
+import { repeatWhile, until } from "../../../../test/support/until.ts";
 
 testBesideRedis({
   "names of clients": [
@@ -195,7 +195,12 @@ test("CLIENT LIST shows other clients' state: MULTI, NO-EVICT, NO-TOUCH, a parti
   other.send("*2\r\n$3\r\nGET\r\n");
   using me = await RawClient.connect(node.port);
   let line = "";
-  while (!line.includes("qbuf=13 ")) line = String(await me.call("client", "list", "id", "1"));
+  await repeatWhile(
+    () => !line.includes("qbuf=13 "),
+    async () => {
+      line = String(await me.call("client", "list", "id", "1"));
+    },
+  );
   assert.match(line, / flags=xeT .* multi=2 watch=2 qbuf=13 qbuf-free=\d+ .* multi-mem=\d{3} /);
   assert.match(line, / tot-net-in=180\n/);
   assert.match(

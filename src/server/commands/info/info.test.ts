@@ -5,6 +5,7 @@ import { late, local } from "../../../../test/support/server/conversation.ts";
 import { LiveServer } from "../../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
+import { repeatWhile } from "../../../../test/support/until.ts";
 import { version } from "../../../base/version.ts";
 
 testBesideRedis({
@@ -110,7 +111,12 @@ test("INFO counts connections, commands, bytes, errors and expired keys, and RES
   await client.call("exec");
   await client.call("hello", "9");
   let stats = fieldsOf(await client.call("info", "all"));
-  while (stats.get("expired_keys") !== "1") stats = fieldsOf(await client.call("info", "all"));
+  await repeatWhile(
+    () => stats.get("expired_keys") !== "1",
+    async () => {
+      stats = fieldsOf(await client.call("info", "all"));
+    },
+  );
   assert.equal(stats.get("total_connections_received"), "1");
   assert.equal(stats.get("total_error_replies"), "4");
   assert.equal(stats.get("errorstat_ERR"), "count=3");
@@ -154,7 +160,12 @@ test("INFO counts hashes with fields that expire, and the fields that have expir
   await client.call("hsetex", "h", "ex", "100", "fields", "1", "a", "1");
   await client.call("hsetex", "h", "px", "1", "fields", "2", "b", "1", "c", "1");
   let fields = fieldsOf(await client.call("info", "all"));
-  while (fields.get("expired_subkeys") !== "2") fields = fieldsOf(await client.call("info", "all"));
+  await repeatWhile(
+    () => fields.get("expired_subkeys") !== "2",
+    async () => {
+      fields = fieldsOf(await client.call("info", "all"));
+    },
+  );
   assert.equal(fields.get("db0"), "keys=1,expires=0,avg_ttl=0,subexpiry=1");
   assert.equal(fields.get("expired_keys"), "0");
   await client.call("hpersist", "h", "fields", "1", "a");
