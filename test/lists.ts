@@ -31,6 +31,9 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/durable/retention.",
     "test/durable/survivor.",
     // Rolling back
+    "src/engine/commands/shared/collection-jobs.",
+    "src/engine/executor/costly-steps.",
+    "src/engine/structures/collections/field-expiry.",
     "src/engine/commands/shared/retry-jobs.",
     "src/engine/executor/work.",
     "src/engine/types/contract.",

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, linkSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { formatAddress } from "../../src/base/address.ts";
 import { backupName } from "../../src/log/snapshots/backup-name.ts";
-import { runKvorum } from "../support/command-line.ts";
+import { runKvorum, startKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 import { emptyBackup } from "./empty-backup.ts";
 
 async function expectOutput(expected: RegExp, ...args: readonly string[]): Promise<void> {
@@ -55,4 +57,26 @@ test("a backup of shards replaces only its own set, with --force, and their rest
   for (const args of [[], ["--shards", "1"]])
     await expectOutput(/is not empty/, "restore", pathOf("a"), "--data", folder.path, ...args);
   assert.deepEqual(list(), ["a.shard-0", "a.shard-1", "ab.shard-7"]);
+});
+
+test("--ready-file is deleted at the start, and again at the shutdown", async () => {
+  using folder = new TemporaryFolder();
+  const path = join(folder.path, "ready");
+  writeFileSync(path, "stale");
+  // A second link keeps the old file observable, even if the path is created again at once.
+  linkSync(path, `${path}.old`);
+  const listen = `127.0.0.1:${await reservePort(2)}`;
+  await using running = startKvorum([
+    "start",
+    "--memory",
+    "--shards",
+    "2",
+    "--listen",
+    listen,
+    "--ready-file",
+    path,
+  ]);
+  await until(() => statSync(`${path}.old`).nlink === 1 && existsSync(path));
+  assert.equal(await running.stop(), 0);
+  assert.equal(existsSync(path), false);
 });
