@@ -7,7 +7,9 @@ import { whileBlocked } from "../support/blocked-workers.ts";
 import { Cluster } from "../support/cluster.ts";
 import { endpoint, endpoints, ids } from "../support/etcd/members.ts";
 import {
+  fifthRelease,
   fourthRelease,
+  hasOlderEngine,
   oldRelease,
   requireRelease,
   secondRelease,
@@ -65,7 +67,7 @@ async function prepare(client: KvClient): Promise<string> {
   return String(await client.call("SCRIPT", "LOAD", script));
 }
 
-for (const release of [secondRelease, thirdRelease, fourthRelease])
+for (const release of [secondRelease, thirdRelease, fourthRelease, fifthRelease])
   test(
     `a rolling upgrade from ${release} keeps every data type, scripts, blocked clients, watches and leases in use`,
     requireRelease(release, "test/golden.test.ts opens its data"),
@@ -126,7 +128,7 @@ async function upgradeUnderLoad(t: TestContext, release: string): Promise<void> 
         assert.equal(await cluster.stop(id), 0);
         start(id, "--state-check-interval", "1");
         await cluster.serving(id);
-        if (id !== ids.at(-1)) return;
+        if (id !== ids.at(-1) || !hasOlderEngine(release)) return;
         for (const each of ids)
           await cluster.logs(each, new RegExp(`upgraded to engine version ${engineVersionMax}:`));
       });

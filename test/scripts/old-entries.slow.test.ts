@@ -6,6 +6,7 @@ import { Engine } from "../../src/engine/engine.ts";
 import { introducedIn } from "../../src/engine/version.ts";
 import { EngineClient, show } from "../support/engine/harness.ts";
 import {
+  fifthRelease,
   fourthRelease,
   oldRelease,
   requireRelease,
@@ -34,6 +35,7 @@ const releases = [
   { release: secondRelease, version: introducedIn.applications, path: "engine-harness.js" },
   { release: thirdRelease, version: introducedIn.historyJournal, path: "support/engine/harness.js" },
   { release: fourthRelease, version: introducedIn.memoryBudgets, path: "support/engine/harness.js" },
+  { release: fifthRelease, version: introducedIn.documentOptions, path: "support/engine/harness.js" },
 ];
 
 for (const { release, version, path } of releases)

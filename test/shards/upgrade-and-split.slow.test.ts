@@ -5,7 +5,9 @@ import { KvClient } from "../../src/client/api/client.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { whileBlocked } from "../support/blocked-workers.ts";
 import {
+  fifthRelease,
   fourthRelease,
+  hasOlderEngine,
   oldRelease,
   requireRelease,
   secondRelease,
@@ -55,7 +57,7 @@ test(
   },
 );
 
-for (const release of [thirdRelease, fourthRelease])
+for (const release of [thirdRelease, fourthRelease, fifthRelease])
   test(
     `the shards of ${release} are upgraded machine by machine while clients write and block, and then accept JSON`,
     requireRelease(release, "test/durable/golden.test.ts opens its data"),
@@ -88,8 +90,9 @@ for (const release of [thirdRelease, fourthRelease])
         });
       }
       const upgraded = `upgraded to engine version ${engineVersionMax}:`;
-      for (const machine of cluster.machines.values())
-        await cluster.until(() => machine.stderr.split(upgraded).length > 2);
+      if (hasOlderEngine(release))
+        for (const machine of cluster.machines.values())
+          await cluster.until(() => machine.stderr.split(upgraded).length > 2);
       await whileBlocked(addresses, producer, () => load.check());
       for (const key of documents) {
         assert.equal(await producer.call("JSON.SET", key, "$", '{"n":0}'), "OK");

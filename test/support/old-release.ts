@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { engineVersionMax } from "../../src/engine/version.ts";
 import { requireRight } from "./programs.ts";
 
 const root = join(import.meta.dirname, "../../..");
@@ -35,6 +36,11 @@ export const releases: readonly Release[] = [
   { commit: fourthRelease, engineVersion: 9 },
   { commit: fifthRelease, engineVersion: 10 },
 ];
+
+/** Returns whether an upgrade from the release `commit` to the working tree raises the engine version. */
+export function hasOlderEngine(commit: string): boolean {
+  return releases.find((release) => release.commit === commit)!.engineVersion < engineVersionMax;
+}
 
 /**
  * Returns test options that skip a test if the old release `commit` is not in this checkout's Git history.
