@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import KeyvRedis from "@keyv/redis";
 import { createAdapter } from "@socket.io/redis-adapter";
 import { createAdapter as createStreamsAdapter } from "@socket.io/redis-streams-adapter";
@@ -21,7 +20,7 @@ import { io } from "socket.io-client";
 import type { Address } from "../../src/base/address.ts";
 import { killAsLeader, patientCluster } from "../support/clients/leader.ts";
 import { ids, sentinelOf, startSentinels } from "../support/clients/sentinels.ts";
-import { until, workloadTimeoutMs } from "../support/until.ts";
+import { poll, until, workloadTimeoutMs } from "../support/until.ts";
 import { allowPendingSubscriptions } from "./pending-subscriptions.ts";
 
 allowPendingSubscriptions();
@@ -161,13 +160,15 @@ const cacheManager: Program = async ({ nodeRedis }, namespace, loseLeader) => {
 
 /** During an election, node-redis rejects calls. */
 async function retried<T>(call: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await call();
-    } catch {
-      await pause(20);
-    }
-  }
+  const { value } = await poll(
+    () =>
+      call().then(
+        (value) => ({ value }),
+        () => undefined,
+      ),
+    20,
+  );
+  return value;
 }
 
 const programs = {

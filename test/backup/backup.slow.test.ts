@@ -6,6 +6,7 @@ import { runKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 const binary = Buffer.from([0, 255, 13, 10, 36]);
 
@@ -43,8 +44,8 @@ test("a backup of a node under load is consistent, and a new node starts from it
     await client.call("SET", "large", Buffer.alloc(3_000_000, "x"));
     let isOver = false;
     const counting = countOn(writer, () => isOver);
-    do before = Number(await client.call("GET", "first"));
-    while (before < 20);
+    await until(async () => Number(await client.call("GET", "first")) >= 20);
+    before = Number(await client.call("GET", "first"));
     const { code, stdout } = await runKvorum(["backup", file, ...at(node.port)]);
     isOver = true;
     assert.equal(code, 0);

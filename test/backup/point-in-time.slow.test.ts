@@ -8,11 +8,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArchiveName } from "../../src/log/archive/archive-name.ts";
 import { Cluster } from "../support/cluster.ts";
 import { type RunOptions, runKvorum } from "../support/command-line.ts";
-import { fourthRelease, oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
+import {
+  fifthRelease,
+  fourthRelease,
+  oldRelease,
+  requireRelease,
+  thirdRelease,
+} from "../support/old-release.ts";
 import { S3Server, s3Server } from "../support/s3-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { repeatWhile } from "../support/until.ts";
 
 async function output(args: readonly string[], options: RunOptions = {}, expectedCode = 0): Promise<string> {
   const { code, stdout, stderr } = await runKvorum(args, options);
@@ -82,7 +89,7 @@ test("a member's directory restores the state before a delete, also after later 
   assert.deepEqual(await cluster.call("n2", "GET", "random"), random);
 });
 
-for (const release of [thirdRelease, fourthRelease])
+for (const release of [thirdRelease, fourthRelease, fifthRelease])
   test(
     `a killed member of release ${release} is a source`,
     requireRelease(release, "the other tests use this release"),
@@ -149,7 +156,12 @@ test("a FLUSHALL that is dropped in only one shard, and a missing archive file, 
     );
   await cluster.split();
   await cluster.run("set", "b", "1");
-  while (filesOfShard1().length < 3) assert.equal((await cluster.run("set", "a", "1")).code, 0);
+  await repeatWhile(
+    () => filesOfShard1().length < 3,
+    async () => {
+      assert.equal((await cluster.run("set", "a", "1")).code, 0);
+    },
+  );
   // Flush one shard after the other, as a Redis Cluster client does.
   for (const { port, host } of [cluster.addressOf("n1"), cluster.addressOf("n1.1")]) {
     using client = await RawClient.connect(port, host);

@@ -20,10 +20,11 @@ test("a node writes backups on a schedule, keeps the newest, and leaves other fi
     await using node = await SpawnedNode.startIn(data, "--backup-dir", backups, ...everySecond);
     await using client = await RawClient.connect(node.port);
     await client.call("SET", "greeting", "hello");
-    while (seen.size === 0) {
-      await node.running.sees(/backup n1-\S+\.kvorum: 1 keys/, "stderr");
+    await node.running.sees(/backup n1-\S+\.kvorum: 1 keys/, "stderr");
+    await until(() => {
       for (const name of files()) seen.add(name);
-    }
+      return seen.size > 0;
+    });
     for (const name of ["notes.txt", "n2-2020-01-01T00-00-00.000Z.kvorum"])
       writeFileSync(join(backups, name), "of somebody else");
     // The first backups have been replaced by later ones.

@@ -24,17 +24,15 @@ async function fill(key: string, count: number): Promise<void> {
   for (let number = 0; number < count; number++) await client.stream(key).add({ number });
 }
 
-/** Acknowledges entries until it has `count` or five seconds have passed. Resolves with their numbers. */
+/** Acknowledges `count` entries, and resolves with their numbers. It gives up long before its default `takeOver`. */
 async function take(key: string, count: number, options: ConsumeOptions = {}, by = client): Promise<string> {
   let numbers = "";
-  const stop = new AbortController();
-  const timer = setTimeout(() => stop.abort(), 5_000);
-  for await (const task of by.consume(key, "g", { ...options, signal: stop.signal })) {
+  const defaults = { takeOver: 3_600_000, signal: AbortSignal.timeout(60_000) };
+  for await (const task of by.consume(key, "g", { ...defaults, ...options })) {
     await task.done();
     numbers += task.fields.number;
     if (numbers.length === count) break;
   }
-  clearTimeout(timer);
   return numbers;
 }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 import { Load } from "./load.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -38,8 +39,9 @@ test("leadership transfers back and forth are invisible to callers", () =>
   underLoad(async (cluster, load) => {
     for (let i = 0; i < 3; i++) {
       // The target may lag a little, and leadership may have moved meanwhile.
-      let reply: unknown;
-      while (reply !== "OK") reply = await cluster.call(await cluster.leader("n1"), "KVORUM", "TRANSFER");
+      await until(
+        async () => (await cluster.call(await cluster.leader("n1"), "KVORUM", "TRANSFER")) === "OK",
+      );
       await load.progresses(300);
     }
   }));

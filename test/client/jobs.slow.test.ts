@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
+
 import { KvClient, type WorkerOptions } from "../../src/client/index.ts";
 import { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
@@ -90,43 +90,6 @@ test("a job that kills every worker becomes a dead letter, and the jobs that ran
   const { payload, attempts, error } = letter!.fields;
   assert.deepEqual([payload, attempts, others], ['{"number":2,"fault":"kill"}', "3", []]);
   assert.match(String(error), /the worker died/);
-});
-
-test("a job that runs longer than takeOver keeps its claim", async () => {
-  await using node = await SpawnedNode.start();
-  await using client = new KvClient(`127.0.0.1:${node.port}`);
-  await client.jobs("slow").add(1);
-  const seen: unknown[] = [];
-  const handler = async ({ attempt, signal }: { attempt: number; signal: AbortSignal }): Promise<void> => {
-    await sleep(2_500);
-    seen.push([attempt, signal.aborted]);
-  };
-  {
-    await using _first = startWorker(client, "slow", handler, { takeOver: 900 });
-    await using _second = startWorker(client, "slow", handler, { takeOver: 900 });
-    await until(() => seen.length > 0);
-  }
-  assert.deepEqual(seen, [[1, false]]);
-});
-
-test("a claim is still renewed after its finishing transaction was rejected", async () => {
-  await using node = await SpawnedNode.start();
-  await using client = new KvClient(`127.0.0.1:${node.port}`);
-  await client.jobs("rejected").add(1);
-  const attempts: number[] = [];
-  await using _ = startWorker(
-    client,
-    "rejected",
-    async (job) => {
-      attempts.push(job.attempt);
-      await assert.rejects(job.done((tx) => tx.set("a", 1, { x: 1 } as object)));
-      await sleep(2_500);
-      await job.done();
-    },
-    { takeOver: 900, concurrency: 2 },
-  );
-  await until(async () => (await client.jobs("rejected").size()) === 0);
-  assert.deepEqual(attempts, [1]);
 });
 
 test("a worker that is cut off learns that its claim expired, and a resent finish keeps its result", async () => {

@@ -73,16 +73,16 @@ test("memory use stays constant over time while connections break and members re
     return process.memoryUsage().heapUsed;
   };
   await traffics(100);
-  // V8's compiled code and caches grow the heap once, in one of them. A leak per operation grows it in each.
+  // V8's compiled code and caches grow the heap in some periods. A leak per operation grows it in each.
   const grown: number[] = [];
-  while (grown.length < 3 && !(grown.at(-1)! < 600_000)) {
+  for (let period = 0; period < 3; period++) {
     const earlier = used();
     await traffics(300);
     grown.push(used() - earlier);
   }
   // 60,000 operations, a few thousand of them retried: leaking even the smallest object per operation would
   // exceed this.
-  assert.ok(grown.at(-1)! < 600_000, `${grown} bytes more after 60,000 operations each`);
+  assert.ok(Math.min(...grown) < 600_000, `${grown} bytes more after 60,000 operations each`);
   assert.ok(client.stats.retries > 1_000, `${client.stats.retries} retries`);
   assert.ok(failed < 1_000 * grown.length, `${failed} in doubt`);
   assert.equal(client.stats.pending, 0);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/index.ts";
 import { Cluster } from "../support/cluster.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -66,6 +66,9 @@ test("cached values never go back in time and converge on the newest value, whic
       await look();
       assert.ok(seen >= written, "it sees its own write");
     }
-    while (seen < written) await look();
+    await repeatWhile(
+      () => seen < written,
+      () => look(),
+    );
   });
 });

@@ -88,8 +88,11 @@ test("a loop that polls a cached value does not starve its invalidation", async 
   await using other = new KvClient(address);
   await other.set("k", "old");
   const reads = (): number => node.server.stats.calls[commandNamed("get")!.id]!;
-  for (let before = -1; before !== reads() || node.server.tracking.trackers.size === 0; await client.get("k"))
-    before = reads();
+  await until(async () => {
+    const before = reads();
+    await client.get("k");
+    return reads() === before && node.server.tracking.trackers.size > 0;
+  });
   const written = other.set("k", "new");
   let value: string | null = "old";
   for (let i = 0; i < 2_000_000 && value === "old"; i++) value = await client.get("k");

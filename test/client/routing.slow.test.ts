@@ -5,7 +5,7 @@ import type { KvClientOptions, ReadPolicy } from "../../src/client/options/optio
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { status } from "../support/clients/replies.ts";
 import { Cluster } from "../support/cluster.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 /** How operations are routed in a healthy cluster. */
 const ids = ["n1", "n2", "n3"];
@@ -121,7 +121,10 @@ test("nearest reads go to the member that answers soonest", async () => {
   // The delay is large enough to be distinguished from a busy machine.
   await using far = await BadServer.start(answers("far", 300));
   await using client = new KvClient({ addresses: [far.address], readFrom: "nearest", refreshInterval: 200 });
-  while (seen.at(-1) !== "near" || seen.at(-20) !== "near") await client.get("k");
+  await repeatWhile(
+    () => seen.at(-1) !== "near" || seen.at(-20) !== "near",
+    () => client.get("k"),
+  );
   const before = seen.length;
   for (let i = 0; i < 20; i++) await client.get("k");
   assert.deepEqual(new Set(seen.slice(before)), new Set(["near"]));
@@ -136,12 +139,15 @@ test("a stale read sees its own client's writes on any member, and all members a
   }
   // There are no writes, so every member catches up.
   const used = new Set<number>();
-  while (used.size < ids.length) {
-    const counts = await spread(async () => {
-      for (let i = 0; i < 30; i++) assert.equal(await client.get("own"), "299");
-    });
-    for (const [i, count] of counts.entries()) if (count > 0) used.add(i);
-  }
+  await repeatWhile(
+    () => used.size < ids.length,
+    async () => {
+      const counts = await spread(async () => {
+        for (let i = 0; i < 30; i++) assert.equal(await client.get("own"), "299");
+      });
+      for (const [i, count] of counts.entries()) if (count > 0) used.add(i);
+    },
+  );
 });
 
 test("concurrent calls each choose their own consistency level", async () => {
@@ -206,11 +212,18 @@ test("a member that timed out is skipped for a while, and is used again when it 
   await using other = await BadServer.start(answers("n2"));
   const options = { readFrom: "round-robin", silence: 200, refreshInterval: 100 } as const;
   await using client = new KvClient({ addresses: [leader.address], ...options });
-  while (answered === 0) await client.get("k");
+  await repeatWhile(
+    () => answered === 0,
+    () => client.get("k"),
+  );
   isSilent = true;
   for (let i = 0; i < 4; i++) assert.equal(await client.get("k"), "value", "another member was asked");
   isSilent = false;
-  for (const before = answered; answered < before + 5; ) await client.get("k");
+  const before = answered;
+  await repeatWhile(
+    () => answered < before + 5,
+    () => client.get("k"),
+  );
 });
 
 test("a leader with a lower term is ignored, and one with a higher term is followed", async () => {
@@ -236,7 +249,10 @@ test("a leader with a lower term is ignored, and one with a higher term is follo
   });
   await until(() => client.leader === newer.address, 10);
   const questions = older.commands.length;
-  while (newer.commands.length < questions + 20) await client.get("k");
+  await repeatWhile(
+    () => newer.commands.length < questions + 20,
+    () => client.get("k"),
+  );
   assert.equal(client.leader, newer.address);
   assert.deepEqual(new Set(seen.slice(-20)), new Set(["n2"]));
 });

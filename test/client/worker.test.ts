@@ -128,6 +128,18 @@ test("a worker renews the claim of a running job three times per takeOver, also 
   );
 });
 
+test("a claim is still renewed after its finishing transaction was rejected", async () => {
+  await using run = await VirtualJobs.start("a");
+  const handler = async (job: Job<unknown>): Promise<void> => {
+    await assert.rejects(job.done((tx) => tx.set("a", 1, { x: 1 } as object)));
+    await run.pass(2_500);
+    await job.done();
+  };
+  run.startWorker(handler, { takeOver: 900, concurrency: 2 });
+  await run.pass(2_600);
+  assert.deepEqual([run.attempts, run.errors, await run.jobs.size()], [["a#1 at 0"], [], 0]);
+});
+
 const takeOver = (run: VirtualJobs, { id }: Job<unknown>) => run.call(`XCLAIM jobs g other 0 ${id}`);
 const losses: Record<string, [cause: (run: VirtualJobs, job: Job<unknown>) => unknown, RegExp]> = {
   "is aborted after a takeover": [takeOver, /^200 .*taken over/],

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
+import { poll } from "../support/until.ts";
 
 const exporter = requireProgram("prometheus-redis-exporter");
 const ids = ["n1", "n2", "n3"];
@@ -64,11 +65,10 @@ async function scrape(cluster: Cluster, id: string): Promise<{ lines: string[]; 
   try {
     // The exporter logs this line just before it listens.
     await running.sees(/Providing metrics/, "stderr");
-    let response: Response | undefined;
-    while (response === undefined) {
+    const response = await poll(() => {
       assert.equal(running.process.exitCode ?? running.process.signalCode, null, running.stderr);
-      response = await fetch(`http://${address}/metrics`).catch(() => undefined);
-    }
+      return fetch(`http://${address}/metrics`).catch(() => undefined);
+    });
     const lines = (await response.text()).split("\n");
     running.process.kill("SIGKILL");
     return { lines, log: (await running.ended).stderr };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { flood } from "../support/server/cache-load.ts";
-import { until } from "../support/until.ts";
+import { retryOn, until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 const policy = ["--maxmemory-policy", "volatile-lru", "--write-quorum", "3"];
@@ -32,9 +32,7 @@ test("a full cache does not answer OOM during faults", { timeout: 60_000 }, asyn
     cluster.start(second, "--cluster", cluster.list, ...cacheOf("3mb"), "--write-timeout", "300");
     await cluster.serving(second);
     using restarted = await cluster.client(second);
-    let reply: string;
-    do reply = String(await restarted.call(...set("c")));
-    while (reply.startsWith("-LOADING"));
-    assert.match(reply, /^-CLUSTERDOWN/);
+    const reply = await retryOn(/^-LOADING/, () => restarted.call(...set("c")));
+    assert.match(String(reply), /^-CLUSTERDOWN/);
   });
 });

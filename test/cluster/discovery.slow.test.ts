@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { Cluster } from "../support/cluster.ts";
 import { testBesideRedis } from "../support/server-harness.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 /** An in-memory node is not a cluster, like Redis without cluster-enabled. */
 testBesideRedis({
@@ -129,10 +129,13 @@ test("a node that started alone is not a cluster until another node joins it", a
   for (const id of ["n4", "n5"]) {
     let nodes: readonly Place[] = [];
     // Each names the other one when it has heard from it.
-    while (nodes.length < 2) {
-      const slots = (await cluster.call(id, "CLUSTER", "SLOTS")) as unknown as Slots;
-      nodes = slots[0]!.slice(2) as unknown as readonly Place[];
-    }
+    await repeatWhile(
+      () => nodes.length < 2,
+      async () => {
+        const slots = (await cluster.call(id, "CLUSTER", "SLOTS")) as unknown as Slots;
+        nodes = slots[0]!.slice(2) as unknown as readonly Place[];
+      },
+    );
     assert.deepEqual(
       nodes.map(([host]) => host),
       [cluster.hostOf("n4"), cluster.hostOf("n5")],
@@ -148,14 +151,14 @@ test("a slots request waits for an election to end, and gets an error without a 
   await cluster.kill(leader);
   // The dead leader is reported until its silence is noticed. After that no leader is reported until a new
   // one is elected.
-  for (;;) {
+  await until(async () => {
     const sentMs = performance.now();
     const reply = (await client.call("CLUSTER", "SLOTS")) as unknown as Slots;
     // The request waits for 800 ms, and an election on a busy machine can take longer.
-    if (String(reply).startsWith("-CLUSTERDOWN") && performance.now() - sentMs >= 800) continue;
+    if (String(reply).startsWith("-CLUSTERDOWN") && performance.now() - sentMs >= 800) return false;
     assert.ok(Array.isArray(reply), String(reply));
-    if (reply[0]![2]![0] !== cluster.hostOf(leader)) break;
-  }
+    return reply[0]![2]![0] !== cluster.hostOf(leader);
+  }, 0);
   await cluster.kill(second);
   await until(async () => String(await client.call("CLUSTER", "INFO")).startsWith("cluster_state:fail"), 0);
   assert.equal(await client.call("CLUSTER", "SLOTS"), "-CLUSTERDOWN no leader is known");

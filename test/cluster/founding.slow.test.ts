@@ -8,7 +8,7 @@ import { parseAddress } from "../../src/base/address.ts";
 import { candidateAddresses } from "../../src/node/joining.ts";
 import { Cluster } from "../support/cluster.ts";
 import { startKvorum } from "../support/command-line.ts";
-import { until } from "../support/until.ts";
+import { retryOn, until } from "../support/until.ts";
 
 test("members may start in any order, and report which members they are waiting for", async () => {
   await using cluster = new Cluster(["n1", "n2", "n3"]);
@@ -222,8 +222,5 @@ test("a replica that syncs periodically cannot become a voter until it syncs eac
   await cluster.stop("n2");
   cluster.start("n2", "--fsync", "always");
   assert.equal(await cluster.call("n2", "GET", "a"), "1");
-  let reply: unknown;
-  do reply = await cluster.call("n1", "KVORUM", "PROMOTE", "n2");
-  while (/^-BUSY/.test(String(reply)));
-  assert.equal(reply, "OK");
+  assert.equal(await retryOn(/^-BUSY/, () => cluster.call("n1", "KVORUM", "PROMOTE", "n2")), "OK");
 });

@@ -12,7 +12,7 @@ import { runKvorum } from "../support/command-line.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../support/until.ts";
+import { poll, until } from "../support/until.ts";
 
 /** Exceeds each limit of a cluster's leader once. It must stay the leader and keep serving another client. */
 const password = "sesame";
@@ -54,12 +54,10 @@ before(async () => {
   for (const id of ids) start(id);
   for (const id of ids) await cluster.serving(id);
   using asking = await loggedIn("n1");
-  let found: string | undefined;
-  while (found === undefined) {
+  leader = await poll(async () => {
     const address = await statusOf(asking, "leader");
-    found = ids.find((id) => [id, cluster.clientsOf(id)].includes(address));
-  }
-  leader = found;
+    return ids.find((id) => [id, cluster.clientsOf(id)].includes(address));
+  });
   neighbour = await loggedIn(leader);
   term = await statusOf(neighbour, "term");
 });

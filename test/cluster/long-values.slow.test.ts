@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
-import { until } from "../support/until.ts";
+import { retryOn, until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 /** Returns a value of the maximum size that differs for each number. */
@@ -14,10 +14,7 @@ function largeValue(number: number): string {
 
 /** Whether a key has this value, as soon as there is a leader to ask. */
 async function holds(client: RawClient, key: string, value: string): Promise<boolean> {
-  for (;;) {
-    const reply = String(await client.call("GET", key));
-    if (!/^-?(CLUSTERDOWN|LOADING)/.test(reply)) return reply === value;
-  }
+  return (await retryOn(/^-?(CLUSTERDOWN|LOADING)/, () => client.call("GET", key))) === value;
 }
 
 test("a largest value survives the death of the leader, a snapshot and a restart, and one byte more is refused", async () => {

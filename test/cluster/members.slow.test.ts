@@ -6,7 +6,7 @@ import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { poll, until } from "../support/until.ts";
+import { poll, retryOn, until } from "../support/until.ts";
 
 /**
  * Manual administration of members and leader: `kvorum status`, `member` and `transfer`, against real
@@ -117,9 +117,7 @@ test("status shows all members from any node, and transfer moves leadership to t
   assert.ok(after.term > before.term);
   await done(kvorum(cluster, "n1", "transfer"));
   await untilStatus(cluster, "n1", ({ leader }) => leader !== next && leader !== "");
-  let text: string;
-  do text = await done(kvorum(cluster, "n1", "status"));
-  while (text.includes("No leader is known"));
+  const text = await retryOn(/No leader is known/, () => done(kvorum(cluster, "n1", "status")));
   assert.match(
     text,
     /^MEMBER +ROLE +CLIENTS +TERM .*\nn1 .*\nn2 .*\nn3 .*\n\nn\d is the leader\.\n1 member may fail: 3 of 3/,

@@ -4,6 +4,7 @@ import { keySlot } from "../../src/protocol/key-slot.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
+import { retryOn } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -122,9 +123,7 @@ test("with redirect: moved, a command that needs a leader waits only until the e
   await cluster.kill(leader);
   await cluster.kill(other);
   // Until it notices the crash, it names the dead leader.
-  let reply: unknown;
-  do reply = await client.call("GET", "k");
-  while (String(reply).startsWith("-MOVED"));
+  const reply = await retryOn(/^-MOVED/, () => client.call("GET", "k"));
   assert.match(String(reply), /^-CLUSTERDOWN no leader is known/);
   for (const words of [
     ["SET", "k", "w"],

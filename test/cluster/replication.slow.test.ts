@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -25,7 +25,12 @@ test("ROLE and INFO tell a leader from those who follow it, learners too, and wh
   const inStep = ([, offset, followers]: Role): boolean => followers.every((one) => one[2] === `${offset}`);
   let role = (await client.call("ROLE")) as Role;
   // Nodes open their sessions and describe themselves.
-  while (!inStep(role)) role = (await client.call("ROLE")) as Role;
+  await repeatWhile(
+    () => !inStep(role),
+    async () => {
+      role = (await client.call("ROLE")) as Role;
+    },
+  );
   const [word, offset, followers] = role;
   const others = [...ids, "n4"].filter((id) => id !== leader);
   assert.equal(word, "master");
@@ -132,11 +137,14 @@ test("WAIT counts the other members that hold a write, at any node, and gives up
   assert.equal(await client.call("SET", "k", "w"), "OK");
   // The count refers to the last applied entry, which the slower voter may not have yet.
   let count = 1;
-  while (count === 1) {
-    assert.equal(await client.call("MULTI"), "OK");
-    assert.equal(await client.call("WAIT", "3", "0"), "QUEUED");
-    [count] = (await client.call("EXEC")) as [number];
-  }
+  await repeatWhile(
+    () => count === 1,
+    async () => {
+      assert.equal(await client.call("MULTI"), "OK");
+      assert.equal(await client.call("WAIT", "3", "0"), "QUEUED");
+      [count] = (await client.call("EXEC")) as [number];
+    },
+  );
   assert.equal(count, 2, "inside EXEC it replies without waiting");
   cluster.resume("n4");
 });

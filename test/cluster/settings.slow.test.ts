@@ -26,10 +26,7 @@ async function becomes(
   name: string,
   value: string | number,
 ): Promise<void> {
-  for (const id of members) {
-    for (let i = 0; i < 1_000 && (await get(cluster, id, name)) !== String(value); i++) await pause(20);
-    assert.equal(await get(cluster, id, name), String(value), `${name} on ${id}`);
-  }
+  for (const id of members) await until(async () => (await get(cluster, id, name)) === String(value), 20);
 }
 
 /** Restarts a member, and waits until it has applied everything that is committed. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 import type { Address } from "./link.ts";
 import { Subscribers } from "./subscribers.ts";
 import { clients, generate, groups, lists, type Step, sets, streams } from "./waiting-steps.ts";
@@ -75,7 +76,7 @@ export class Side {
   /** Resolves when every client without a reply is blocked on a key. */
   async #rest(): Promise<void> {
     const countWaiting = (): number => this.#clients.filter((_, i) => this.#isWaiting(i)).length;
-    for (;;) {
+    await until(async () => {
       // A write that is acknowledged during this round may unblock a client that was already counted.
       const waiting = countWaiting();
       let blocked = 0;
@@ -88,8 +89,8 @@ export class Side {
         const info = String(await observer.call("INFO", "clients"));
         blocked += Number(/blocked_clients:(\d+)/.exec(info)![1]);
       }
-      if (waiting === blocked && countWaiting() === blocked) return;
-    }
+      return waiting === blocked && countWaiting() === blocked;
+    }, 0);
   }
 
   /** The contents of all keys. */

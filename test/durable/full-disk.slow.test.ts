@@ -8,6 +8,7 @@ import { requireRight } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { retryOn } from "../support/until.ts";
 
 /** An in-memory file system of a few MB. Requires permission to mount (root on Linux). */
 class SmallFileSystem {
@@ -81,9 +82,7 @@ test(
       assert.equal(await client.call("DEL", "key:0"), 1);
       assert.equal(await client.call("GET", "key:1"), value);
       small!.resize(200);
-      do reply = await client.call("SET", "key:0", value);
-      while (/^-MISCONF/.test(String(reply)));
-      assert.equal(reply, "OK");
+      assert.equal(await retryOn(/^-MISCONF/, () => client.call("SET", "key:0", value)), "OK");
       await node.kill();
     }
     await using node = await SpawnedNode.startIn(data);
@@ -102,8 +101,5 @@ test("deleting keys frees space on a full disk", mounted, async () => {
     reply = await client.call("SET", `key:${i}`, value);
   }
   for (let i = 0; i < 500; i++) await client.call("DEL", `key:${i}`);
-  let reply: unknown;
-  do reply = await client.call("SET", "again", value);
-  while (/^-MISCONF/.test(String(reply)));
-  assert.equal(reply, "OK");
+  assert.equal(await retryOn(/^-MISCONF/, () => client.call("SET", "again", value)), "OK");
 });

@@ -14,7 +14,7 @@ import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { dump } from "../support/engine/dump.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 /**
  * Complete data directories as nodes left them, with the state that they held. They pin the meaning of logged
@@ -234,7 +234,10 @@ async function writeFragileEntries(run: DurableRun): Promise<void> {
   for (const [blocking, write] of served) {
     const waiters = run.engine.waiters.count;
     const reply = run.client().call(...blocking.split(" "));
-    while (run.engine.waiters.count === waiters) await client.call("DBSIZE");
+    await repeatWhile(
+      () => run.engine.waiters.count === waiters,
+      () => client.call("DBSIZE"),
+    );
     await client.call(...write.split(" "));
     assert.match(await reply, /^[*$]\d/);
   }
@@ -292,7 +295,10 @@ async function writeGolden(folder: string): Promise<void> {
     }
     const waiters = run.engine.waiters.count;
     for (const words of waiting) void run.client().call(...words);
-    while (run.engine.waiters.count < waiters + waiting.length) await client.call("DBSIZE");
+    await repeatWhile(
+      () => run.engine.waiters.count < waiters + waiting.length,
+      () => client.call("DBSIZE"),
+    );
     await writeOffers(run, `offered ${isSaved}`);
     await writeLimitedScripts(run);
     if (isSaved) await run.durable.save(true);

@@ -9,7 +9,7 @@ import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { poll } from "../support/until.ts";
+import { poll, until } from "../support/until.ts";
 import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
 
 /** The observable behaviour of a slow start. */
@@ -41,15 +41,16 @@ test("a loading node replies LOADING, reports its progress, and then serves ever
   const running = starting(port);
   using client = await connected(port);
   const parts: number[] = [];
-  for (;;) {
+  await until(async () => {
     const info = String(await client.call("INFO", "persistence"));
-    if (/^loading:0/m.test(info)) break;
+    if (/^loading:0/m.test(info)) return true;
     parts.push(Number(/loading_loaded_perc:([\d.]+)/.exec(info)![1]));
     const reply = String(await client.call("GET", "0:0"));
     assert.match(reply, /^-LOADING |^v$/);
-    if (reply === "v") break;
+    if (reply === "v") return true;
     assert.match(String(await client.call("SET", "0:0", "w")), /^-LOADING |^OK$/);
-  }
+    return false;
+  }, 0);
   assert.ok(parts.length > 5, `${parts.length} looks while it loaded`);
   assert.deepEqual(
     parts,

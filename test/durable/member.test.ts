@@ -367,10 +367,14 @@ test("a failed snapshot is retried only after a delay", async () => {
   };
   disk.inject({ call: "open", path: "new.partial", code: "ENOSPC" });
   const value = "v".repeat(1_000_000);
-  for (let i = 0; run.durable.lastSaveOk; i++) {
-    await client.call("SET", `k${i % 2}`, value);
-    clock.look();
-  }
+  let writes = 0;
+  await repeatWhile(
+    () => run.durable.lastSaveOk,
+    async () => {
+      await client.call("SET", `k${writes++ % 2}`, value);
+      clock.look();
+    },
+  );
   for (let i = 0; i < 5; i++) clock.look();
   await client.call("SET", "k0", value);
   assert.equal(retries, 0);

@@ -9,6 +9,7 @@ import { DurableRun, type TestClient } from "../support/replica/durable-run.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 /**
  * A durable node that uses all available pages, and one that grows and shrinks. Both must keep their page
@@ -95,10 +96,7 @@ for (const kind of ["durable", "in memory"] as const) {
     for (const key of doomed) sizes.delete(key);
     const enough = leftBytesMax + 1.5 * sum(sizes.values());
     assert.ok(full > enough + 20 * mib, "there is something to give back");
-    const deadlineMs = Date.now() + 60_000;
-    let left = full;
-    while (left > enough && Date.now() < deadlineMs) left = (await used()) - empty;
-    assert.ok(left <= enough, `${left} of ${full} bytes are left`);
+    await until(async () => (await used()) - empty <= enough, 0);
     for (const key of sizes.keys()) client.send(encodeRequest(["STRLEN", key]));
     assert.deepEqual(await client.replies(sizes.size), [...sizes.values()]);
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 import { say } from "./text.ts";
 
 /** N, W and R of a cluster of real processes (docs/concepts/consistency.md). */
@@ -41,10 +41,13 @@ test("quorum write failure", async () => {
   // Until the leader notices the dead voter, a write is applied and the reply says so. Then writes are
   // refused.
   let reply = await say(cluster, master, "SET key other");
-  while (!reply.includes("NOREPLICAS")) {
-    assert.match(reply, /^ERROR UNDER_REPLICATED/);
-    reply = await say(cluster, master, "SET key other");
-  }
+  await repeatWhile(
+    () => !reply.includes("NOREPLICAS"),
+    async () => {
+      assert.match(reply, /^ERROR UNDER_REPLICATED/);
+      reply = await say(cluster, master, "SET key other");
+    },
+  );
   const before = await say(cluster, master, "GET key");
   assert.match(await say(cluster, master, "SET key never"), /^ERROR NOREPLICAS 3 voters are required/);
   assert.equal(await say(cluster, master, "GET key"), before);

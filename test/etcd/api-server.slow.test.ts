@@ -106,10 +106,13 @@ test("Kubernetes' API server misses nothing while the leader of its store is kil
   for (const name of names) {
     if (name === "m20") void cluster.kill(leader);
     // After an error it is unknown whether the object was created. If it was, it already exists.
-    for (let code = 0, tries = 0; code !== 201 && !(code === 409 && tries > 1); tries++) {
-      ({ code } = await server.call("POST", maps, map(name, "1")));
+    let tries = 0;
+    await until(async () => {
+      const { code } = await server.call("POST", maps, map(name, "1"));
       ok(code === 201 || tries > 0 || code >= 500, `${code}: ${server.log}`);
-    }
+      tries++;
+      return code === 201 || code === 409;
+    });
   }
   deepEqual(
     (await received).map(({ type, object }) => `${type} ${object.metadata.name}`),

@@ -6,7 +6,7 @@ import { GrpcClient } from "../support/etcd/grpc.ts";
 import { endpoint, endpoints, etcdPort, ids, startMembers } from "../support/etcd/members.ts";
 import { requireProgram } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 /** Three members, used with etcdctl. */
 
@@ -59,7 +59,10 @@ test("a watch misses and repeats nothing while the leader is killed", etcdctl, a
   const all = endpoints(cluster, leader).join(",");
   const watching = start(["watch", "--prefix", "w/", "--endpoints", all]);
   // The watch is established once it reports a write.
-  while (!watching.stdout.includes("w/begin")) await run("put", "w/begin", "1", "--endpoints", all);
+  await repeatWhile(
+    () => !watching.stdout.includes("w/begin"),
+    () => run("put", "w/begin", "1", "--endpoints", all),
+  );
   const acknowledged: string[] = [];
   const killed = cluster.kill(leader);
   for (let i = 0; acknowledged.length < 20 && i < 200; i++) {

@@ -7,7 +7,7 @@ import type { CommandsResponse, ConsoleLine, Overview, Refusal } from "../../src
 import { reservePort } from "../support/ports.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { until } from "../support/until.ts";
+import { poll, until } from "../support/until.ts";
 
 class Served {
   readonly node: SpawnedNode;
@@ -212,15 +212,15 @@ test("the overview reports each event once, with its reason", async () => {
   for (let i = 0; i < 50; i++) await client.call("SET", `key${i}`, "value");
   const clients = [];
   for (let i = 0; i < 5; i++) clients.push(await RawClient.connect(served.node.port));
-  let overview: Overview;
-  let refused: number;
-  do {
-    [, overview] = await served.ask<Overview>("/api/overview?since=0&event=0");
+  let refused = 0;
+  const overview = await poll(async () => {
+    const [, overview] = await served.ask<Overview>("/api/overview?since=0&event=0");
     // A sample that is taken between two refusals divides them into two events.
     refused = 0;
     for (const { text } of overview.events.filter(({ kind }) => kind === "refusal"))
       refused += Number(/^(\d+) connection(?: was|s were) refused: maxclients was reached$/.exec(text)?.[1]);
-  } while (refused < 3 || overview.samples.length < 2);
+    return refused >= 3 && overview.samples.length >= 2 && overview;
+  });
   assert.equal(refused, 3);
   assert.equal(overview.figures.keys, 50);
   assert.ok(overview.samples.reduce((sum, { commands }) => sum + commands, 0) >= 50);

@@ -8,6 +8,7 @@ import { encodeDump } from "../../src/rdb/dump.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { repeatWhile } from "../support/until.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
 
 function commands(...lines: readonly string[]): Buffer {
@@ -65,8 +66,11 @@ test("an AOF of Redis 7 is imported whole, by its directory, manifest or any fil
   });
   await theirs.restore("restored", 500_000, items);
   await theirs.call("FUNCTION", "LOAD", "REPLACE", library.replace("return 1", "return 2"));
-  while ((await theirs.exists("gone")) === 1 || (await theirs.info()).includes("aof_rewrite_in_progress:1"))
-    await theirs.blpop("nothing", 0.05);
+  await repeatWhile(
+    async () =>
+      (await theirs.exists("gone")) === 1 || (await theirs.info()).includes("aof_rewrite_in_progress:1"),
+    () => theirs.blpop("nothing", 0.05),
+  );
 
   const directory = join(folder.path, "appendonlydir");
   const copied = await importFrom(folder.path, target.port);

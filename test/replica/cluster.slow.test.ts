@@ -6,7 +6,7 @@ import { limits } from "../../src/base/limits.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import type { Member } from "../../src/replica/member.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, retryOn, until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 /** More ticks than a leader waits before it considers a member lost (cluster-run.ts). */
@@ -116,8 +116,7 @@ test("a write refused for lack of voters is also refused through a follower, and
   assert.equal(await client.call("INCR", "a"), `:${applied + 1}\r\n`);
   cluster.loses = () => false;
   client.writeQuorum = 3;
-  do reply = await client.call("INCR", "b");
-  while (reply.startsWith("-NOREPLICAS"));
+  reply = await retryOn(/^-NOREPLICAS/, () => client.call("INCR", "b"));
   assert.equal(reply, ":1\r\n", "none of those that were refused counts");
   await cluster.settled();
   for (const node of cluster.nodes.values()) {
@@ -280,7 +279,10 @@ test("a lagging transfer target gets only a short time to catch up", async () =>
   // Waits until the member has been silent for longer than a transfer target may be.
   const isUnheard = (): boolean =>
     member.status.peers.some(({ id, ticksSinceHeard }) => id === to && ticksSinceHeard > unheardTicks);
-  for (let i = 0; !isUnheard(); i++) await client.call("SET", "a", String(i));
+  await repeatWhile(
+    () => !isUnheard(),
+    () => client.call("INCR", "writes"),
+  );
   await assert.rejects(member.transferLeadership(to), { code: "BUSY", message: /lags behind/ });
   const handing = member.transferLeadership(to);
   cluster.loses = () => false;

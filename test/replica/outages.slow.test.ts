@@ -5,7 +5,7 @@ import { engineVersionMax } from "../../src/engine/version.ts";
 import { sleep } from "../../src/platform/clock.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 import { VirtualTime } from "../support/virtual-time.ts";
 
 /** Expiry while there is no leader or no quorum. Time without a leader does not count toward the TTL of a lease. */
@@ -71,11 +71,14 @@ test("a lease that is not renewed expires although the leader changes more often
   const node = cluster.nodes.get(await cluster.leader())!;
   await grant(node, 1_500);
   const firstTerm = node.durable.member.status.term;
-  while (node.engine.leases.all().length > 0) {
-    const { member } = cluster.nodes.get(await cluster.leader())!.durable;
-    await member.transferLeadership();
-    await sleep(cluster.time, 200);
-  }
+  await repeatWhile(
+    () => node.engine.leases.all().length > 0,
+    async () => {
+      const { member } = cluster.nodes.get(await cluster.leader())!.durable;
+      await member.transferLeadership();
+      await sleep(cluster.time, 200);
+    },
+  );
   ok(node.durable.member.status.term > firstTerm);
   equal(await node.client().call("GET", "leased"), gone);
 });

@@ -5,7 +5,7 @@ import { introducedIn } from "../../src/engine/version.ts";
 import { SnapshotImageHash } from "../../src/replica/state-check/image-hash.ts";
 import { ClusterRun, flipBit, patientRaft } from "../support/replica/cluster-run.ts";
 import type { DurableRun } from "../support/replica/durable-run.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 const options = { stateCheckIntervalMs: 1 };
 
@@ -31,8 +31,12 @@ test("a corrupt leader gives up leadership and is repaired, while no acknowledge
   const client = cluster.nodes.get(others[0]!)!.client();
   flipBit(bad);
   let writes = 0;
-  while (bad.durable.stateCheck.repairs === 0)
-    assert.equal(await client.call("INCR", "n"), `:${++writes}\r\n`);
+  await repeatWhile(
+    () => bad.durable.stateCheck.repairs === 0,
+    async () => {
+      assert.equal(await client.call("INCR", "n"), `:${++writes}\r\n`);
+    },
+  );
   assert.equal(bad.durable.member.leads, false);
   assert.equal(await get(bad), "$4\r\ngood\r\n");
   await cluster.settled();

@@ -8,6 +8,7 @@ import { ids, sentinelOf, startMember, startSentinels } from "../support/clients
 import { Writing, type WritingClient } from "../support/clients/writing.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { requirePythonModule } from "../support/programs.ts";
+import { repeatWhile } from "../support/until.ts";
 
 /** Programs that were written for Redis with Sentinel, and of which only the addresses were changed. */
 const python = requirePythonModule("redis");
@@ -90,7 +91,10 @@ test("Sentinel clients follow the leader through a crash and a transfer", python
     const second = await transferLead(cluster, survivor);
     // Connections to a member that has lost leadership are closed, and the clients find the new leader.
     const third = await cluster.leader(survivor, second);
-    while (!(await clientsAt(cluster, third)).includes("ioredis-false")) await allProgress();
+    await repeatWhile(
+      async () => !(await clientsAt(cluster, third)).includes("ioredis-false"),
+      () => allProgress(),
+    );
     assert.ok(!(await clientsAt(cluster, second)).includes("ioredis-false"));
     await allProgress();
     for (const ms of endedAfterMs)

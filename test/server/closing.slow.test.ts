@@ -13,7 +13,7 @@ import { fill } from "../support/server/fill.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 /** How connections are closed, and how the node shuts down. */
@@ -43,7 +43,12 @@ test("an idle client is closed, a busy one is not", async () => {
   assert.equal(await idle.call("DBSIZE"), 0);
   idle.send("*2\r\n$3\r\nGET\r\n");
   const startMs = performance.now();
-  while (!idle.isClosed || !silent.isClosed) assert.equal(await busy.call("DBSIZE"), 0);
+  await repeatWhile(
+    () => !idle.isClosed || !silent.isClosed,
+    async () => {
+      assert.equal(await busy.call("DBSIZE"), 0);
+    },
+  );
   assert.ok(performance.now() - startMs >= 200, "not before its time");
 });
 
@@ -243,7 +248,12 @@ test("replies over the limit disconnect only their own client", async () => {
   client.socket.pause();
   const count = 2 * (limits.outputBytesMax / limits.valueBytesMax);
   client.send(Buffer.concat(Array.from({ length: count }, () => encodeRequest(["GET", "big"]))));
-  while (live.server.clients.size === 2) assert.equal(await other.call("DBSIZE"), 1);
+  await repeatWhile(
+    () => live.server.clients.size === 2,
+    async () => {
+      assert.equal(await other.call("DBSIZE"), 1);
+    },
+  );
   assert.equal(live.server.stats.overflowedClients, 1);
   assert.equal(await other.call("DBSIZE"), 1);
 });

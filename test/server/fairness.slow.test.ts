@@ -7,12 +7,16 @@ import { Neighbour } from "../support/server/neighbour.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { repeatWhile } from "../support/until.ts";
 
-/** Whatever one client asks for, the others are served in between. */
+/**
+ * Whatever one client asks for, the others are served in between. The clients share the server's event loop, so the
+ * order of their replies does not depend on how the OS schedules processes.
+ */
 const keys = 200_000;
 
 test("KEYS over 200,000 keys yields to other clients, and returns all existing keys", async () => {
-  await using node = await SpawnedNode.start();
+  await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);
   await fill(client, keys);
@@ -32,19 +36,26 @@ test("KEYS over 200,000 keys yields to other clients, and returns all existing k
   assert.ok(Number(size) >= keys + 3);
 });
 
-test("commands that scan a whole large collection yield to other clients, and SORT writes no log", async () => {
+const count = limits.elementsAtOnce * 12;
+const numbers = Array.from({ length: count }, (_, i) => `${(i * 7919) % count}`);
+
+test("SORT of a large collection writes no log", async () => {
   using folder = new TemporaryFolder();
   await using node = await SpawnedNode.startIn(folder.path);
   using client = await RawClient.connect(node.port);
-  const count = limits.elementsAtOnce * 12;
-  const numbers = Array.from({ length: count }, (_, i) => `${(i * 7919) % count}`);
-  await client.call("SADD", "s", ...numbers);
   await client.call("RPUSH", "l", ...numbers);
   const logged = async (): Promise<string> =>
     /aof_current_size:\d+/.exec(String(await client.call("INFO", "persistence")))![0];
   const before = await logged();
   assert.equal(((await client.call("SORT", "l")) as string[]).length, count);
   assert.equal(await logged(), before);
+});
+
+test("commands that scan a whole large collection yield to other clients", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("SADD", "s", ...numbers);
+  await client.call("RPUSH", "l", ...numbers);
   const neighbour = await Neighbour.moveIn(node.port);
   for (const words of [
     ["SORT", "l"],
@@ -52,22 +63,16 @@ test("commands that scan a whole large collection yield to other clients, and SO
     ["SINTER", "s", "s"],
     ["ZUNION", "1", "s"],
   ]) {
-    // Takes the best of several attempts, because on a busy machine the neighbour may not be scheduled.
-    // During one long event loop iteration it never gets three replies.
-    let between = 0;
-    for (let i = 0; i < 20 && between < 3; i++) {
-      await neighbour.answeredAgain(1);
-      const answered = neighbour.answered;
-      assert.equal(((await client.call(...words)) as string[]).length, count);
-      between = neighbour.answered - answered;
-    }
+    const answered = neighbour.answered;
+    assert.equal(((await client.call(...words)) as string[]).length, count);
+    const between = neighbour.answered - answered;
     assert.ok(between >= 3, `${words}: ${between} answers`);
   }
   await neighbour.moveOut();
 });
 
 test("many KEYS at once take turns, and others are served between any two slices", async () => {
-  await using node = await SpawnedNode.start();
+  await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   await fill(client, keys);
   const neighbour = await Neighbour.moveIn(node.port);
@@ -90,20 +95,11 @@ test("a client that leaves while its KEYS is answered leaves nothing behind", as
     using lister = await RawClient.connect(live.port);
     lister.send("*2\r\n$4\r\nKEYS\r\n$1\r\n*\r\n*1\r\n$6\r\nDBSIZE\r\n");
   }
-  while (live.server.clients.size > 1) assert.equal(await client.call("DBSIZE"), keys);
+  await repeatWhile(
+    () => live.server.clients.size > 1,
+    async () => {
+      assert.equal(await client.call("DBSIZE"), keys);
+    },
+  );
   assert.equal(((await client.call("KEYS", "key:77?")) as string[]).length, 10);
-});
-
-test("DEBUG SLEEP keeps its own connection waiting, in order, and no other", async () => {
-  await using node = await SpawnedNode.start();
-  using sleeper = await RawClient.connect(node.port);
-  using other = await RawClient.connect(node.port);
-  sleeper.send("*3\r\n$5\r\nDEBUG\r\n$5\r\nSLEEP\r\n$3\r\n0.4\r\n*1\r\n$6\r\nDBSIZE\r\n");
-  let between = 0;
-  while (sleeper.buffered === 0) {
-    assert.equal(await other.call("SET", "k", "v"), "OK");
-    between++;
-  }
-  assert.ok(between > 3, `${between} commands of another client were answered meanwhile`);
-  assert.deepEqual(await sleeper.replies(2), ["OK", 1]);
 });

@@ -4,7 +4,7 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Neighbour } from "../support/server/neighbour.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { until } from "../support/until.ts";
+import { repeatWhile, until } from "../support/until.ts";
 
 /**
  * Many clients that each stay within the per-client limit but together would exhaust the machine's memory.
@@ -66,10 +66,13 @@ for (const { name, clients, sends } of mischiefs) {
       most = Math.max(most, node.residentBytes);
     }
     let evicted = 0;
-    while (evicted < 5) {
-      evicted = fieldOf(await watcher.call("INFO", "stats"), "evicted_clients");
-      most = Math.max(most, node.residentBytes);
-    }
+    await repeatWhile(
+      () => evicted < 5,
+      async () => {
+        evicted = fieldOf(await watcher.call("INFO", "stats"), "evicted_clients");
+        most = Math.max(most, node.residentBytes);
+      },
+    );
     await neighbour.answeredAgain(100);
     most = Math.max(most, node.residentBytes);
     assert.ok(most - before < limitBytes + slackBytes, `the node grew by ${most - before} bytes`);

@@ -8,7 +8,7 @@ import type { Member } from "../../src/replica/member.ts";
 import { machineOf } from "../../src/shards/control/reports.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
-import { until } from "../support/until.ts";
+import { poll, repeatWhile, until } from "../support/until.ts";
 
 const [low] = keysInSlots(0, 4000, 1, "low") as [string];
 const [high, high2] = keysInSlots(13_000, 16_383, 2, "high") as [string, string];
@@ -71,11 +71,12 @@ let loadCount = 0;
 
 /** Resolves with the first of these nodes at which a client is blocked. */
 async function blockingNode(cluster: ShardedCluster, ids: readonly string[]): Promise<string> {
-  for (let i = 0; ; i++) {
-    const id = ids[i % ids.length]!;
+  let turn = 0;
+  return await poll(async () => {
+    const id = ids[turn++ % ids.length]!;
     using client = await cluster.client(id);
-    if (String(await client.call("INFO", "clients")).includes("blocked_clients:1")) return id;
-  }
+    return String(await client.call("INFO", "clients")).includes("blocked_clients:1") && id;
+  });
 }
 
 test("pipelined clients see no error and no reordering while their shard, then another one, is split", async () => {
@@ -221,10 +222,13 @@ test("with redirect moved, a split causes no error but MOVED, and fails a WATCH 
   await watcher.call("WATCH", high2);
   const split = cluster.split(0);
   let [applied, reply]: [number, Reply] = [0, 0];
-  while (reply === applied) {
-    reply = await client.call("INCR", high);
-    if (reply === applied + 1) applied++;
-  }
+  await repeatWhile(
+    () => reply === applied,
+    async () => {
+      reply = await client.call("INCR", high);
+      if (reply === applied + 1) applied++;
+    },
+  );
   assert.match(String(reply), /^-MOVED \d+ .*:7001$/);
   using redirected = await cluster.client("n1.1");
   assert.equal(await redirected.call("INCR", high), applied + 1);

@@ -1,5 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import type { Clock, Timer } from "../../src/platform/clock.ts";
+import { repeatWhile } from "./until.ts";
 
 interface Scheduled {
   atMs: number;
@@ -63,7 +64,10 @@ export class SteppedTime {
       isDone = true;
     };
     work.then(done, done);
-    while (!isDone) await this.step(10);
+    await repeatWhile(
+      () => !isDone,
+      () => this.step(10),
+    );
     return work;
   }
 }

@@ -16,8 +16,35 @@ export async function until(
 }
 
 /** Repeats `step` while `condition` is true, with the timeout of `until`. */
-export function repeatWhile(condition: () => boolean, step: () => Promise<unknown>): Promise<void> {
-  return until(() => !condition() || step().then(() => !condition()), 0);
+export function repeatWhile(
+  condition: () => boolean | Promise<boolean>,
+  step: () => Promise<unknown>,
+): Promise<void> {
+  return until(
+    described(
+      `the end of ${condition}`,
+      async () => !(await condition()) || step().then(async () => !(await condition())),
+    ),
+    0,
+  );
+}
+
+/** Resolves with the first result of `call` that does not match `transient`, with the timeout of `until`. */
+export async function retryOn<T>(transient: RegExp, call: () => Promise<T>): Promise<T> {
+  let result: T;
+  await until(
+    described(`a result other than ${transient}`, async () => {
+      result = await call();
+      return !transient.test(String(result));
+    }),
+    0,
+  );
+  return result!;
+}
+
+/** Replaces the source text of `condition` in the message of a timeout. */
+function described<Condition extends object>(text: string, condition: Condition): Condition {
+  return Object.assign(condition, { toString: () => text });
 }
 
 /**

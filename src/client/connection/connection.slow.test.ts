@@ -13,8 +13,6 @@ import { COMMAND, RequestDecoder } from "../../protocol/request-decoder.ts";
 import { ConnectionError } from "../errors.ts";
 import { type Connection, type ConnectionOptions, connect } from "./connection.ts";
 
-const outside = { dialer: systemDialer, clock: systemClock };
-
 test("ten thousand pipelined calls get their replies in order", redis, async () => {
   await using server = await startRedis();
   const connection = await open(server.port);
@@ -222,6 +220,9 @@ test("the error names a host that does not exist", async () => {
 
 test("a large value on a slow link does not count as inactivity, however long it takes", async () => {
   const pieceBytes = 1_048_576;
+  // Only the link's pauses advance the clock, so a stall of this process is no inactivity.
+  let nowMs = 0;
+  const clock = { ...systemClock, monotonicMs: () => nowMs };
   await using server = await serveSockets((socket) => {
     let taken = 0;
     socket.once("data", () => {
@@ -233,12 +234,13 @@ test("a large value on a slow link does not count as inactivity, however long it
         // Progress within the OS buffers is not observable, so the link runs at full speed near the end.
         else if (Math.floor(taken / pieceBytes) > before && taken < 14 * pieceBytes) {
           socket.pause();
+          nowMs += 150;
           setTimeout(() => socket.resume(), 150);
         }
       });
     });
   });
-  const connection = await open(server.port, { silenceMs: 1_000, callMs: 0 });
+  const connection = await open(server.port, { silenceMs: 1_000, callMs: 0 }, clock);
   assert.equal(await connection.call(["SET", "a", Buffer.alloc(24 * pieceBytes)]), "OK");
   await connection.close();
 });
@@ -269,9 +271,13 @@ test("queued bytes are limited too", async () => {
   for (const { status } of await Promise.allSettled(calls)) assert.equal(status, "rejected");
 });
 
-function open(port: number, options: Partial<ConnectionOptions> = {}): Promise<Connection> {
+function open(
+  port: number,
+  options: Partial<ConnectionOptions> = {},
+  clock = systemClock,
+): Promise<Connection> {
   const defaults = { host: "127.0.0.1", port, bulkForm: "text", connectMs: 10_000, callMs: 10_000 } as const;
-  return connect({ ...defaults, ...options }, outside);
+  return connect({ ...defaults, ...options }, { dialer: systemDialer, clock });
 }
 
 /** Answers HELLO and nothing else. */

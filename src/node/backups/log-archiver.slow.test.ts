@@ -4,7 +4,7 @@ import { type TestContext, test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { ClusterRun } from "../../../test/support/replica/cluster-run.ts";
 import { DurableRun } from "../../../test/support/replica/durable-run.ts";
-import { until } from "../../../test/support/until.ts";
+import { repeatWhile, until } from "../../../test/support/until.ts";
 import { VirtualTime } from "../../../test/support/virtual-time.ts";
 import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { type ArchiveFile, decodeArchive } from "../../log/archive/archive-file.ts";
@@ -151,7 +151,10 @@ for (const isCompacted of [false, true])
     const path = one.paths.find((file) => one.disk.peek(file)!.includes("deleted"))!;
     await one.outage(isCompacted ? 6 : 0);
     const history = one.run.durable.history!;
-    while (isCompacted && (await history.read(1, 1)).length > 0) await one.outage(6);
+    await repeatWhile(
+      async () => isCompacted && (await history.read(1, 1)).length > 0,
+      () => one.outage(6),
+    );
     await one.complete();
     await one.disk.remove(path);
     await until(() => !one.archiver.isOk);

@@ -4,7 +4,7 @@ import { SimDisk } from "../../../sim/disk/disk.ts";
 import { ClusterRun, flipBit } from "../../../test/support/replica/cluster-run.ts";
 import { DurableRun } from "../../../test/support/replica/durable-run.ts";
 import { testClock } from "../../../test/support/test-clock.ts";
-import { until } from "../../../test/support/until.ts";
+import { retryOn, until } from "../../../test/support/until.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
@@ -87,9 +87,7 @@ test("a partitioned member writes and deletes no backup until it has caught up",
   assert.match(schedule.errors[0]!, /cannot confirm that its data is current \(no leader is known\)/);
   assert.equal(schedule.delayMs, 5_000);
   cluster.loses = () => false;
-  let outcome: string;
-  do outcome = await schedule.check(5_000);
-  while (outcome === "err 2029-12-29 2029-12-30");
+  const outcome = await retryOn(/^err 2029-12-29 2029-12-30$/, () => schedule.check(5_000));
   assert.equal(outcome, "ok 2029-12-30 2030-01-01");
 });
 

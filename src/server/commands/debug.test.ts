@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { mockedClock } from "../../../test/support/mocked-clock.ts";
 import { local } from "../../../test/support/server/conversation.ts";
 import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../test/support/server/raw-client.ts";
@@ -100,21 +101,19 @@ test("DEBUG RELOAD restores the state from its snapshot, and DEBUG OBJECT descri
   );
 });
 
-test("a sleeping client does not affect the others", async () => {
-  await using node = await LiveServer.start();
+test("a sleeping client does not affect the others", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  await using node = await LiveServer.start({}, local, 0, mockedClock);
   using sleeper = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);
-  const startMs = performance.now();
   sleeper.send("*3\r\n$5\r\nDEBUG\r\n$5\r\nSLEEP\r\n$3\r\n0.2\r\n*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n");
-  await until(
-    async () => String(await other.call("client", "list", "id", "1")).includes("cmd=debug|sleep"),
-    0,
-  );
-  // The command behind DEBUG SLEEP in the pipeline waits for it.
+  await until(() => node.server.clients.get(1)?.isWaiting === true, 0);
+  t.mock.timers.tick(199);
+  // The command after DEBUG SLEEP in the pipeline waits for it.
   assert.equal(await other.call("incr", "k"), 1);
   assert.equal(sleeper.buffered, 0);
+  t.mock.timers.tick(1);
   assert.deepEqual(await sleeper.replies(2), ["OK", 2]);
-  assert.ok(performance.now() - startMs >= 199);
 });
 
 test("a stopping node lets DEBUG SLEEP finish, and ends after the last reply", async () => {

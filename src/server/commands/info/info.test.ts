@@ -5,7 +5,7 @@ import { late, local } from "../../../../test/support/server/conversation.ts";
 import { LiveServer } from "../../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
-import { repeatWhile } from "../../../../test/support/until.ts";
+import { repeatWhile, until } from "../../../../test/support/until.ts";
 import { version } from "../../../base/version.ts";
 
 testBesideRedis({
@@ -300,9 +300,9 @@ test("a client's key reads stay counted after it disconnects", async () => {
 test("INFO shows the rate of the last second and a half, and memory that was in use", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
-  let rate = 0;
-  while (rate === 0)
-    rate = Number(fieldsOf(await client.call("info", "stats")).get("instantaneous_ops_per_sec"));
+  await until(
+    async () => Number(fieldsOf(await client.call("info", "stats")).get("instantaneous_ops_per_sec")) > 0,
+  );
   await client.call("set", "k", Buffer.alloc(8_000_000));
   const before = fieldsOf(await client.call("info", "memory"));
   await client.call("del", "k");
