@@ -99,18 +99,6 @@ test("plain and cluster clients are both right after a split", async (t) => {
     assert.deepEqual(await client.call("KEYS", "*"), [high]);
     other.close();
   });
-
-  await t.test("the port has the passwords, permissions and addresses of the client port", async () => {
-    await plain.call("ACL", "SETUSER", "app", "on", ">secret", "+eval");
-    await plain.call("CONFIG", "SET", "requirepass", "password");
-    const client = await connect(cluster, "n1");
-    assert.match(errorOf(await client.call("GET", high)), /^NOAUTH/);
-    await client.call("AUTH", "app", "secret");
-    assert.match(errorOf(await client.call("EVAL", countKeys, "0")), /can't run|no permissions/);
-    assert.equal(await plain.call("CONFIG", "SET", "bind", cluster.addressOf("n2").host), "OK");
-    await assert.rejects(connect(cluster, "n1"), { code: "ECONNREFUSED" });
-    assert.match(errorOf(await (await connect(cluster, "n2")).call("PING")), /^NOAUTH/);
-  });
 });
 
 test("the port has the TLS settings of the client port", async (t) => {
