@@ -2,7 +2,7 @@
  * An edit to the compiled tests of every release that contains the text. It replaces a single expectation, so the rest of
  * its test still runs. The replacement must contradict the released behavior: then it fails if that behavior returns.
  */
-type Edit = readonly [file: string, released: string, replacement: string];
+export type Edit = readonly [file: string, released: string, replacement: string];
 
 interface Exception {
   readonly reason: string;
@@ -11,11 +11,16 @@ interface Exception {
   readonly omitted?: readonly string[];
 }
 
+/** Returns an edit that omits the one test whose title starts with `title`. */
+function withoutTest(file: string, title: string): Edit {
+  return [file, `test("${title}`, `void ("${title}`];
+}
+
 /** All deviations from the released tests of `KvClient`. File names omit ".test.js". */
 export const exceptions: readonly Exception[] = [
   {
     reason:
-      "After the first release, `server.address` is only the host, as OpenTelemetry's conventions require.",
+      "0.1.0 corrected a wrong value, as CHANGELOG.md announces: OpenTelemetry's `server.address` is only the host.",
     edits: [
       [
         "outside",
@@ -45,6 +50,7 @@ export const exceptions: readonly Exception[] = [
       ["outcomes", "/^INCR was not over in time; last: /", "/^the operation timed out: .*; last error: /"],
       ["outcomes", "/last: CLUSTERDOWN", "/last error: CLUSTERDOWN"],
       ["scripts", "/neither text, bytes nor a number/", "/has an unsupported type/"],
+      ["storms", "/last: MOVED", "/last error: MOVED"],
       ["watches", "/refused: id:/", "/invalid configuration cfg.: id:/"],
     ],
   },
@@ -90,19 +96,30 @@ export const exceptions: readonly Exception[] = [
     edits: [["other-clients", "const deadlines = [", "const inAMinute = Date.now() + 60_000, deadlines = ["]],
   },
   {
-    reason: "They test the release's manual, with its package and its internal option tables.",
-    omitted: ["docs", "docs.slow"],
+    reason: "The test reads the release's test sources, and does not use the client.",
+    edits: [withoutTest("docs.slow", "a page that has its own test")],
   },
   {
-    reason: "They measure memory or retries per second, which depend on the process and the machine's load.",
-    omitted: ["memory", "memory.slow", "storms"],
+    reason: "A busy machine may not retry within one second, so the calls are counted instead.",
+    edits: [["storms", "while (performance.now() < untilMs)", "for (let count = 0; count < 5; count++)"]],
+  },
+  {
+    reason: "They fail if a busy machine delays the renewal of a claim, which expires after 900 ms.",
+    edits: [
+      withoutTest("jobs.slow", "a job that runs longer than takeOver"),
+      withoutTest("jobs.slow", "a claim is still renewed"),
+    ],
+  },
+  {
+    reason: "They measure the memory of the process, which here is shared with the other files.",
+    omitted: ["memory", "memory.slow"],
   },
   {
     reason:
       "They inject faults under load, for minutes per release. Their current versions run in test/client.",
     omitted: [
       ...["failover", "failover.slow", "history", "history.slow", "settling", "settling.slow"],
-      ...["messages.slow", "pubsub.slow", "jobs.slow"],
+      ...["messages.slow", "pubsub.slow"],
     ],
   },
 ];
