@@ -13,6 +13,7 @@ const patches = Object.entries({
   throws: 'throw new Error("planted");',
   "throws-in-second-run":
     'if ((globalThis.nodes ??= new Set()).add(this).size > 3) throw new Error("planted");',
+  outdated: "this.removedMethod();",
   hangs: "for (;;);",
   exits: "process.exit(7);",
 }).map(([name, code]) => ({ name, file: "raft/raw-node.js", right: tick, wrong: tick + code }));
@@ -39,6 +40,10 @@ test("a dead thread or a timeout is not a catch", async () => {
   assert.equal((await hunter.hunt("exits", options, 1, 1)).verdict, "unfinished");
   await using withTimeout = new Hunter(patches, 1, 1_000);
   assert.equal((await withTimeout.hunt("hangs", options, 1, 1)).verdict, "unfinished");
+});
+
+test("a patch that calls a removed method is not a catch", async () => {
+  assert.equal((await hunter.hunt("outdated", options, 1, 1)).verdict, "outdated patch");
 });
 
 test("all schedules of a scenario have the same parameters", () => {

@@ -1,17 +1,18 @@
 import type { Violation } from "../checkers/checker.ts";
+import { isUndecided } from "../checkers/linearizability/index.ts";
 import { simLimits } from "../limits.ts";
 import type { RunOptions } from "../run/options.ts";
 import { SeedPool } from "../run/pool.ts";
 import type { RunResult } from "../run/run.ts";
 import { unfinished } from "../run/seed-thread.ts";
-import type { Patch } from "./mutant.ts";
+import { isOutdatedPatch, type Patch } from "./mutant.ts";
 import { Planted } from "./plant.ts";
 
 /** The result of a search. `schedule` is the last one that was tried. */
 export type Outcome =
   | { readonly verdict: "escaped"; readonly schedule: number }
   | {
-      readonly verdict: "caught" | "unfinished" | "control failed";
+      readonly verdict: "caught" | "unfinished" | "outdated patch" | "control failed";
       readonly schedule: number;
       readonly violation: Violation;
     };
@@ -30,14 +31,17 @@ export class Hunter implements AsyncDisposable {
 
   /**
    * Runs up to `count` schedules with a bug, until one has a violation. That is a catch only if the control run,
-   * which differs only in lacking the bug, has none. A real-time timeout or a dead thread is never a catch.
+   * which differs only in lacking the bug, has none. A real-time timeout, a dead thread or an undecided
+   * check is never a catch.
    */
   async hunt(bug: string, options: RunOptions, first: number, count: number): Promise<Outcome> {
     for (let schedule = first; schedule < first + count; schedule++) {
       const { violations, traceHash } = await this.#pool.run(schedule, { ...options, bug, failsFast: true });
       const [violation] = violations;
       if (violation === undefined) continue;
-      if (traceHash === unfinished) return { verdict: "unfinished", schedule, violation };
+      if (traceHash === unfinished || isUndecided(violation))
+        return { verdict: "unfinished", schedule, violation };
+      if (isOutdatedPatch(violation.text)) return { verdict: "outdated patch", schedule, violation };
       const [withoutBug] = (await this.#control(schedule, options)).violations;
       return withoutBug === undefined
         ? { verdict: "caught", schedule, violation }

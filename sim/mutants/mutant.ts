@@ -34,3 +34,8 @@ export interface Mutant extends Patch {
   readonly point?: number;
   readonly foundBy: readonly Finder[];
 }
+
+/** Returns whether a failure shows that a patch uses a name that no longer exists. Such a failure is not a catch. */
+export function isOutdatedPatch(failure: unknown): boolean {
+  return /ReferenceError|is not (?:defined|a function|a constructor)/.test(String(failure));
+}

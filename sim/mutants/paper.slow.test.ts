@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { mutantsFoundBy } from "./index.ts";
+import { isOutdatedPatch } from "./mutant.ts";
 import { Planted } from "./plant.ts";
 import { enableBug } from "./switch.ts";
 
@@ -32,7 +33,8 @@ async function firstFailure(bug: string): Promise<PaperTest> {
   for (const [name, body] of paperTests) {
     try {
       await body();
-    } catch {
+    } catch (error) {
+      assert.ok(!isOutdatedPatch(error), `update the patch: ${error}`);
       return [name, body];
     }
   }

@@ -183,7 +183,7 @@ export const replication: readonly Mutant[] = [
     foundBy: ["paper"],
     file: "raft/peers.js",
     right: 'this.#raft.send({ type: "heartbeat"',
-    wrong: 'this.#raft.promise({ type: "heartbeat"',
+    wrong: 'this.#raft.sendWhenDurable({ type: "heartbeat"',
   },
   {
     name: "heartbeat-replies-wait-for-disk",
@@ -201,7 +201,7 @@ export const replication: readonly Mutant[] = [
     foundBy: ["paper"],
     file: "raft/peers.js",
     right: 'this.#raft.send({ type: "appendEntries"',
-    wrong: 'this.#raft.promise({ type: "appendEntries"',
+    wrong: 'this.#raft.sendWhenDurable({ type: "appendEntries"',
   },
   {
     name: "conflict-found-step-by-step",

@@ -3,6 +3,7 @@ import { after, test } from "node:test";
 import type { Core } from "../../test/support/raft/member.ts";
 import { RaftStorm } from "../../test/support/raft/storm.ts";
 import { mutantsFoundBy } from "./index.ts";
+import { isOutdatedPatch } from "./mutant.ts";
 import { Planted } from "./plant.ts";
 import { enableBug } from "./switch.ts";
 
@@ -41,6 +42,7 @@ for (const { name } of mutants)
       const failure = failureOf(seed, name);
       if (failure === undefined) continue;
       context.diagnostic(`seed ${seed}: ${failure}`);
+      assert.ok(!isOutdatedPatch(failure), `update the patch: ${failure}`);
       assert.equal(failureOf(seed), undefined, "the control run fails too");
       return;
     }

@@ -52,6 +52,11 @@ export function checkLinearizability(
   return { violations: violations.all, keys: steps.size, keysLeft: left.size, keysUndecided };
 }
 
+/** Returns whether a violation only reports that the search gave up. */
+export function isUndecided({ checker, text }: Violation): boolean {
+  return checker === "linearizability" && text.includes(" operations, undecided. ");
+}
+
 function undecided(key: string, steps: number, configurations: number): string {
   return `key ${key}: gave up after ${configurations} configurations of ${steps} operations, undecided. Fewer clients on \
 the key, or fewer unknown outcomes, make it decidable.`;
