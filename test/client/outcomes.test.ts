@@ -25,7 +25,9 @@ function leader(...copies: readonly (MockReply | ((socket: net.Socket) => void))
     if (words[0] === "KVORUM") return status("n1", 1, "n1", { n1: "" });
     if (words[0] === "SESSION" && words[1] === "OPEN") return ++sessions;
     if (words[0] === "SESSION" && words[1] === "CLOSE") return 1;
-    if (words[0] === "HELLO" || words[0] === "PING") return undefined;
+    if (words[0] === "HELLO") return undefined;
+    // After a failed connection attempt, the client may probe the server on the connection of its writes.
+    if (words[0] === "PING") return "+PONG";
     const next = left.shift();
     if (typeof next !== "function") return next;
     next(socket);

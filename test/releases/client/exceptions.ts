@@ -92,6 +92,17 @@ export const exceptions: readonly Exception[] = [
     ],
   },
   {
+    reason:
+      "The mock server ignores PING, with which the client may probe it after a failed connection attempt.",
+    edits: [
+      [
+        "outcomes",
+        'if (words[0] === "HELLO" || words[0] === "PING")',
+        'if (words[0] === "PING") return "+PONG"; if (words[0] === "HELLO")',
+      ],
+    ],
+  },
+  {
     reason: "The deadline is computed when the file is loaded, which here is long before its test runs.",
     edits: [["other-clients", "const deadlines = [", "const inAMinute = Date.now() + 60_000, deadlines = ["]],
   },
