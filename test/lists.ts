@@ -36,6 +36,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "src/engine/structures/collections/field-expiry.",
     "src/engine/commands/shared/retry-jobs.",
     "src/engine/executor/work.",
+    "src/engine/replicated-limits.",
     "src/engine/types/contract.",
     "test/etcd/transaction-work.",
     "test/scripts/determinism.",

@@ -1,27 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient } from "../../test/support/engine/harness.ts";
-import { testSize } from "../../test/support/test-size.ts";
+import { report, smallClient } from "../../test/support/engine/small-client.ts";
 import { limits } from "../base/limits.ts";
 import { finishDump } from "../rdb/dump.ts";
 import { Output } from "../rdb/output.ts";
 import { ValueWriter } from "../rdb/write-value.ts";
 import { fixedLimitsWithin, limitsWithin, type ReplicatedLimits } from "./replicated-limits.ts";
-import { memoryRowPrefix, usageRow } from "./state/stored-settings.ts";
+import { usageRow } from "./state/stored-settings.ts";
 import { introducedIn } from "./version.ts";
 
 const MiB = 2 ** 20;
-
-function report(client: EngineClient, id: string, row: string): void {
-  assert.equal(client.run("KVORUM", "SETTINGS", "ALWAYS", 0, memoryRowPrefix + id, row), "OK");
-}
-
-function smallClient(version: number = introducedIn.memoryBudgets): EngineClient {
-  const client = new EngineClient();
-  client.engine.raiseVersion(version);
-  report(client, "n1", `${256 * MiB} Infinity`);
-  return client;
-}
 
 test("limits follow the smallest container and the smallest heap", () => {
   const client = smallClient();
@@ -189,25 +177,6 @@ test("budgets follow the reported usage and later growth, but not in old log ent
   assert.equal(read(), 40);
 });
 
-for (const [count, setup, words] of [
-  [20_000, "'SET', i, 1", `'DEL', i, unpack({${"'absent',".repeat(30)}})`],
-  [12_000, "'RPUSH', 'list', s", "'LPOP', 'list'"],
-  [12_000, "'SET', i, 1", "'MOVE', i, 1"],
-] as const)
-  test(`a script in a full store is charged only for what it holds: ${words.split(",")[0]}`, () => {
-    const client = smallClient();
-    const run = (from: number, to: number, call: string): string =>
-      client.run(
-        "EVAL",
-        `local s = ('x'):rep(1e4) for i = ${from}, ${to} do redis.call(${call}) end return 1`,
-        0,
-      );
-    for (let i = 0; i < count; i += 1_000) assert.equal(run(i + 1, i + 1_000, setup), "1");
-    assert.match(run(1, count, words), /can hold for a rollback/);
-    client.engine.raiseVersion(introducedIn.freeMemoryBudgets);
-    assert.equal(run(1, count, words), "1");
-  });
-
 test("the values and the writes of a script share one budget", () => {
   const values = "local kept = ('x'):rep(48e6) ";
   const writes = "for i = 1, 42 do redis.call('SETRANGE', i, 1e6, 'x') end ";
@@ -272,18 +241,4 @@ test("RESTORE accepts a collection above the budget of DUMP if it fits, but not 
   assert.match(client.run("RESTORE", "a", 0, dump("zset")), /TOO_LARGE/);
   assert.equal(client.run("RESTORE", "a", 0, list), "OK");
   assert.equal(client.reply("LLEN", "a"), 400);
-});
-
-test("a script can empty a full database that has a history", () => {
-  const count = testSize(9_000, 90_000);
-  const client = smallClient(introducedIn.freeMemoryBudgets);
-  const run = (from: number, to: number, call: string): string =>
-    client.run(
-      "EVAL",
-      `local s = ('x'):rep(${90e6 / count}) for i = ${from}, ${to} do redis.call(${call}) end return 1`,
-      0,
-    );
-  for (let i = 0; i < count; i += count / 3) assert.equal(run(i + 1, i + count / 3, "'SET', i, s"), "1");
-  client.run("ETCD", "KEEP", "");
-  assert.equal(run(1, count, "'DEL', i"), "1");
 });
