@@ -2,6 +2,7 @@ import { createRequire } from "node:module";
 import { beforeEach, describe, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
+import { setFlagsFromString } from "node:v8";
 import { limits } from "../src/base/limits.ts";
 
 /**
@@ -17,10 +18,13 @@ process.execArgv.length = 0;
 beforeEach(() => setImmediate());
 
 if (files.length === 1) await import(pathToFileURL(files[0]!).href);
-else
+else {
+  // Most quick tests end before aggressive optimization pays off, and later files need the same functions again.
+  setFlagsFromString("--no-turbo-inlining --no-flush-bytecode");
   for (const file of files) {
     // Unlike `import`, `require` declares the file's tests while the suite's function is running.
     describe(file, () => void createRequire(file)(file));
     // A suite cannot be awaited, but the test after it can.
     await test("restore the limits", () => void Object.assign(limits, defaults));
   }
+}

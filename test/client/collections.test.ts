@@ -4,16 +4,16 @@ import { limits } from "../../src/base/limits.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { BadServer } from "../support/clients/bad-server.ts";
 import type { MockReply } from "../support/clients/replies.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 
 /** The client's hashes, lists, sets and sorted sets, against a real node. */
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
 });
 

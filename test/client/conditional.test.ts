@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 
 /** Conditional transactions, against a real node. */
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
 });
 

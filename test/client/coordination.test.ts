@@ -4,15 +4,15 @@ import { after, before, test } from "node:test";
 import { z } from "zod";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KeyChange } from "../../src/client/coordination/watch.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 
 /** The client's watches, leases, locks, elections, services and configuration, against a real node. */
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 let other: KvClient;
 
 before(async () => {
-  node = await SpawnedNode.start("--loglevel", "error");
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
   other = new KvClient(`127.0.0.1:${node.port}`);
   // A database records its history from the first watch on. These tests need earlier changes.
@@ -246,7 +246,7 @@ test("call takes XREAD without BLOCK, whatever its streams are named", async () 
 });
 
 test("watching a list on a new store does not miss the first write", async () => {
-  await using empty = await SpawnedNode.start("--loglevel", "error");
+  await using empty = await LiveServer.start();
   await using early = new KvClient(`127.0.0.1:${empty.port}`);
   const lists = early.service("db").instances(AbortSignal.timeout(30_000));
   await lists.next();

@@ -5,15 +5,15 @@ import { KvClient } from "../../src/client/api/client.ts";
 import { Script } from "../../src/client/api/script.ts";
 import { KvClientError } from "../../src/client/errors.ts";
 import { reservePort } from "../support/ports.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 
 /** Errors name their command and key, and no value. */
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 const secret = "s3cret";
 
 before(async () => {
-  node = await SpawnedNode.start("--loglevel", "error");
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
   await client.hash("h").set({ field: secret });
   await client.set("s", secret);

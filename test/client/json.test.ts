@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
 import { z } from "zod";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 
 /** JSON documents in the client's operations, watches, ranges and live configuration, against a real node. */
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 
 before(async () => {
-  node = await SpawnedNode.start("--loglevel", "error");
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
 });
 beforeEach(() => client.call("FLUSHALL"));

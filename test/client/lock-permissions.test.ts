@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 test("LOCK requires permission for the queue's keys, and its help lists only what clients can send", async () => {
-  await using node = await SpawnedNode.start("--loglevel", "error");
+  await using node = await LiveServer.start();
   using admin = await RawClient.connect(node.port);
   const [own, foreign] = [
     await admin.call("LEASE", "GRANT", 600_000),

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 
 /** Programs written for ioredis or node-redis, whose arguments were not type-checked. */
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 // biome-ignore lint/suspicious/noExplicitAny: that is what is tested.
 let untyped: any;
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
   client = new KvClient({ host: "127.0.0.1", port: node.port });
   untyped = client;
 });

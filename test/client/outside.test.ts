@@ -13,15 +13,15 @@ import { KvClient } from "../../src/client/api/client.ts";
 import type { OperationMessage } from "../../src/client/operations/telemetry.ts";
 import { importsOf } from "../layers.ts";
 import { certificate, privateKey } from "../support/certificate.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 
 /** The client in its environment: the package, the process, threads, TLS and listeners. */
-let node: SpawnedNode;
+let node: LiveServer;
 const entryPoint = join(import.meta.dirname, "../../src/client/index.js");
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
 });
 
 after(() => node[Symbol.asyncDispose]());

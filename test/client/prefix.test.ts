@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { after, before, beforeEach, test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { Namespace } from "../../src/client/api/namespace.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 
 /** Prefixed views of a client, against a real node. */
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 
 before(async () => {
-  node = await SpawnedNode.start("--loglevel", "error");
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
 });
 beforeEach(() => client.call("FLUSHALL"));
@@ -151,10 +151,10 @@ test("a registration under a prefix restores its deleted key", async () => {
 
 test("ping answers on a client and a view, and fails without a member or after close", async () => {
   assert.deepEqual([await client.ping(), await client.prefix("app:").ping()], ["PONG", "PONG"]);
-  await using gone = await SpawnedNode.start();
+  await using gone = await LiveServer.start();
   await using other = new KvClient(`127.0.0.1:${gone.port}`);
   await other.ping();
-  await gone.kill();
+  await gone[Symbol.asyncDispose]();
   await assert.rejects(other.ping({ timeout: 50 }), { code: "TIMEOUT", applied: "no" });
   await other.close();
   await assert.rejects(other.ping(), { code: "CLOSED" });

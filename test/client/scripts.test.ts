@@ -3,15 +3,15 @@ import { after, before, beforeEach, test } from "node:test";
 import { z } from "zod";
 import { KvClient } from "../../src/client/api/client.ts";
 import { Script } from "../../src/client/api/script.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 
 before(async () => {
-  node = await SpawnedNode.start("--loglevel", "error");
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
 });
 beforeEach(() => Promise.all([client.call("FLUSHALL"), client.call("SCRIPT", "FLUSH")]));

@@ -3,15 +3,15 @@ import { after, before, test } from "node:test";
 import { z } from "zod";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientError } from "../../src/client/errors.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 
 /** Watches and listings of the client, and what is built on them. Each test has a database that nobody has watched before. */
-let node: SpawnedNode;
+let node: LiveServer;
 let databases = 0;
 
 before(async () => {
-  node = await SpawnedNode.start("--loglevel", "error");
+  node = await LiveServer.start();
 });
 
 after(() => node[Symbol.asyncDispose]());
