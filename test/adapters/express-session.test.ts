@@ -7,7 +7,7 @@ import express from "express";
 import session, { type SessionData } from "express-session";
 import { KvorumStore, type StoredSession } from "../../src/adapters/express-session.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 import { gather } from "./gather.ts";
 
@@ -18,12 +18,12 @@ declare module "express-session" {
 }
 
 const prefix = "session:";
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 let store: KvorumStore;
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
   store = new KvorumStore({ keys: client.prefix(prefix) });
 });

@@ -6,7 +6,7 @@ import { KvorumStore } from "../../src/adapters/express-session.ts";
 import { KvorumKeyv } from "../../src/adapters/keyv.ts";
 import { kvorumDriver } from "../../src/adapters/unstorage.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { gather } from "./gather.ts";
 
 /** What the adapters of the first release (07cc468) wrote, key by key and byte by byte (latin1). */
@@ -27,11 +27,11 @@ const written = {
   "session:abc": JSON.stringify(session),
 };
 
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
   for (const [key, value] of Object.entries(written)) await client.set(key, Buffer.from(value, "latin1"));
 });

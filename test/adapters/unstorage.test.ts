@@ -4,15 +4,15 @@ import { runInNewContext } from "node:vm";
 import { createStorage, prefixStorage, restoreSnapshot, type Storage, snapshot } from "unstorage";
 import { kvorumDriver } from "../../src/adapters/unstorage.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 
 /** Covers the checks of unstorage's own driver suite, which is not published, and further cases. */
-let node: SpawnedNode;
+let node: LiveServer;
 let client: KvClient;
 let storage: Storage;
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
   client = new KvClient(`127.0.0.1:${node.port}`);
   storage = createStorage({ driver: kvorumDriver({ keys: client.prefix("app:") }) });
 });

@@ -4,12 +4,11 @@ import { Redis, type RedisOptions } from "ioredis";
 import { topLevelCommands } from "../../src/protocol/commands/table.ts";
 import { local } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-let node: SpawnedNode;
+let node: LiveServer;
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
 });
 
 after(() => node[Symbol.asyncDispose]());

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { redis8 } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { compare } from "./compare.ts";
 import { generate } from "./generator.ts";
 import { corruptedSketches } from "./hyperloglog-commands.ts";
@@ -11,11 +12,16 @@ import { readScript } from "./script.ts";
 import { showConversation, showDifference } from "./show.ts";
 
 describe("kvorum and Redis reply with the same bytes", redis8, () => {
+  let live: LiveServer;
   let pair: OpenPair;
   before(async () => {
-    pair = await openPair();
+    live = await LiveServer.start();
+    pair = await openPair({ subject: [{ host: "127.0.0.1", port: live.port }] });
   });
-  after(() => pair[Symbol.asyncDispose]());
+  after(async () => {
+    await pair[Symbol.asyncDispose]();
+    await live[Symbol.asyncDispose]();
+  });
 
   for (const { about, says } of regressions) {
     test(about, async () => {

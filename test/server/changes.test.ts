@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** CHANGES, as a program polls it. */
-let node: SpawnedNode;
+let node: LiveServer;
 let writer: RawClient;
 let reader: RawClient;
 
 before(async () => {
-  node = await SpawnedNode.start("--loglevel", "error");
+  node = await LiveServer.start();
   writer = await RawClient.connect(node.port);
   reader = await RawClient.connect(node.port);
 });
@@ -65,7 +65,7 @@ test("an invalid request is answered immediately", async () => {
 });
 
 test("revision 0 of a new store is an ordinary revision, and no change after it is skipped", async () => {
-  await using empty = await SpawnedNode.start("--loglevel", "error");
+  await using empty = await LiveServer.start();
   using client = await RawClient.connect(empty.port);
   assert.equal(((await client.call("RANGE", "PREFIX", "", "FULL")) as Reply[])[0], 0);
   await client.call("HELLO", "3");

@@ -4,15 +4,15 @@ import { limits } from "../../src/base/limits.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, local } from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** WATCHKEYS: changes that are pushed to a client between its replies. */
-let node: SpawnedNode;
+let node: LiveServer;
 let writer: RawClient;
 
 before(async () => {
-  node = await SpawnedNode.start("--loglevel", "error");
+  node = await LiveServer.start();
   writer = await RawClient.connect(node.port);
 });
 

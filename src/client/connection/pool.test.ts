@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { SpawnedNode } from "../../../test/support/server/spawned-node.ts";
+import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { until } from "../../../test/support/until.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDialer } from "../../platform/net/net-connect.ts";
@@ -9,10 +9,10 @@ import { type Connection, connect } from "./connection.ts";
 import type { Open } from "./lane.ts";
 import { ConnectionPool, type PoolOptions } from "./pool.ts";
 
-let node: SpawnedNode;
+let node: LiveServer;
 
 before(async () => {
-  node = await SpawnedNode.start();
+  node = await LiveServer.start();
 });
 
 after(() => node[Symbol.asyncDispose]());
