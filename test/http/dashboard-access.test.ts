@@ -7,7 +7,7 @@ import { startNode } from "../../src/node/index.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 
-/** The parts of dashboard/bulk that the tests use. That folder is compiled with the types of a browser. */
+/** The parts of dashboard/ that the tests use. That folder is compiled with the types of a browser. */
 interface Job {
   readonly status: string;
   readonly deleted: number;
@@ -16,33 +16,44 @@ interface Job {
   run(): Promise<void>;
 }
 
+interface Analysis extends Pick<Job, "status" | "denied" | "run"> {
+  readonly total: { readonly keys: number };
+  readonly largestKeys: readonly { readonly name: string }[];
+}
+
 interface Page {
   readonly DeletionPreview: new (filter: { db: number; pattern: string; type: string }) => Job;
   readonly Deletion: new (preview: Job) => Job;
   readonly deletionForm: { readonly job: Job | undefined; replaceJob(job: Job): void };
+  readonly MemoryAnalysis: new (db: number, prefix: string) => Analysis;
+  readonly drafts: { readonly all: readonly unknown[]; set(draft: { db: number; name: string }): void };
+  readonly viewState: Map<string, unknown>;
   readonly login: { keep(credentials: string): void; end(): void };
 }
 
+const modules = ["bulk/deletion", "bulk/memory-analysis", "cluster/login", "keys/drafts", "parts/retained"];
 let bundle: string | undefined;
 
-/** Loads the dashboard's bulk deletion without a browser. It sends its requests to `url`. */
+/** Loads the dashboard's `modules` without a browser. It sends its requests to `url`. */
 function loadPage(url: string): Page {
   bundle ??= buildSync({
     stdin: {
-      contents: 'export * from "./bulk/deletion.ts"; export * from "./cluster/login.ts";',
+      contents: modules.map((name) => `export * from "./${name}.ts";`).join(""),
       resolveDir: join(import.meta.dirname, "../../../dashboard"),
     },
     ...{ bundle: true, write: false, globalName: "page" },
   }).outputFiles![0]!.text;
   return runInNewContext(`${bundle}; page`, {
-    ...{ atob, btoa, TextDecoder, TextEncoder, setInterval, clearInterval },
+    ...{ atob, btoa, TextDecoder, TextEncoder, setInterval, clearInterval, structuredClone },
+    location: { hash: "" },
+    addEventListener() {},
     sessionStorage: { getItem: () => null, setItem() {} },
     fetch: (path: string, options: RequestInit) => fetch(new URL(path, url), options),
   });
 }
 
-/** Starts a node with three keys, and previews their deletion as a user with these ACL rules. */
-async function previewAs(t: TestContext, ...rules: string[]) {
+/** Starts a node with three keys, and logs in as a user with these ACL rules. */
+async function logInAs(t: TestContext, ...rules: string[]) {
   const node = await startNode({ memory: true, httpListen: 0 });
   t.after(() => node.stop());
   const admin = await RawClient.connect(node.port);
@@ -51,6 +62,12 @@ async function previewAs(t: TestContext, ...rules: string[]) {
   await admin.call("ACL", "SETUSER", "app", "on", "nopass", "+scan", ...rules);
   const page = loadPage(node.dashboardUrl);
   page.login.keep(btoa("app:any"));
+  return { page, admin };
+}
+
+/** Previews the deletion of all keys as a user with these ACL rules. */
+async function previewAs(t: TestContext, ...rules: string[]) {
+  const { page, admin } = await logInAs(t, ...rules);
   const preview = new page.DeletionPreview({ db: 0, pattern: "*", type: "" });
   await preview.run();
   assert.equal(preview.status, "complete");
@@ -90,4 +107,33 @@ test("a bulk deletion does not continue as the default user after a logout", asy
   assert.equal(page.deletionForm.job, undefined);
   await until(() => deletion.status === "stopped");
   assert.equal((await keys()).length, 3);
+});
+
+test("a memory analysis counts denied keys, and fails for a user who may not execute MEMORY", async (t) => {
+  const { page, admin } = await logInAs(t, "~own:*", "+memory");
+  const partial = new page.MemoryAnalysis(0, "");
+  await partial.run();
+  assert.deepEqual([partial.status, partial.total.keys, partial.denied], ["complete", 2, 1]);
+  assert.deepEqual(Array.from(partial.largestKeys, ({ name }) => name).sort(), ["own:1", "own:2"]);
+
+  await admin.call("ACL", "SETUSER", "app", "-memory");
+  const forbidden = new page.MemoryAnalysis(0, "");
+  await forbidden.run();
+  assert.deepEqual([forbidden.status, forbidden.total.keys, forbidden.denied], ["failed", 0, 0]);
+});
+
+test("drafts and view state are cleared when the user logs out or is replaced", () => {
+  const { login, drafts, viewState } = loadPage("");
+  for (const [next, remaining] of [
+    ["ann:new password", 1],
+    ["bob:any", 0],
+    ["", 0],
+  ] as const) {
+    login.keep(btoa("ann:any"));
+    drafts.set({ db: 0, name: "secret" });
+    viewState.set("key search", "secret");
+    if (next === "") login.end();
+    else login.keep(btoa(next));
+    assert.deepEqual([drafts.all.length, viewState.size], [remaining, remaining], next || "logout");
+  }
 });
