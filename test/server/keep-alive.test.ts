@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { procfs } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { poll } from "../support/until.ts";
 
 /**
  * The timer of the node's end of a connection, and the seconds until it fires. Linux only, because it reads
@@ -19,7 +20,16 @@ function timerOf(port: number): { readonly kind: string; readonly seconds: numbe
   return { kind: kind!, seconds: Number.parseInt(ticks!, 16) / ticksPerSecond };
 }
 
+/** Resolves with the kind of timer that remains when no acknowledgment is in flight. */
+function idleTimerOf(port: number): Promise<string> {
+  return poll(() => {
+    const { kind } = timerOf(port);
+    return (kind === none || kind === keepAlive) && kind;
+  });
+}
+
 const established = "01";
+const none = "00";
 const keepAlive = "02";
 /** The tick rate that Linux exposes to programs. */
 const ticksPerSecond = 100;
@@ -28,7 +38,7 @@ test("silent connections are probed after --tcp-keepalive seconds", procfs, asyn
   await using node = await SpawnedNode.start("--tcp-keepalive", "100");
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
-  while (timerOf(node.port).kind !== keepAlive);
+  assert.equal(await idleTimerOf(node.port), keepAlive);
   const { seconds } = timerOf(node.port);
   assert.ok(seconds > 50 && seconds <= 100, `${seconds} s`);
 });
@@ -37,7 +47,7 @@ test("a value above the Linux maximum is clamped", procfs, async () => {
   await using node = await SpawnedNode.start("--tcp-keepalive", "86400");
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
-  while (timerOf(node.port).kind !== keepAlive);
+  assert.equal(await idleTimerOf(node.port), keepAlive);
   const { seconds } = timerOf(node.port);
   assert.ok(seconds > 32_000 && seconds <= 32_767, `${seconds} s`);
 });
@@ -46,8 +56,7 @@ test("connections are never probed with --tcp-keepalive 0", procfs, async () => 
   await using node = await SpawnedNode.start("--tcp-keepalive", "0");
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
-  // Another timer may run first: the one for an acknowledgement in flight.
-  while (timerOf(node.port).kind !== "00") assert.notEqual(timerOf(node.port).kind, keepAlive);
+  assert.equal(await idleTimerOf(node.port), none);
 });
 
 test("CONFIG SET tcp-keepalive applies to new connections", procfs, async () => {
@@ -58,7 +67,7 @@ test("CONFIG SET tcp-keepalive applies to new connections", procfs, async () => 
   await admin.rest();
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
-  while (timerOf(node.port).kind !== keepAlive) assert.notEqual(timerOf(node.port).kind, "00");
+  assert.equal(await idleTimerOf(node.port), keepAlive);
   const { seconds } = timerOf(node.port);
   assert.ok(seconds > 50 && seconds <= 100, `${seconds} s`);
 });
