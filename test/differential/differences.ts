@@ -453,8 +453,8 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "`DEBUG SLEEP`",
-    file: "test/server/fairness.slow.test.ts",
-    test: "DEBUG SLEEP keeps its own connection waiting, in order, and no other",
+    file: "src/server/commands/debug.test.ts",
+    test: "a sleeping client does not affect the others",
   },
 ];
 
