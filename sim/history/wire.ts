@@ -159,7 +159,8 @@ function replyOf(action: Action | Commands, answer: Answer): Reply {
   if (answer === null) return null;
   // MSET has one reply for all its parts.
   if (answer === "OK") return action.argument.map(() => "OK");
-  return (answer as readonly Answer[]).map(partOf);
+  if (!Array.isArray(answer)) throw new Error(`EXEC got the reply of another command: ${answer}`);
+  return answer.map(partOf);
 }
 
 function partOf(answer: Answer): PartReply {
