@@ -171,6 +171,10 @@ const replayRules = {
    * are no longer charged for copies that they do not make.
    */
   documentDeltas: 10,
+
+  // Release 0.5.0
+  /** XREAD with the ID `+` returns the last entry that exists when it replies, also if a later one was deleted. */
+  lastExistingEntry: 11,
 } as const;
 
 /**

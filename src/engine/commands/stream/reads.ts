@@ -55,17 +55,28 @@ function xread(x: Execution): void {
 function serve(x: Execution, key: number): boolean {
   const options = readReadOptions(x)!;
   const after = new StreamId();
-  readId(x, key + options.keys, after);
+  if (x.args.is(key + options.keys, "+")) {
+    stream.open(x, key);
+    moveBeforeLastEntry(x, after);
+  } else readId(x, key + options.keys, after);
   return replyStreams(x, options, key, [after]);
 }
 
 /**
  * Returns the command with `$` replaced by the resolved ids, so that entries added while it is blocked count
- * as new.
+ * as new. `+` is resolved when the command is served.
  */
-function withIds({ args }: Execution, firstId: number, after: readonly StreamId[]): Arguments {
-  const leadingArgs = args.copiesOf(firstId);
-  return encodeArguments([...leadingArgs, ...after.map((id) => Buffer.from(String(id)))]);
+function withIds({ args, state }: Execution, firstId: number, after: readonly StreamId[]): Arguments {
+  const keepsPlus = state.rules.lastExistingEntry;
+  const ids = after.map((id, i) => Buffer.from(keepsPlus && args.is(firstId + i, "+") ? "+" : String(id)));
+  return encodeArguments([...args.copiesOf(firstId), ...ids]);
+}
+
+/** Sets `id` so that only the last entry of the open stream follows it. */
+function moveBeforeLastEntry({ state }: Execution, id: StreamId): void {
+  id.assign(stream.metadata.lastId);
+  if (state.rules.lastExistingEntry && walk.seekBack(stream, id)) id.assign(walk.id);
+  if (!id.isZero) id.back();
 }
 
 /**
@@ -124,10 +135,8 @@ function readAfter(x: Execution, { firstKey, keys }: Readonly<ReadOptions>): Str
     const id = new StreamId();
     if (!openToReadStream(x, stream, i)) return undefined;
     if (args.is(i + keys, "$")) id.assign(stream.metadata.lastId);
-    else if (args.is(i + keys, "+")) {
-      id.assign(stream.metadata.lastId);
-      if (!id.isZero) id.back();
-    } else if (args.is(i + keys, ">")) {
+    else if (args.is(i + keys, "+")) moveBeforeLastEntry(x, id);
+    else if (args.is(i + keys, ">")) {
       out.error(
         "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
       );

@@ -174,4 +174,5 @@ export const ruleScenarios: readonly Scenario[] = [
     script KEYS *`,
   ),
   scenario("countedDecoding, prepaidDecoding", 8, `multi RESTORE k 0 ${compressedString}`),
+  scenario("lastExistingEntry", 10, "multi XADD s 1 f v ; XADD s 2 f v ; XDEL s 2 ; XREAD STREAMS s +"),
 ];
