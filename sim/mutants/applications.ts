@@ -24,7 +24,7 @@ export const applications: readonly Mutant[] = [
     foundBy: ["simulator"],
     file: "engine/commands/list/blocking.js",
     right: "list.remove(rank, 1);",
-    wrong: "if (x.state.waiters.caller !== undefined)\n        list.remove(rank, 1);",
+    wrong: "if (x.state.waiters.call.caller !== undefined)\n        list.remove(rank, 1);",
   },
   {
     name: "served-without-confirmation",
@@ -32,7 +32,7 @@ export const applications: readonly Mutant[] = [
     rule: "An element goes only to a client that was connected after the push (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     file: "engine/state/waiters/presence.js",
-    right: "return term === this.term ||",
+    right: "return term === this.#term ||",
     wrong: "return true ||",
   },
   {
@@ -88,7 +88,8 @@ export const applications: readonly Mutant[] = [
     foundBy: ["simulator"],
     file: "engine/commands/stream/deliveries.js",
     right: "group.advance(stream, walk.id, firstId);",
-    wrong: "if (x.state.waiters.caller !== undefined)\n            group.advance(stream, walk.id, firstId);",
+    wrong:
+      "if (x.state.waiters.call.caller !== undefined)\n            group.advance(stream, walk.id, firstId);",
   },
   {
     name: "claimed-too-early",

@@ -1,8 +1,10 @@
 import { commandTable } from "../../src/engine/commands/index.ts";
 import { Engine } from "../../src/engine/engine.ts";
+import type { Attempt } from "../../src/engine/executor/engine-command.ts";
 import type { Slice } from "../../src/engine/executor/execution.ts";
 import { Executor } from "../../src/engine/executor/executor.ts";
-import type { Shares, Waiter } from "../../src/engine/state/waiters/waiter.ts";
+import type { Waiter } from "../../src/engine/state/waiters/waiter.ts";
+import type { Shares } from "../../src/engine/state/waiters/waiter-state.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
 import type { Command } from "../../src/protocol/commands/definition.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";
@@ -112,10 +114,10 @@ class ObservedExecutor extends Executor {
     });
   }
 
-  override serve(waiter: Waiter, key: number, out: ReplyWriter, shares?: Shares): boolean {
-    const isServed = super.serve(waiter, key, out, shares);
-    if (isServed) this.#engine.onServed?.(waiter);
-    return isServed;
+  override serve(waiter: Waiter, key: number, out: ReplyWriter, shares?: Shares): Attempt {
+    const attempt = super.serve(waiter, key, out, shares);
+    if (attempt === true) this.#engine.onServed?.(waiter);
+    return attempt;
   }
 
   override staysInBounds(command: Command, args: Arguments): boolean {

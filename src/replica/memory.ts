@@ -1,7 +1,7 @@
 import { limits } from "../base/limits.ts";
 import { waitsForLongWrite } from "../engine/commands/long-reads.ts";
 import type { Engine } from "../engine/engine.ts";
-import type { Caller } from "../engine/state/waiters/waiters.ts";
+import type { Caller } from "../engine/state/waiters/blocking-call.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
@@ -62,7 +62,7 @@ export class MemoryReplica implements Replica {
     this.#clock = clock;
     engine.raiseVersion(engineVersionMax);
     engine.subscribers.hasLog = false;
-    engine.waiters.presence.begin(caller.term);
+    engine.waiters.presence.beginEntry(caller.term);
     this.#time = new ClusterTime(clock, engine, true);
     this.pauses = new Pauses({ clock, toleranceMs: 5 * tickMs, commandMsMax: () => commandMsMaxOf(engine) });
     this.#longReads = new LongReads(engine, clock, { beforeTurn: () => this.#refreshTime() });
@@ -123,18 +123,17 @@ export class MemoryReplica implements Replica {
 
   /** Executes a blocking command. Returns LATER if the client is now blocked. */
   #submitWaiting({ command, args, db, origin }: Request): Verdict {
-    const { waiters } = this.#engine;
-    waiters.caller = isSeen(origin) ? caller : { ...caller, term: 0 };
+    const { call } = this.#engine.waiters;
+    call.begin(isSeen(origin) ? caller : { ...caller, term: 0 });
     this.#engine.executor.execute(command, args, db, origin.out);
-    waiters.caller = undefined;
+    call.end();
     return this.#registerIfBlocked(origin);
   }
 
   #registerIfBlocked(origin: Origin): Verdict {
-    const { waiters } = this.#engine;
-    if (waiters.begun === 0) return DONE;
-    this.waiting.begun(waiters.begun, origin);
-    waiters.begun = 0;
+    const outcome = this.#engine.waiters.call.takeOutcome();
+    if (outcome.name !== "blocked") return DONE;
+    this.waiting.begun(outcome.id, origin);
     return LATER;
   }
 

@@ -253,8 +253,9 @@ async function writeOffers(run: DurableRun, key: string): Promise<void> {
   const client = run.client();
   for (let i = 0; i < 2; i++) void run.client().call("KVORUM", "WAIT", "n9", "0", "BLPOP", key, "0");
   await client.call("RPUSH", key, "a", "b");
-  const { id, offer } = run.engine.waiters.all().at(-2)!;
-  await client.call("KVORUM", "CONFIRM", String(id), String(offer!.revision));
+  const { id, state } = run.engine.waiters.all().at(-2)!;
+  assert.ok(state.name !== "queued");
+  await client.call("KVORUM", "CONFIRM", String(id), String(state.revision));
   assert.equal(await client.call("LLEN", key), ":0\r\n");
 
   const stream = `${key} stream`;

@@ -104,7 +104,6 @@ export class Member {
     if (isLocal) return false;
     if (step.isMulti) this.#timed(() => applyTransaction(engine.executor, args, out, () => {}));
     else this.#finish(this.#timed(() => engine.executor.execute(command, args, 0, out)));
-    engine.waiters.begun = 0;
     return true;
   }
 

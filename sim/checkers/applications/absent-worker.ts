@@ -1,4 +1,4 @@
-import { isHeld } from "../../../src/engine/state/waiters/waiter.ts";
+import { isServed } from "../../../src/engine/state/waiters/waiter.ts";
 import type { Waiters } from "../../../src/engine/state/waiters/waiters.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import type { SimProcess } from "../../machine/process.ts";
@@ -139,7 +139,7 @@ export class AbsentWorker {
       const mayReturn = this.#parts
         .waiters()
         .some((each) =>
-          each.all().some((waiter) => isHeld(waiter) && waiter.args.text(waiter.firstKey) === key),
+          each.all().some((waiter) => isServed(waiter) && waiter.args.text(waiter.firstKey) === key),
         );
       const reply = await producer.send(words);
       misses = mayReturn ? 0 : misses + 1;

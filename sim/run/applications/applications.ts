@@ -1,6 +1,5 @@
 import type { Engine } from "../../../src/engine/engine.ts";
 import type { Waiter } from "../../../src/engine/state/waiters/waiter.ts";
-import { isHeld } from "../../../src/engine/state/waiters/waiter.ts";
 import { kindOf, kinds } from "../../../src/engine/storage/trees/head.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import { CopyChecker } from "../../checkers/applications/copies.ts";
@@ -115,7 +114,7 @@ function isLate({ deadline }: Waiter, { now }: Engine): boolean {
  * count, since it exists even without new ones.
  */
 function hasElements(waiter: Waiter, { keyspaces }: Engine): boolean {
-  if (waiter.offer !== undefined) return !isHeld(waiter);
+  if (waiter.state.name !== "queued") return waiter.state.name === "reserved";
   const keyspace = keyspaces[waiter.db]!;
   return (
     waiter.kind !== kinds.stream &&

@@ -1,7 +1,7 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { State } from "../state/state.ts";
 import type { HeldCommand } from "../state/waiters/held-replies.ts";
-import type { Shares } from "../state/waiters/waiter.ts";
+import type { Shares } from "../state/waiters/waiter-state.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import type { introducedIn } from "../version.ts";
 import type { Execution, Handler } from "./execution.ts";
@@ -50,13 +50,19 @@ interface Registration {
   readonly isLongRequest?: (state: State, args: Arguments, db: number) => boolean;
 }
 
+/**
+ * The result of retrying a blocked command: true if it has replied, and false if it found no data. XREADGROUP returns the
+ * cluster time at which it can claim a pending entry, or Infinity, in place of false.
+ */
+export type Attempt = boolean | number;
+
 /** Additional registration fields that a blocking command requires. */
 export interface Blocking {
   /**
-   * Executes the blocked command for the key at argument index `key`. Returns false, without changing or
-   * replying anything, if that key has no data for it. With `shares`, takes at most the elements of that offer.
+   * Executes the blocked command for the key at argument index `key`. It changes and replies nothing if that
+   * key has no data for it. With `shares`, takes at most the elements of that offer.
    */
-  readonly serve: (x: Execution, key: number, shares?: Shares) => boolean;
+  readonly serve: (x: Execution, key: number, shares?: Shares) => Attempt;
   /**
    * Returns how many elements the command would consume from a key if `reserved` of them went to others first.
    * Changes nothing.

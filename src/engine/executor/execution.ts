@@ -4,6 +4,7 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ChangeNames } from "../state/changes.ts";
 import type { State } from "../state/state.ts";
 import type { Waiter } from "../state/waiters/waiter.ts";
+import type { Served } from "../state/waiters/waiter-state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Branch } from "./branch.ts";
 import type { EngineCommand } from "./engine-command.ts";
@@ -98,7 +99,7 @@ export interface NestedExecutor {
    */
   sliceOfWrite(x: Execution, step: () => boolean): Slice;
   /** Calls `Blocking.undo` for a waiter with a held reply. Its changes get their own revision. */
-  undo(waiter: Waiter): boolean;
+  undo(waiter: Waiter<Served>): boolean;
 }
 
 /** The commands that an Executor runs, in arrays indexed by command id. */

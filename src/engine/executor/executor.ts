@@ -7,7 +7,8 @@ import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import { commandOf, execCommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { State } from "../state/state.ts";
-import type { Shares, Waiter } from "../state/waiters/waiter.ts";
+import type { Waiter } from "../state/waiters/waiter.ts";
+import type { Served, Shares } from "../state/waiters/waiter-state.ts";
 import type { ApplyContext } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { Demand, pagesAmple, pagesReserved, scriptPagesMaxOf } from "../storage/memory/demand.ts";
@@ -15,7 +16,7 @@ import { createdOf } from "../storage/memory/record.ts";
 import { rulesAt } from "../version.ts";
 import { applyTransaction } from "./apply-transaction.ts";
 import { Branch } from "./branch.ts";
-import type { EngineCommand } from "./engine-command.ts";
+import type { Attempt, EngineCommand } from "./engine-command.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
 import { LegacyWriteMemory } from "./legacy-write-memory.ts";
 import { serveWaiters } from "./serving.ts";
@@ -178,11 +179,8 @@ export class Executor implements NestedExecutor {
     return true;
   }
 
-  /**
-   * Retries a blocked command for the key at argument index `key`. Returns false, without changing or
-   * replying anything, if the key has no data for it.
-   */
-  serve(waiter: Waiter, key: number, out: ReplyWriter, shares?: Shares): boolean {
+  /** See `Blocking.serve`. */
+  serve(waiter: Waiter, key: number, out: ReplyWriter, shares?: Shares): Attempt {
     const x = this.#execution;
     this.#context.revision = this.state.revision + 1;
     x.maySlice = false;
@@ -190,10 +188,10 @@ export class Executor implements NestedExecutor {
     assert(serve !== undefined, "a blocking command has a serve function");
     // There is no rollback here, so the command must not stop halfway.
     x.workLeft = Number.POSITIVE_INFINITY;
-    const isServed = serve(x, key, shares);
+    const attempt = serve(x, key, shares);
     x.workLeft = limits.transactionWorkMax;
     if (x.changed) this.#finishWrite(waiter.db);
-    return isServed;
+    return attempt;
   }
 
   /** See `Blocking.share`. */
@@ -206,7 +204,7 @@ export class Executor implements NestedExecutor {
     return this.#prepareBlocked(waiter).checkpoint?.(this.#execution, keys);
   }
 
-  undo(waiter: Waiter): boolean {
+  undo(waiter: Waiter<Served>): boolean {
     const x = this.#execution;
     const { state } = this;
     const held = state.waiters.held.commandOf(waiter);

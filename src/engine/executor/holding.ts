@@ -1,9 +1,11 @@
 import { KeptReplyWriter } from "../../protocol/kept-reply.ts";
 import type { State } from "../state/state.ts";
 import { endWaiter, isAbandoned } from "../state/waiters/replies.ts";
-import { isHeld, type QueuedWaiter, type Shares, type Waiter } from "../state/waiters/waiter.ts";
+import { isServed, type QueuedWaiter, type Waiter } from "../state/waiters/waiter.ts";
+import { confirmed, type Served, type Shares } from "../state/waiters/waiter-state.ts";
 import { deadlineOf } from "../storage/memory/record.ts";
 import { kinds } from "../storage/trees/head.ts";
+import type { Attempt } from "./engine-command.ts";
 import type { Execution } from "./execution.ts";
 import type { Executor } from "./executor.ts";
 
@@ -19,11 +21,8 @@ export function mayHold({ rules, waiters, limits }: State): boolean {
   return rules.heldReplies && waiters.held.bytes < limits.listingBytesMax * heldShare;
 }
 
-/**
- * Executes a blocked command, and holds its reply until its member confirms the client. Returns false if the key has
- * nothing for it.
- */
-export function serveAndHold(executor: Executor, { waiter, key }: QueuedWaiter, shares?: Shares): boolean {
+/** Executes a blocked command, and holds its reply until its member confirms the client. */
+export function serveAndHold(executor: Executor, { waiter, key }: QueuedWaiter, shares?: Shares): Attempt {
   const { state } = executor;
   if (isAbandoned(state, waiter)) {
     endWaiter(state, waiter, () => {});
@@ -36,10 +35,11 @@ export function serveAndHold(executor: Executor, { waiter, key }: QueuedWaiter, 
   const keys = shares === undefined ? [key] : [...shares.keys()];
   const checkpoint = executor.checkpointOf(waiter, keys);
   const { errors } = captured;
-  if (!executor.serve(waiter, key, captured, shares)) return false;
+  const attempt = executor.serve(waiter, key, captured, shares);
+  if (attempt !== true) return attempt;
   const reply = captured.buffer.subarray(0, captured.length);
   // An error needs no confirmation, but a command that has only just blocked is not linked to its client yet.
-  if (captured.errors > errors && waiter.id !== state.waiters.presence.arriving)
+  if (captured.errors > errors && !state.waiters.presence.isArriving(waiter.id))
     endWaiter(state, waiter, (out) => out.error(reply.toString("latin1", 1, reply.length - 2)));
   else state.waiters.hold(waiter, { revision: state.revision, keys, reply, checkpoint, deadline });
   captured.clear();
@@ -47,9 +47,9 @@ export function serveAndHold(executor: Executor, { waiter, key }: QueuedWaiter, 
 }
 
 /** Sends a held reply, because its client is confirmed. */
-export function confirmHeld(x: Execution, waiter: Waiter): void {
+export function confirmHeld(x: Execution, waiter: Waiter<Served>): void {
   if (isAbandoned(x.state, waiter)) x.executor.undo(waiter);
-  sendHeld(x.state, { ...waiter, offer: { ...waiter.offer!, isConfirmed: true } });
+  sendHeld(x.state, { ...waiter, state: confirmed(waiter.state) });
 }
 
 /**
@@ -57,11 +57,11 @@ export function confirmHeld(x: Execution, waiter: Waiter): void {
  * its key was deleted, gets its reply, since its client may be connected after all. Returns the other waiters.
  */
 export function undoHeld({ state, executor }: Execution, waiters: readonly Waiter[]): readonly Waiter[] {
-  const held = waiters.filter(isHeld);
+  const held = waiters.filter(isServed);
   const followers = laterListPops(state, held);
   const answered = new Set<Waiter>();
   // Starting with the last pop restores the order of a list.
-  for (const waiter of [...held, ...followers].sort((a, b) => b.offer!.revision - a.offer!.revision)) {
+  for (const waiter of [...held, ...followers].sort((a, b) => b.state.revision - a.state.revision)) {
     const isUndone = executor.undo(waiter);
     if (followers.has(waiter)) {
       if (isUndone) state.waiters.withdraw(waiter);
@@ -77,27 +77,31 @@ export function undoHeld({ state, executor }: Execution, waiters: readonly Waite
  * Returns the other held commands that have popped from a list after one of `undone` did. They are undone too and
  * then served again, so that the list keeps its order if their clients turn out to be gone as well.
  */
-function laterListPops({ waiters }: State, undone: readonly Waiter[]): ReadonlySet<Waiter> {
+function laterListPops({ waiters }: State, undone: readonly Waiter<Served>[]): ReadonlySet<Waiter<Served>> {
   const firstPops = new Map<string, number>();
   for (const waiter of undone.filter(isHeldListPop)) {
     const list = poppedList(waiter);
-    firstPops.set(list, Math.min(waiter.offer!.revision, firstPops.get(list) ?? Number.POSITIVE_INFINITY));
+    firstPops.set(list, Math.min(waiter.state.revision, firstPops.get(list) ?? Number.POSITIVE_INFINITY));
   }
   if (firstPops.size === 0) return new Set();
   const ids = new Set(undone.map(({ id }) => id));
-  const isLater = (waiter: Waiter): boolean =>
-    waiter.offer!.revision > (firstPops.get(poppedList(waiter)) ?? Number.POSITIVE_INFINITY);
-  return new Set(waiters.all().filter((each) => isHeldListPop(each) && !ids.has(each.id) && isLater(each)));
+  const isLater = (waiter: Waiter<Served>): boolean =>
+    waiter.state.revision > (firstPops.get(poppedList(waiter)) ?? Number.POSITIVE_INFINITY);
+  return new Set(
+    waiters
+      .all()
+      .filter(isHeldListPop)
+      .filter((each) => !ids.has(each.id) && isLater(each)),
+  );
 }
 
-function isHeldListPop(waiter: Waiter): boolean {
-  return waiter.kind === kinds.list && isHeld(waiter);
+function isHeldListPop(waiter: Waiter): waiter is Waiter<Served> {
+  return waiter.kind === kinds.list && isServed(waiter);
 }
 
 /** Identifies the list that has served a held pop. */
-function poppedList({ db, args, offer }: Waiter): string {
-  const [key] = offer!.shares.keys();
-  return `${db} ${args.text(key!)}`;
+function poppedList({ db, args, state }: Waiter<Served>): string {
+  return `${db} ${args.text(state.keys[0]!)}`;
 }
 
 /** Ends the blocked command with this session and sequence number, if any, because it was resent on another connection. */

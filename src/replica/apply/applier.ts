@@ -264,15 +264,14 @@ export class Applier {
     this.isInterrupted = false;
     this.#engine.scriptTime.burstTime = Number.POSITIVE_INFINITY;
     const { presence } = this.#engine.waiters;
-    presence.isReordered = this.#reader.attempt > 0 || this.#engine.sessions.hasInterruptions;
-    presence.begin(this.#engine.rules.confirmedDelivery ? term : 0);
+    const isReordered = this.#reader.attempt > 0 || this.#engine.sessions.hasInterruptions;
+    presence.beginEntry(this.#engine.rules.confirmedDelivery ? term : 0, isReordered);
     try {
       this.#engine.advance(this.#reader.timeMs, isTime ? limits.expiredPerTick : limits.expiredPerEntry);
     } catch (error) {
       throw new ApplyError(error);
     }
-    presence.proposer = this.#reader.session;
-    presence.revision = this.#engine.revision;
+    presence.beginCommands(this.#reader.session, this.#engine.revision);
   }
 
   /**
@@ -340,16 +339,10 @@ export class Applier {
    * returns true. Its reply then comes later. A blocking command whose slots were refused has no reply yet either.
    */
   #registerIfBlocked(origin: Origin | undefined, batch: Batch | undefined): boolean {
-    const { waiters } = this.#engine;
-    const { refusal } = waiters;
-    if (refusal !== undefined) {
-      waiters.refusal = undefined;
-      if (origin !== undefined) this.#waiting?.refuse({ origin, batch }, refusal);
-      return true;
-    }
-    if (waiters.begun === 0) return false;
-    this.#waiting?.begun(waiters.begun, origin, batch);
-    waiters.begun = 0;
+    const outcome = this.#engine.waiters.call.takeOutcome();
+    if (outcome.name === "replied") return false;
+    if (outcome.name === "blocked") this.#waiting?.begun(outcome.id, origin, batch);
+    else if (origin !== undefined) this.#waiting?.refuse({ origin, batch }, outcome.error);
     return true;
   }
 

@@ -1,5 +1,6 @@
 import type { Engine } from "../../engine/engine.ts";
-import { groupOf, type Waiter } from "../../engine/state/waiters/waiter.ts";
+import { groupOf, hasOffer, type Waiter } from "../../engine/state/waiters/waiter.ts";
+import { offeredKeys, type Reserved, type Served } from "../../engine/state/waiters/waiter-state.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { NodeId } from "../../raft/types.ts";
@@ -56,15 +57,15 @@ export class Confirmations {
     return this.#open.keys();
   }
 
-  offered({ id, member, offer }: Waiter): void {
+  offered({ id, member, state }: Waiter<Reserved | Served>): void {
     const nowMs = this.#parts.clock.monotonicMs();
-    const open = { id, member, revision: offer!.revision, offeredMs: nowMs, sinceMs: nowMs };
+    const open = { id, member, revision: state.revision, offeredMs: nowMs, sinceMs: nowMs };
     this.#open.set(id, open);
     if (member === this.#parts.id) this.#schedule(this.#unchecked, open);
   }
 
-  served({ member, offer }: Waiter): void {
-    if (offer?.isConfirmed) this.#backoff.delete(member);
+  served({ member, state }: Waiter): void {
+    if (state.name !== "queued" && state.confirmation === "received") this.#backoff.delete(member);
   }
 
   ended(id: number): void {
@@ -74,7 +75,7 @@ export class Confirmations {
   /** Replaces the known offers with those of a state that was loaded from disk. */
   loaded(waiters: readonly Waiter[]): void {
     this.#open.clear();
-    for (const waiter of waiters) if (waiter.offer !== undefined) this.offered(waiter);
+    for (const waiter of waiters) if (hasOffer(waiter)) this.offered(waiter);
   }
 
   tick(): void {
@@ -96,10 +97,14 @@ export class Confirmations {
       if (nowMs - offer.sinceMs < timeoutMs * Math.min(backoff, backoffMax)) continue;
       offer.sinceMs = nowMs;
       const waiter = engine.waiters.find(offer.id);
-      if (waiter?.offer?.isConfirmed !== false || waiter.term === engine.waiters.presence.term) continue;
-      if (waiter.offer.isHeld && nowMs - offer.offeredMs >= timeoutMs * uncontendedFactor * backoff)
+      if (waiter === undefined || !hasOffer(waiter) || waiter.term === engine.waiters.presence.term) continue;
+      if (waiter.state.confirmation === "received") continue;
+      if (
+        waiter.state.name === "served" &&
+        nowMs - offer.offeredMs >= timeoutMs * uncontendedFactor * backoff
+      )
         return this.#stalled(offer.member);
-      for (const key of waiter.offer.shares.keys())
+      for (const key of offeredKeys(waiter.state))
         if (!holders.has(queueOf(waiter, key))) holders.set(queueOf(waiter, key), waiter.member);
     }
     for (const waiter of holders.size > 0 ? engine.waiters.all() : [])

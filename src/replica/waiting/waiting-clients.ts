@@ -2,6 +2,7 @@ import { u48Max } from "../../base/numbers.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Callers } from "../../engine/state/waiters/callers.ts";
 import type { Waiter } from "../../engine/state/waiters/waiter.ts";
+import type { Reserved, Served } from "../../engine/state/waiters/waiter-state.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -165,9 +166,9 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   /** Puts back the elements of a client that has left. A client's own session keeps them until it reconnects. */
-  #giveBack({ db, args, session, sequence, offer }: Waiter, reply: Buffer): void {
+  #giveBack({ db, args, session, sequence, state }: Waiter, reply: Buffer): void {
     // The engine sends an unconfirmed reply only if its elements cannot be put back.
-    if (offer?.isHeld && !offer.isConfirmed) return;
+    if (state.name === "served" && state.confirmation === "pending") return;
     if (session !== 0 && this.#parts.engine.sessions.find(session)?.link === undefined) return;
     const writes = giveBack(args, reply);
     const writeAll = (): void => {
@@ -221,7 +222,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     });
   }
 
-  offered(waiter: Waiter): void {
+  offered(waiter: Waiter<Reserved | Served>): void {
     this.confirmations.offered(waiter);
   }
 

@@ -1,6 +1,6 @@
 import { allocatePooled } from "../../base/memory/allocations.ts";
 import { copyBytes } from "../../base/words.ts";
-import { firstBulk } from "../../engine/state/waiters/waiter.ts";
+import { firstBulk } from "../../engine/state/waiters/waiter-row.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { writeText } from "../../protocol/text-bytes.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import type { Engine } from "../../../src/engine/engine.ts";
 import type { Callers } from "../../../src/engine/state/waiters/callers.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
@@ -19,11 +20,10 @@ export class WaitingClients implements Callers {
   /** Executes a blocking command for the client `name` of a cluster member. Returns its reply, or "waits". */
   call(name: string, words: readonly Word[], member = "n1"): string {
     const { engine } = this.engine;
-    const before = engine.waiters.begun;
     const replies = this.engine.replies("KVORUM", "WAIT", member, 0, ...words);
-    const isWaiting = engine.waiters.begun !== before;
-    if (isWaiting) this.#names.set(engine.waiters.begun, name);
-    const reply = isWaiting ? "waits" : replies.map(show).join(" ");
+    const outcome = engine.waiters.call.takeOutcome();
+    if (outcome.name === "blocked") this.#names.set(outcome.id, name);
+    const reply = outcome.name === "blocked" ? "waits" : replies.map(show).join(" ");
     this.replies.set(name, reply);
     return reply;
   }
@@ -36,7 +36,9 @@ export class WaitingClients implements Callers {
   /** Confirms the offer of a client, as its member would. */
   confirm(name: string): void {
     const id = this.idOf(name);
-    this.engine.run("KVORUM", "CONFIRM", id, this.engine.engine.waiters.find(id)!.offer!.revision);
+    const { state } = this.engine.engine.waiters.find(id)!;
+    assert.ok(state.name !== "queued");
+    this.engine.run("KVORUM", "CONFIRM", id, state.revision);
   }
 
   dismissed(waiter: { readonly id: number }, error: string): void {

@@ -88,7 +88,7 @@ export function applyForLink(x: Execution, session: Session, sequence: number, l
     return;
   }
   sessions.use(session, low);
-  if (waiters.caller !== undefined) waiters.caller = { ...waiters.caller, session: id, sequence };
+  waiters.call.addSession(id, sequence);
   inner.takeRest(x.args, sessionPrefixLength);
   const command = commandOf(inner);
   const reply = new LinkReply(session, sequence, out);

@@ -123,7 +123,7 @@ function applyOnce(x: Execution, session: Session, sequence: number): void {
   inner.takeRest(x.args, sessionPrefixLength);
   const command = commandOf(inner);
   const { waiters } = state;
-  if (waiters.caller !== undefined) waiters.caller = { ...waiters.caller, session: session.id, sequence };
+  waiters.call.addSession(session.id, sequence);
   const kept = spareWriter;
   kept.limitBytes = state.limits.outputBytesMax;
   const slice = mayBeNumbered(command) ? x.executor.executeWithin(command, inner, kept) : undefined;

@@ -9,7 +9,7 @@ import { confirmHeld, undoHeld } from "../../executor/holding.ts";
 import { crossSlot, slotRefusal, streamsMoving } from "../../executor/slot-check.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
 import type { ReplyCursor } from "../../state/waiters/reply-cursor.ts";
-import { awaitedKey, isHeld, type Waiter } from "../../state/waiters/waiter.ts";
+import { awaitedKey, isServed, type Waiter } from "../../state/waiters/waiter.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
 import { createdOf, modifiedOf } from "../../storage/memory/record.ts";
 import { countOf, kindOf } from "../../storage/trees/head.ts";
@@ -48,12 +48,13 @@ function wait(x: Execution): void {
   const seen = commandAt > 4 ? numberAt(args, 5) : undefined;
   const term = commandAt > 4 ? numberAt(args, 6) : 0;
   inner.takeRest(args, commandAt);
-  state.waiters.caller = { member: args.text(2), deadline, session: 0, sequence: 0, term, seen };
+  const { call } = state.waiters;
+  call.begin({ member: args.text(2), deadline, session: 0, sequence: 0, term, seen });
   const command = commandOf(inner);
   const refusal = state.shard.isActive ? slotRefusal(state, command, inner, x.db) : "";
   if (refusal === "") x.executor.executeWithin(command, inner, out);
-  else state.waiters.refusal = withStreamIds(refusal, inner);
-  state.waiters.caller = undefined;
+  else call.refuse(withStreamIds(refusal, inner));
+  call.end();
   inner.clear();
 }
 
@@ -74,9 +75,10 @@ function confirm(x: Execution): void {
   const { state, args, out } = x;
   for (let i = 2; i + 1 < args.count; i += 2) {
     const waiter = state.waiters.find(numberAt(args, i));
-    if (waiter?.offer?.revision !== numberAt(args, i + 1)) continue;
-    if (isHeld(waiter)) confirmHeld(x, waiter);
-    else state.waiters.confirm(waiter);
+    if (waiter === undefined || waiter.state.name === "queued") continue;
+    if (waiter.state.revision !== numberAt(args, i + 1)) continue;
+    if (isServed(waiter)) confirmHeld(x, waiter);
+    else if (waiter.state.name === "reserved") state.waiters.confirm(waiter, waiter.state);
   }
   out.simple("OK");
 }
@@ -100,7 +102,7 @@ function unblock(x: Execution): void {
     id = readCount(x, i, 1, syntaxError);
     const waiter = state.waiters.find(id ?? 0);
     // CLIENT UNBLOCK does not affect a client that was already served.
-    if (waiter !== undefined && (args.is(2, "gone") || !isHeld(waiter))) named.set(waiter.id, waiter);
+    if (waiter !== undefined && (args.is(2, "gone") || !isServed(waiter))) named.set(waiter.id, waiter);
   }
   if (args.is(2, "gone")) removeAll(x, [...named.values()]);
   else
@@ -139,7 +141,7 @@ export function waitFor(x: Execution, wanted: Wanted): void {
 
 /** Whether a blocking command takes any data immediately: it cannot block, or `needsOffer` is false for all keys. */
 export function takesAtOnce({ state: { waiters, limits }, args }: Execution): boolean {
-  const { caller } = waiters;
+  const { caller } = waiters.call;
   if (caller === undefined || (waiters.presence.isInOrder(caller.term) && !waiters.hasReservations))
     return true;
   return args.to - args.from > limits.waiterBytesMax;
@@ -151,7 +153,7 @@ export function takesAtOnce({ state: { waiters, limits }, args }: Execution): bo
  */
 export function needsOffer(x: Execution, key: number, group: string): boolean {
   const { waiters } = x.state;
-  const { term, seen } = waiters.caller!;
+  const { term, seen } = waiters.call.caller!;
   if (waiters.hasReservations && waiters.reserved(awaitedKey(x.db, x.args.text(key)), group) > 0) return true;
   if (waiters.presence.isInOrder(term)) return false;
   if (seen === undefined) return true;

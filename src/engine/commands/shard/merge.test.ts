@@ -359,7 +359,7 @@ for (const mode of ["online", "offline"])
     const { source, target } = pair;
     const run = (client: EngineClient, line: string): string => client.run(...line.split(" "));
     const readGroup = "XREADGROUP GROUP g c BLOCK 0 STREAMS {a}s >";
-    source.engine.waiters.presence.begin(1);
+    source.engine.waiters.presence.beginEntry(1);
     run(source, "XGROUP CREATE {a}s g 0 MKSTREAM");
     const clients = new WaitingClients(source.engine);
     for (const line of ["BLPOP a 0", "BLMOVE a {a}to LEFT LEFT 0", readGroup])

@@ -323,7 +323,7 @@ test("FREEZE ends only the commands that are blocked on moved keys", () => {
 
 test("FREEZE undoes the held commands that use moved keys", () => {
   const parent = newestClient();
-  parent.engine.waiters.presence.begin(1);
+  parent.engine.waiters.presence.beginEntry(1);
   const clients = new WaitingClients(parent.engine);
   clients.call("stays", ["BLPOP", kept, 0]);
   clients.call("moves", ["BLPOP", moved, 0]);

@@ -1,5 +1,5 @@
 import type { Execution } from "../../executor/execution.ts";
-import type { Shares } from "../../state/waiters/waiter.ts";
+import type { Shares } from "../../state/waiters/waiter-state.ts";
 import { readCount } from "./arguments.ts";
 import { rejectSyntax } from "./errors.ts";
 

@@ -7,13 +7,14 @@ import { hasClaimOption } from "../../../protocol/commands/keys.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerChange, stepsPerListedPending, stepsPerPendingEntry } from "../../costs.ts";
 import { isBatchFull, refusesWork, workMaxOf } from "../../executor/command-work.ts";
-import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Attempt, EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { isOutOfWork } from "../../executor/work.ts";
 import { requestGrowth } from "../../executor/write-memory.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
-import { groupAt, groupClaimers, groupReaders, type Shares } from "../../state/waiters/waiter.ts";
+import { groupAt, groupClaimers, groupReaders } from "../../state/waiters/waiter.ts";
+import type { Shares } from "../../state/waiters/waiter-state.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { isBackfilled } from "../../structures/streams/backfill.ts";
@@ -243,7 +244,7 @@ const legacyGroupDeleted = "NOGROUP the consumer group this client was blocked o
  * Serves a blocked XREADGROUP with the new or claimed entries of one stream or of all offered ones, or with an
  * error if the stream or the group no longer exists.
  */
-function serve(x: Execution, key: number, shares?: Shares): boolean {
+function serve(x: Execution, key: number, shares?: Shares): Attempt {
   const options = readReadOptions(x)!;
   const { most, group: nameAt } = options;
   const { out } = x;
@@ -256,10 +257,7 @@ function serve(x: Execution, key: number, shares?: Shares): boolean {
     return true;
   }
   const claimTime = nextClaim(x, options);
-  if (claimTime > x.now && !hasDeliverable(x)) {
-    x.state.waiters.servableAt = claimTime;
-    return false;
-  }
+  if (claimTime > x.now && !hasDeliverable(x)) return claimTime;
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, nameAt + 1, consumerName);

@@ -74,7 +74,7 @@ export function isLargeRange(elements: Elements, from: number, count: number): b
  * command).
  */
 function canSlice(x: Execution): boolean {
-  return x.maySlice && x.state.waiters.caller === undefined;
+  return x.maySlice && x.state.waiters.call.caller === undefined;
 }
 
 function isLargeJob({ elements, bytes = 0, collection, from }: Job<Collection | undefined>): boolean {

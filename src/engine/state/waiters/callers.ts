@@ -1,5 +1,6 @@
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Waiter } from "./waiter.ts";
+import type { Reserved, Served } from "./waiter-state.ts";
 
 /**
  * Delivers the outcomes of waiters (blocked commands, such as BLPOP) to this member's clients. It is called
@@ -15,7 +16,7 @@ export interface Callers {
   /** Called when a waiter was removed without a reply, because a split is moving its keys. */
   dismissed(waiter: Waiter, error: string): void;
   /** Called when a waiter has received an offer, which its member must confirm. */
-  offered(waiter: Waiter): void;
+  offered(waiter: Waiter<Reserved | Served>): void;
 }
 
 const nowhere: ReplyWriter = new ReplyWriter();

@@ -5,7 +5,7 @@ import { WaitingClients } from "../../../../test/support/engine/waiting-clients.
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { engineVersionMax, introducedIn } from "../../version.ts";
-import { isHeld } from "./waiter.ts";
+import { hasOffer, isServed } from "./waiter.ts";
 
 /** The prefix of a command whose client needs no confirmation. */
 const atLeader = "SEEN 0 1 ";
@@ -15,13 +15,16 @@ function start(lines: readonly string[], version: number = engineVersionMax) {
   const clients = new WaitingClients();
   const { engine } = clients.engine;
   engine.raiseVersion(version);
-  engine.waiters.presence.begin(1);
+  engine.waiters.presence.beginEntry(1);
   const call = (name: string, line: string) => clients.call(name, line.split(" "));
   const run = (line: string) => clients.engine.run(...line.split(" "));
   const leave = (names: string) =>
     run(`KVORUM UNBLOCK GONE ${[...names].map((name) => clients.idOf(name)).join(" ")}`);
   const confirm = () => {
-    const offers = engine.waiters.all().flatMap(({ id, offer }) => (offer ? [id, offer.revision] : []));
+    const offers = engine.waiters
+      .all()
+      .filter(hasOffer)
+      .flatMap(({ id, state }) => [id, state.revision]);
     if (offers.length > 0) run(`KVORUM CONFIRM ${offers.join(" ")}`);
   };
   for (const key of "st") run(`XGROUP CREATE ${key} g 0 MKSTREAM`);
@@ -177,7 +180,7 @@ test("an element that an entry restores needs a confirmation for the entry's lat
   const { engine, call, run, leave } = start(["BLPOP q 0"]);
   const seen = engine.revision;
   run("RPUSH q x");
-  engine.waiters.presence.revision = engine.revision;
+  engine.waiters.presence.beginCommands(0, engine.revision);
   leave("a");
   assert.equal(call("b", `SEEN ${seen} 0 BLPOP q 0`), "waits");
 });
@@ -261,7 +264,7 @@ for (const wait of ["XREAD BLOCK 0 STREAMS s $", "BRPOPLPUSH q q 0"])
     const { engine, run, confirm, replies } = start(Array(8).fill(atLeader + wait));
     const value = "v".repeat(1_000);
     run(wait.startsWith("X") ? `XADD s 1 f ${value}` : `RPUSH q ${value}`);
-    assert.equal(engine.waiters.all().filter(isHeld).length, 3);
+    assert.equal(engine.waiters.all().filter(isServed).length, 3);
     for (let i = 0; i < 3; i++) confirm();
     assert.ok(replies().every((reply) => reply.includes(value)));
   });

@@ -3,6 +3,7 @@ import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { ReplyCursor } from "./reply-cursor.ts";
 import type { Waiter } from "./waiter.ts";
+import type { Served } from "./waiter-state.ts";
 
 /** A blocked command that was executed, and whose reply has not been sent. */
 export interface HeldCommand {
@@ -49,14 +50,9 @@ export class HeldReplies {
     return new ReplyCursor(Buffer.concat(parts));
   }
 
-  commandOf({ id, offer }: Waiter): HeldCommand {
+  commandOf({ id, state: { revision, keys } }: Waiter<Served>): HeldCommand {
     const checkpoint = this.#find(id, 0) ? found.copy() : Buffer.alloc(0);
-    return {
-      revision: offer!.revision,
-      keys: [...offer!.shares.keys()],
-      reply: this.replyOf(id),
-      checkpoint,
-    };
+    return { revision, keys, reply: this.replyOf(id), checkpoint };
   }
 
   remove(id: number): void {

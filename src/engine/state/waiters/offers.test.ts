@@ -5,13 +5,14 @@ import { WaitingClients } from "../../../../test/support/engine/waiting-clients.
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { introducedIn } from "../../version.ts";
+import { hasOffer } from "./waiter.ts";
 
 /** An engine that only reserves elements. It applies entries of term 1, with clients a, b, c … that have sent these commands. */
 function start(...lines: string[]) {
   const clients = new WaitingClients();
   const { engine } = clients.engine;
   engine.raiseVersion(introducedIn.confirmedDelivery);
-  engine.waiters.presence.begin(1);
+  engine.waiters.presence.beginEntry(1);
   const call = (name: string, line: string) => clients.call(name, line.split(" "));
   const run = (line: string) => clients.engine.run(...line.split(" "));
   for (const key of ["s", "t"]) run(`XGROUP CREATE ${key} g 0 MKSTREAM`);
@@ -98,7 +99,7 @@ test("offers survive a snapshot", () => {
   run("RPUSH l x y");
   clients.confirm("b");
   const copy = new WaitingClients(loadedCopy(engine));
-  copy.engine.engine.waiters.presence.begin(1);
+  copy.engine.engine.waiters.presence.beginEntry(1);
   const confirmation = ["KVORUM", "CONFIRM", clients.idOf("a"), engine.revision];
   for (const each of [clients, copy]) each.engine.run(...confirmation);
   assert.equal(copy.engine.run("LRANGE", "m", 0, -1), '["y"]');
@@ -120,7 +121,7 @@ test("a pop needs no offer after a push in its own entry", () => {
   const { engine, call, run } = start();
   run("RPUSH l x");
   const { revision } = engine;
-  engine.waiters.presence.revision = revision;
+  engine.waiters.presence.beginCommands(0, revision);
   run("RPUSH l y");
   assert.equal(call("a", `SEEN ${revision} 0 BLPOP l 0`), '["l", "x"]');
 });
@@ -168,15 +169,14 @@ for (const prefix of ["", "SEEN 0 1 "])
         assert.ok(served - before <= 2, `${served - before} replies at once`);
         if (served === 7) break;
         before = served;
-        if (line.startsWith("X"))
-          assert.ok(
-            engine.waiters.all().every(({ offer }) => offer),
-            "a reader could time out",
-          );
+        if (line.startsWith("X")) assert.ok(engine.waiters.all().every(hasOffer), "a reader could time out");
         assert.equal(stateHash(loadedCopy(engine)), stateHash(engine));
-        const offers = engine.waiters.all().filter(({ offer }) => offer?.isConfirmed === false);
+        const offers = engine.waiters
+          .all()
+          .filter(hasOffer)
+          .filter(({ state }) => state.confirmation === "pending");
         assert.notEqual(offers.length, 0, "the remaining waiters would never be served");
-        run(`KVORUM CONFIRM ${offers.map(({ id, offer }) => `${id} ${offer!.revision}`).join(" ")}`);
+        run(`KVORUM CONFIRM ${offers.map(({ id, state }) => `${id} ${state.revision}`).join(" ")}`);
       }
       assert.equal(engine.waiters.hasReservations, false);
     });

@@ -10,10 +10,10 @@ import {
   groupReaders,
   offered,
   type QueuedWaiter,
-  readWaiter,
   type Waiter,
-  writeWaiter,
 } from "./waiter.ts";
+import { readWaiter, writeWaiter } from "./waiter-row.ts";
+import type { Shares } from "./waiter-state.ts";
 
 /**
  * The waiters (blocked commands, such as BLPOP) that are stored as rows of the system tables. Snapshots and
@@ -38,7 +38,7 @@ export class StoredWaiters {
 
   /** Adds a waiter. With an offer, it is only in the queues of its reserved elements, and cannot time out. */
   add(waiter: Waiter): void {
-    const { id, deadline, session, sequence, firstKey, endKey } = waiter;
+    const { id, deadline, session, sequence, firstKey, endKey, state } = waiter;
     this.update(waiter);
     if (session > 0)
       this.#tables.set(
@@ -47,10 +47,8 @@ export class StoredWaiters {
         value.clear().number(id),
       );
     this.count++;
-    if (waiter.offer !== undefined) {
-      if (!waiter.offer.isHeld) this.#reserve(waiter, 1);
-      return;
-    }
+    if (state.name === "reserved") this.#reserve(waiter, state.shares, 1);
+    if (state.name !== "queued") return;
     for (let key = firstKey; key < endKey; key++)
       for (const kind of queuesOf(waiter))
         this.#tables.add(tables.awaited, keyOf(waiter, key, kind), value.clear().number(key));
@@ -60,15 +58,13 @@ export class StoredWaiters {
   }
 
   remove(waiter: Waiter): void {
-    const { id, deadline, session, sequence, firstKey, endKey } = waiter;
+    const { id, deadline, session, sequence, firstKey, endKey, state } = waiter;
     this.#lastFound = undefined;
     this.#tables.delete(tables.waiters, row.clear().number(id));
     if (session > 0) this.#tables.delete(tables.numberedWaits, row.clear().number(session).number(sequence));
     this.count--;
-    if (waiter.offer !== undefined) {
-      if (!waiter.offer.isHeld) this.#reserve(waiter, -1);
-      return;
-    }
+    if (state.name === "reserved") this.#reserve(waiter, state.shares, -1);
+    if (state.name !== "queued") return;
     for (let key = firstKey; key < endKey; key++)
       for (const kind of queuesOf(waiter)) this.#tables.delete(tables.awaited, keyOf(waiter, key, kind));
     if (deadline > 0) this.#tables.delete(tables.waitEnds, row.clear().number(deadline).number(id));
@@ -82,10 +78,10 @@ export class StoredWaiters {
     this.#tables.set(tables.waiters, row.clear().number(waiter.id), writeWaiter(value, waiter));
   }
 
-  /** Adds a waiter's offer to the queues and totals of its keys, or removes it if `sign` is -1. */
-  #reserve(waiter: Waiter, sign: 1 | -1): void {
+  /** Adds a waiter's reservation to the queues and totals of its keys, or removes it if `sign` is -1. */
+  #reserve(waiter: Waiter, shares: Shares, sign: 1 | -1): void {
     const group = groupOf(waiter);
-    for (const [index, count] of waiter.offer!.shares) {
+    for (const [index, count] of shares) {
       const key = awaitedKey(waiter.db, waiter.args.text(index));
       const total = this.reserved(key, group) + sign * count;
       const queue = queueOf(key, offered, group);

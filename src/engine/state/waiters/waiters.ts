@@ -9,6 +9,7 @@ import type { PagePool } from "../../storage/memory/pages.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import type { Tables } from "../tables/tables.ts";
+import { BlockingCall } from "./blocking-call.ts";
 import { type Callers, noCallers } from "./callers.ts";
 import { HeldReplies } from "./held-replies.ts";
 import { Presence } from "./presence.ts";
@@ -20,11 +21,21 @@ import {
   awaitedKey,
   groupClaimers,
   groupOf,
-  isHeld,
-  type Offer,
+  isServed,
   type QueuedWaiter,
   type Waiter,
 } from "./waiter.ts";
+import {
+  assertTransition,
+  confirmed,
+  queued,
+  type Reserved,
+  reserved,
+  type Served,
+  type Shares,
+  served,
+  type WaiterState,
+} from "./waiter-state.ts";
 
 /** The parts of the running command that `Waiters.begin` needs. `Execution` satisfies this interface. */
 interface BlockingCommand {
@@ -36,25 +47,10 @@ interface BlockingCommand {
   changed: boolean;
 }
 
-/** The client on whose behalf a command may block. */
-export interface Caller {
-  /** The member to which the client is connected. */
-  readonly member: string;
-  /** The cluster time at which the command times out; 0 to use its own timeout. */
-  readonly deadline: number;
-  /** The session and sequence number of the command. Session 0 means that it has none. */
-  readonly session: number;
-  readonly sequence: number;
-  /** See `Waiter.term`. */
-  readonly term: number;
-  /** A revision after which the member saw the client connected; undefined if it cannot see the connection. */
-  readonly seen: number | undefined;
-}
-
 /** A key whose waiters are to be retried. */
 export interface ReadyKey extends AwaitedKey {
-  /** If set, the first offer for this consumer group ("" for none) may have become servable. */
-  readonly offersOf?: string;
+  /** If set, the first reservation for this consumer group ("" for none) may have become servable. */
+  readonly reservationsOf?: string;
 }
 
 /** What a command waits for: keys at [firstKey, endKey) of its arguments that hold a value of this kind. */
@@ -95,20 +91,7 @@ interface HeldResult {
  */
 export class Waiters {
   count = 0;
-  /** Set while the running command is allowed to block. Undefined inside a transaction or script. */
-  caller: Caller | undefined;
-  /**
-   * The ID of the last waiter that blocked. The local replication layer resets this to 0 once it has recorded
-   * which client is waiting.
-   */
-  begun = 0;
-  /** Local: why this shard has refused the slots of the last blocking command. The replica reports and resets it. */
-  refusal: string | undefined = undefined;
-  /**
-   * Set when a blocked XREADGROUP is retried and finds nothing: the cluster time at which it can claim a
-   * pending entry, or Infinity.
-   */
-  servableAt: number = Number.POSITIVE_INFINITY;
+  readonly call: BlockingCall = new BlockingCall();
   /** Delivers the replies of waiters to this member's clients. Not replicated. */
   callers: Callers = noCallers;
   readonly presence: Presence = new Presence();
@@ -146,7 +129,7 @@ export class Waiters {
    */
   begin(x: BlockingCommand, wanted: Wanted): boolean {
     const { kind, firstKey, endKey, timeoutMs, args = x.args } = wanted;
-    const { caller } = this;
+    const { caller } = this.call;
     if (caller === undefined) return false;
     const { limits } = x.state;
     if (args.to - args.from > limits.waiterBytesMax) {
@@ -178,7 +161,7 @@ export class Waiters {
       retryAt: 0,
       term: caller.term,
       proposer: caller.seen === undefined ? 0 : this.presence.proposer,
-      offer: undefined,
+      state: queued,
     };
     if (!this.#recent.accepts(waiter)) this.flush();
     const isRecent = this.#recent.accepts(waiter);
@@ -188,13 +171,12 @@ export class Waiters {
     } else this.#stored.add(waiter);
     this.count++;
     if (wanted.needsOffer) {
-      this.presence.arriving = id;
-      this.presence.hasOlderData = true;
+      this.presence.arrived(id);
       this.#markKeysReady(waiter);
     } else if (kind === groupClaimers) this.retryBy(waiter, wanted.retryAt!);
     // The waiter's ID is this command's revision, so the command must advance the revision.
     x.changed = true;
-    this.begun = id;
+    this.call.block(id);
     x.out.observer?.onBlock(isRecent && args === x.args ? waiter.args : undefined);
     this.flushIfShortOfPages();
     return true;
@@ -230,8 +212,8 @@ export class Waiters {
 
   #unlink(waiter: Waiter): void {
     if (!this.#recent.remove(waiter.id)) this.#stored.remove(waiter);
-    if (isHeld(waiter)) this.#dropReply(waiter);
-    else if (waiter.offer !== undefined) this.#markOffersReady(waiter);
+    if (isServed(waiter)) this.#dropReply(waiter);
+    else if (waiter.state.name === "reserved") this.#markReservationsReady(waiter, waiter.state);
     // Only the first claimer (blocked XREADGROUP CLAIM) of a group is sure to have a retry time, so retry the
     // next one to give it its own.
     if (waiter.kind === groupClaimers) this.#markKeysReady(waiter);
@@ -266,14 +248,13 @@ export class Waiters {
   hold(waiter: Waiter, { revision, keys, reply, checkpoint, deadline }: HeldResult): void {
     this.held.add(waiter.id, reply, checkpoint);
     if (isPop(waiter)) this.#sources.add(waiter, keys[0]!, revision, deadline);
-    const shares = new Map(keys.map((key) => [key, 0]));
-    this.offer(waiter, { revision, shares, isHeld: true, isConfirmed: false, isRenewed: false });
+    this.#offer(waiter, served(revision, keys));
   }
 
-  #dropReply(waiter: Waiter): void {
-    const { shares, revision } = waiter.offer!;
+  #dropReply(waiter: Waiter<Served>): void {
+    const { keys, revision } = waiter.state;
     this.held.remove(waiter.id);
-    if (isPop(waiter)) for (const key of shares.keys()) this.#sources.remove(waiter, key, revision);
+    if (isPop(waiter)) for (const key of keys) this.#sources.remove(waiter, key, revision);
   }
 
   // Offers
@@ -287,28 +268,33 @@ export class Waiters {
     return this.hasReservations ? this.#stored.reserved(key, group) : 0;
   }
 
-  /** Gives a waiter an offer, and asks its member to confirm the client. */
-  offer(waiter: Waiter, offer: Offer): void {
-    this.callers.offered(this.#replace(waiter, offer));
+  /** Reserves elements for a waiter, and asks its member to confirm the client. */
+  reserve(waiter: Waiter, revision: number, shares: Shares, renewals: 0 | 1 = 0): void {
+    this.#offer(waiter, reserved(revision, shares, renewals));
+  }
+
+  #offer(waiter: Waiter, state: Reserved | Served): void {
+    this.callers.offered(this.#changeState(waiter, state));
   }
 
   /** Returns a waiter to its position in the queues of its keys, because the offered elements were removed. */
   withdraw(waiter: Waiter): void {
     this.flush();
-    this.#markKeysReady(this.#replace(waiter, undefined));
+    this.#markKeysReady(this.#changeState(waiter, queued));
   }
 
-  #replace(waiter: Waiter, offer: Offer | undefined): Waiter {
-    const changed = { ...waiter, retryAt: 0, offer };
+  #changeState<State extends WaiterState>(waiter: Waiter, state: State): Waiter<State> {
+    assertTransition(waiter.state, state);
+    const changed = { ...waiter, retryAt: 0, state };
     this.#unlink(waiter);
     this.#stored.add(changed);
     return changed;
   }
 
   /** Records that a waiter's client was connected after its elements were reserved. */
-  confirm(waiter: Waiter): void {
-    this.#stored.update({ ...waiter, offer: { ...waiter.offer!, isConfirmed: true } });
-    this.#markOffersReady(waiter);
+  confirm(waiter: Waiter, reservation: Reserved): void {
+    this.#stored.update({ ...waiter, state: confirmed(reservation) });
+    this.#markReservationsReady(waiter, reservation);
   }
 
   /** Makes the waiters of a member that have an ID above `after` depend on a confirmation. */
@@ -318,10 +304,10 @@ export class Waiters {
     for (const waiter of doubted) this.#stored.update({ ...waiter, term: 0, proposer: 0 });
   }
 
-  #markOffersReady(waiter: Waiter): void {
-    this.presence.hasOlderData = true;
-    for (const key of waiter.offer!.shares.keys())
-      this.#ready.push({ ...awaitedKey(waiter.db, waiter.args.text(key)), offersOf: groupOf(waiter) });
+  #markReservationsReady(waiter: Waiter, { shares }: Reserved): void {
+    this.presence.addOlderData();
+    for (const key of shares.keys())
+      this.#ready.push({ ...awaitedKey(waiter.db, waiter.args.text(key)), reservationsOf: groupOf(waiter) });
   }
 
   // Lookups
