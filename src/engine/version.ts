@@ -175,6 +175,8 @@ const replayRules = {
   // Release 0.5.0
   /** XREAD with the ID `+` returns the last entry that exists when it replies, also if a later one was deleted. */
   lastExistingEntry: 11,
+  /** The keys of an expired lease, and a hash whose fields have all expired, are missing even before their removal. */
+  immediateExpiry: 11,
 } as const;
 
 /**
