@@ -11,6 +11,7 @@ import { sleep } from "../../src/platform/clock.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { MemoryReplica } from "../../src/replica/memory.ts";
 import type { Server } from "../../src/server/server.ts";
+import type { ServerSettings } from "../../src/settings/settings.ts";
 import { newestClient } from "../support/engine/harness.ts";
 import { makeServer } from "../support/server/make-server.ts";
 import { MemoryNet } from "../support/server/memory-net.ts";
@@ -47,9 +48,12 @@ export class VirtualJobs implements AsyncDisposable {
   /** The errors that `onError` has received. */
   readonly errors: unknown[] = [];
 
-  private constructor() {
+  private constructor(changes: Partial<ServerSettings>) {
     const [clock, net] = [this.#time, this.#net];
-    this.#server = makeServer({ replica: new MemoryReplica(newestClient().engine, clock), clock, net }, {});
+    this.#server = makeServer(
+      { replica: new MemoryReplica(newestClient().engine, clock), clock, net },
+      changes,
+    );
     const settings = settingsOf("127.0.0.1:6379", { lazyConnect: true });
     const core = new ClientCore(settings, { dialer: net, clock }, () => 0.5);
     this.core = core;
@@ -62,8 +66,15 @@ export class VirtualJobs implements AsyncDisposable {
     };
   }
 
-  static async start(...payloads: readonly unknown[]): Promise<VirtualJobs> {
-    const run = new VirtualJobs();
+  static start(...payloads: readonly unknown[]): Promise<VirtualJobs> {
+    return VirtualJobs.startWith({}, ...payloads);
+  }
+
+  static async startWith(
+    changes: Partial<ServerSettings>,
+    ...payloads: readonly unknown[]
+  ): Promise<VirtualJobs> {
+    const run = new VirtualJobs(changes);
     await run.#server.listen("127.0.0.1", 6379);
     for (const payload of payloads) await run.jobs.add(payload);
     return run;
@@ -131,6 +142,8 @@ export class VirtualJobs implements AsyncDisposable {
 }
 
 function nameOf([command, script]: readonly unknown[]): string {
-  const found = Object.entries(scripts).find(([, { source, sha1 }]) => script === source || script === sha1);
+  const found = Object.entries(scripts).find(
+    ([, one]) => typeof one !== "string" && [one.source, one.sha1].includes(script as string),
+  );
   return found?.[0] ?? String(command);
 }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { Claims } from "../../src/client/coordination/claims.ts";
 import { Consumer } from "../../src/client/coordination/consumer.ts";
 import type { Job } from "../../src/client/coordination/job.ts";
+import { encodeRenames } from "../../src/protocol/commands/renames.ts";
 import { type Fault, failWith, VirtualJobs } from "./virtual-jobs.ts";
 
 const unreachable = failWith("UNREACHABLE", "injected");
@@ -312,6 +313,61 @@ test("a loop works without the permission for scripts, also after an interruptio
   Object.assign(run.faults, { XREADGROUP: [unreachable], release: [denied] });
   const { value } = await new Consumer(run.coordinator, "jobs", "g", {}).tasks().next();
   assert.deepEqual(value!.fields, { payload: '"a"' });
+});
+
+for (const disabled of ["eval evalsha", "eval", "evalsha", "script", "xpending"])
+  test(`a loop receives new and returned entries without the commands: ${disabled}`, async () => {
+    const renamedCommands = encodeRenames(new Map(disabled.split(" ").map((name) => [name, ""])));
+    await using run = await VirtualJobs.startWith({ renamedCommands }, "returned", "new");
+    await run.call("XGROUP CREATE jobs g 0");
+    await run.call(`XREADGROUP GROUP g ${returned} COUNT 1 STREAMS jobs >`);
+    const payloads: unknown[] = [];
+    for await (const task of new Consumer(run.coordinator, "jobs", "g", { takeOver: 12_000 }).tasks()) {
+      await task.done();
+      if (payloads.push((task.fields as { payload: string }).payload) === 2) break;
+    }
+    assert.deepEqual(payloads.sort(), ['"new"', '"returned"']);
+  });
+
+test("an idle loop writes once in ten seconds, and receives returned entries within a second", async () => {
+  await using run = await VirtualJobs.start("a", "b");
+  const busy = new Consumer(run.coordinator, "jobs", "g", {}).tasks();
+  await busy.next();
+  run.requests.length = 0;
+  const idle = new Consumer(run.coordinator, "jobs", "g", {}).tasks();
+  const next = idle.next();
+  await run.pass(11_500);
+  const writes = run.requests.filter(([name]) => name !== "XPENDING").map(([name]) => name);
+  assert.deepEqual(writes, ["XGROUP", "XAUTOCLAIM", "XREADGROUP", "XREADGROUP"]);
+  await busy.return();
+  assert.deepEqual([(await next).value!.fields, run.nowMs], [{ payload: '"b"' }, 12_000]);
+  // The canceled read must not take an entry while the application is busy.
+  await run.pass(50);
+  await run.jobs.add("c");
+  assert.deepEqual(await run.owners(), ["consumer", "consumer"]);
+  assert.deepEqual([(await idle.next()).value!.fields, run.nowMs], [{ payload: '"c"' }, 12_050]);
+});
+
+test("a slow poll moves the blocked read to a new connection, without an interruption", async () => {
+  await using run = await VirtualJobs.start();
+  const next = new Consumer(run.coordinator, "jobs", "g", { onInterrupted: assert.ifError }).tasks().next();
+  await run.pass(500);
+  run.faults.XPENDING = [(send) => run.pass(1_500).then(send)];
+  await run.pass(2_500);
+  assert.deepEqual(run.timesOf("XREADGROUP"), [0, 2_500]);
+  await run.jobs.add("a");
+  assert.deepEqual([(await next).value!.fields, run.nowMs], [{ payload: '"a"' }, 3_000]);
+});
+
+test("a poll that fails during a blocked read is reported as an interruption", async () => {
+  await using run = await VirtualJobs.start();
+  const onInterrupted = (error: Error): void => void run.errors.push(error.message);
+  const next = new Consumer(run.coordinator, "jobs", "g", { onInterrupted }).tasks().next();
+  await run.pass(500);
+  run.faults.XPENDING = [unreachable];
+  await run.pass(1_000);
+  await run.jobs.add("a");
+  assert.deepEqual([(await next).value!.fields, run.errors], [{ payload: '"a"' }, ["injected"]]);
 });
 
 test("an abandoned entry counts as started until it is finished, or twice takeOver has passed", async () => {

@@ -1,9 +1,9 @@
-import { type Key, list } from "../api/commands.ts";
+import { type Command, type Key, list } from "../api/commands.ts";
 import { readEntries, type StreamEntry } from "../api/stream.ts";
 import type { KvClientError } from "../errors.ts";
 import type { Claim } from "./claims.ts";
-import { GroupMember, type MemberOptions, pollMs } from "./group-member.ts";
-import { claimReturned } from "./group-scripts.ts";
+import { GroupMember, isRetryable, type MemberOptions, pollMs } from "./group-member.ts";
+import { claimReturned, returnedConsumer } from "./group-scripts.ts";
 import type { Coordinator } from "./keys.ts";
 
 export interface ConsumeOptions extends MemberOptions {
@@ -79,23 +79,72 @@ export class Consumer<T> {
     if (returned.length > 0) return returned;
     const overdue = nowMs < this.#nextScanMs ? [] : await this.#overdueEntries();
     if (overdue.length > 0) return overdue;
-    return this.#member.read(this.#count, Math.min(this.#nextPollMs, this.#nextScanMs));
+    return this.#awaitEntries();
   }
 
-  /** Claims up to `count` entries that other consumers have returned. */
-  async #returnedEntries(): Promise<readonly StreamEntry<T>[]> {
-    let waitMs = pollMs;
-    const reply = await this.#member
-      .evaluate(claimReturned, [], [this.#count])
-      .catch((error: KvClientError) => {
-        // A user who may not execute scripts receives these entries when they are overdue.
-        if (!/NOPERM|ACL failure/.test(error.message)) throw error;
-        waitMs = deniedPollMs;
-        return [];
-      });
-    const entries = readEntries<T, "text">(reply);
-    if (entries.length === 0) this.#nextPollMs = this.#client.monotonicMs() + waitMs;
+  /**
+   * Blocks for new entries, and polls for returned ones meanwhile. Each blocking read is a log entry, so an idle
+   * consumer does not end it for a poll.
+   */
+  async #awaitEntries(): Promise<readonly StreamEntry<T>[]> {
+    const member = this.#member;
+    const untilMs = Math.min(this.#client.monotonicMs() + blockMs, this.#nextScanMs);
+    const readEnd = new AbortController();
+    const reading = member.read<T>(this.#count, untilMs).finally(() => readEnd.abort("the read has ended"));
+    let isCanceled = false;
+    const polling = this.#pollUntil(readEnd.signal).finally(() => {
+      isCanceled = !readEnd.signal.aborted;
+      if (isCanceled) member.cancelRead();
+    });
+    const results = await Promise.allSettled([polling, reading]);
+    const entries = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
+    const failure = results.slice(0, isCanceled ? 1 : 2).find((result) => result.status === "rejected");
+    if (failure === undefined) return entries;
+    if (entries.length === 0) throw failure.reason;
+    member.cancelRead();
     return entries;
+  }
+
+  /**
+   * Resolves with returned entries as soon as it has claimed some. Resolves with none after `end` is aborted, and after
+   * a slow poll: the client may have failed over from an unresponsive member, at which the read is still blocked.
+   */
+  async #pollUntil(end: AbortSignal): Promise<readonly StreamEntry<T>[]> {
+    for (;;) {
+      await this.#client.until(this.#nextPollMs, end);
+      if (end.aborted) return [];
+      const startMs = this.#client.monotonicMs();
+      const entries = await this.#returnedEntries(end);
+      if (entries.length > 0 || this.#client.monotonicMs() - startMs >= pollMs) return entries;
+    }
+  }
+
+  /**
+   * Claims up to `count` entries that other consumers have returned. It first checks for them with a read, which
+   * needs no log entry, and which `signal` cancels.
+   */
+  async #returnedEntries(signal?: AbortSignal): Promise<readonly StreamEntry<T>[]> {
+    const member = this.#member;
+    const hasReturned: Command<boolean> = {
+      kind: "read",
+      words: ["XPENDING", member.stream, member.group, "-", "+", 1, returnedConsumer],
+      convert: (reply) => list(reply).length > 0,
+    };
+    let waitMs = pollMs;
+    try {
+      if (await this.#client.run(hasReturned, { consistency: "linearizable", ...(signal && { signal }) })) {
+        const entries = readEntries<T, "text">(await member.evaluate(claimReturned, [], [this.#count]));
+        if (entries.length > 0) return entries;
+      }
+    } catch (error) {
+      const { code } = error as KvClientError;
+      if (code === "ABORTED") return [];
+      if (code === "NOGROUP" || isRetryable(error)) throw error;
+      // Scripts may be disabled or denied. The consumer then receives these entries when they are overdue.
+      waitMs = deniedPollMs;
+    }
+    this.#nextPollMs = this.#client.monotonicMs() + waitMs;
+    return [];
   }
 
   /** Claims up to `count` entries that have been idle for longer than `takeOver` (XAUTOCLAIM). */
@@ -110,5 +159,7 @@ export class Consumer<T> {
   }
 }
 
-/** The time between polls while the user lacks the permission for them. */
+/** The BLOCK timeout of a read. The read and its timeout are one log entry each. */
+const blockMs = 10_000;
+/** The time between polls while the server rejects them. */
 const deniedPollMs = 5_000;

@@ -42,8 +42,11 @@ export class GroupMember {
   readonly #onInterrupted: MemberOptions["onInterrupted"];
   /** Whether the group may still have to be created. */
   #lacksGroup = true;
-  /** Whether a failed request may have assigned entries to this consumer. */
+  /** Whether a failed or canceled request may have assigned entries to this consumer. */
   #mayHaveUnseen = false;
+  #readCanceler = new AbortController();
+  /** Aborted by `cancelRead`, and when the consumer stops. */
+  #readSignal: AbortSignal;
 
   constructor(client: Coordinator, stream: Key, group: string, options: MemberOptions) {
     const { takeOver = 60_000, signal, onInterrupted } = options;
@@ -54,6 +57,7 @@ export class GroupMember {
     this.takeOverMs = takeOver;
     this.claims = new Claims(client, takeOver);
     this.#stop = either(client.signal, signal);
+    this.#readSignal = either(this.#stop, this.#readCanceler.signal);
   }
 
   get isStopped(): boolean {
@@ -120,7 +124,7 @@ export class GroupMember {
 
   /** Blocks for up to `count` new entries on a dedicated connection, until `monotonicMs()` reaches `untilMs`. */
   async read<T>(count: number, untilMs: number): Promise<readonly StreamEntry<T>[]> {
-    const signal = this.#stop;
+    const signal = this.#readSignal;
     const connection = await this.#client.acquire({ signal });
     try {
       const waitMs = Math.max(1, Math.ceil(untilMs - this.#client.monotonicMs()));
@@ -131,6 +135,14 @@ export class GroupMember {
     } finally {
       connection.release();
     }
+  }
+
+  /** Makes a pending `read` reject. The next `fetch` returns the entries that were assigned but not received. */
+  cancelRead(): void {
+    this.#mayHaveUnseen = true;
+    this.#readCanceler.abort();
+    this.#readCanceler = new AbortController();
+    this.#readSignal = either(this.#stop, this.#readCanceler.signal);
   }
 
   /** Executes a script of group-scripts.ts. `keys` and `args` follow those that identify this consumer. */
@@ -160,7 +172,7 @@ export class GroupMember {
   }
 }
 
-function isRetryable(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   const { code } = error as KvClientError;
   return isTransientError(error) || code === "UNKNOWN_OUTCOME" || code === "REPLY_NOT_KEPT";
 }

@@ -5,10 +5,12 @@ import { Script } from "../api/script.ts";
 // two reserved consumers: `kvorum:returned` if it can be delivered now, and `kvorum:delayed` if it waits for
 // the time that the group's schedule, a sorted set, has for it.
 
+export const returnedConsumer = "kvorum:returned";
+
 /** The beginning of each script that `GroupMember.evaluate` executes. */
 const member = `
 local stream, group, me, takeOver = KEYS[1], ARGV[1], ARGV[2], tonumber(ARGV[3])
-local returned, delayed = 'kvorum:returned', 'kvorum:delayed'
+local returned, delayed = '${returnedConsumer}', 'kvorum:delayed'
 local function pendingOf(owner, count) return redis.call('XPENDING', stream, group, '-', '+', count, owner) end
 local function deliveriesOf(owner, id)
   local pending = redis.call('XPENDING', stream, group, id, id, 1, owner)[1]
