@@ -27,7 +27,6 @@ test("a configuration follows the document of its name, and nested keys take pre
   const schema = z.object({ checkout: z.boolean().default(true), burst: z.number().default(1) });
   for (const [view, name, key] of [
     [client, "flags", "flags"],
-    [client, "shop/", "shop"],
     [client, "slash/", "slash/"],
     [client, "app:", "app:"],
     [client.prefix("tenant:"), "flags", "flags"],
@@ -45,6 +44,35 @@ test("a configuration follows the document of its name, and nested keys take pre
     await view.json.set(key, "$", { checkout: false, burst: 4 });
     await shows(config, { checkout: false, burst: 3 });
   }
+});
+
+test("a name with a trailing slash neither reads, watches nor changes the document above it", async () => {
+  const schema = z.record(z.string(), z.boolean());
+  for (const [view, name] of [
+    [client, "tenant/7/"],
+    [client.prefix("tenant/"), "7/"],
+    [client.prefix("tenant/7"), "/"],
+    [client.prefix("tenant/7/"), ""],
+  ] as const) {
+    await client.call("FLUSHALL");
+    await client.json.set("tenant/7", "$", { name: "Acme" });
+    await using config = await view.config(name, { schema, onRefused: assert.ifError });
+    await client.json.set("tenant/7", "$.apiKey", "private");
+    await config.set("name", true);
+    assert.deepEqual(config.current, { name: true });
+    await client.delete("tenant/7/name");
+    await shows(config, {});
+    assert.deepEqual(await client.json.get("tenant/7"), { name: "Acme", apiKey: "private" });
+  }
+});
+
+test("set stores null only for null or a toJSON that returns it", async () => {
+  await using config = await client.config("flags");
+  for (const value of [Number.NaN, Object(Infinity), new Date(Number.NaN), { toJSON: () => Number.NaN }])
+    for (const placed of [value, [value], { value }])
+      await assert.rejects(config.set("a", placed), { code: "ERR", message: /^a: .*JSON cannot hold/ });
+  await config.set({ b: null, c: { toJSON: () => null } });
+  assert.deepEqual({ ...config.current }, { b: null, c: null });
 });
 
 test("set changes the document in place, and accepts what JSON.stringify accepts", async () => {

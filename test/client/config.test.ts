@@ -143,7 +143,7 @@ test("set changes several fields atomically, and stores nothing that the schema 
     [/name: .*expected string/, "name", null],
     [/min: .*expected number/, "min", "5"],
     [/mni: the schema has no such field/, "mni", 1],
-    [/min: .*received null/, "min", Number.NaN],
+    [/min: .*cannot hold NaN/, "min", Number.NaN],
     [/^name: .*cannot hold undefined/, "name"],
     [/expected a path/, "", 1],
     [/part of name/, { name: {}, "name/a": 1 }],

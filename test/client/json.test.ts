@@ -172,12 +172,40 @@ test("the condition of a document applies only to its own command, also in a bra
   assert.deepEqual(await decide(0), { held: false, results: [{ value: { n: 1 }, revision }] });
 });
 
+test("merge deletes a member only for null, and not for a value that serializes to it", async () => {
+  const { json } = client;
+  const stored = { a: 1, b: { c: 2 } };
+  await json.set("d", "$", stored);
+  const refusal = { code: "ERR", applied: "no", message: /JSON cannot hold|toJSON returns null/ };
+  const converted = [null, Number.NaN].map((result) => ({ toJSON: () => result }));
+  for (const value of [
+    Number.NaN,
+    Infinity,
+    -Infinity,
+    Object(Number.NaN),
+    new Date(Number.NaN),
+    ...converted,
+  ])
+    for (const [path, patch] of [
+      ["$", value],
+      ["$.a", value],
+      ["$", { a: value }],
+      ["$", { a: 2, b: { toJSON: () => ({ c: value }) } }],
+    ] as const) {
+      await assert.rejects(json.merge("d", path, patch), refusal);
+      assert.throws(() => client.transaction().json.merge("d", path, patch), refusal);
+    }
+  assert.deepEqual(await json.get("d"), stored);
+  await json.merge("d", "$", { a: null, b: [Number.NaN, { c: Number.NaN }] });
+  assert.deepEqual(await json.get("d"), { b: [null, { c: null }] });
+});
+
 test("an invalid path, value or option rejects and changes nothing", async () => {
   const { json } = client;
   await json.set("d", "$", { a: 1 });
   const refusal = (message: RegExp): object => ({ code: "ERR", applied: "no", message });
   await assert.rejects(json.merge("d", "$", undefined), refusal(/cannot hold undefined/));
-  await assert.rejects(json.increment("d", "$.a", Number.NaN), refusal(/number/));
+  await assert.rejects(json.increment("d", "$.a", Number.NaN), refusal(/cannot hold NaN/));
   await assert.rejects(json.get("d", ".a" as never), refusal(/^path: expected "\$"/));
   await assert.rejects(json.set("d", { a: 2 } as never, undefined), refusal(/^path: expected "\$"/));
   await assert.rejects(json.set("d", "$", 1, { tll: 5 } as never), refusal(/^tll: unknown option/));

@@ -1,4 +1,4 @@
-import { isBigIntObject, isBoxedPrimitive, isStringObject, isSymbolObject } from "node:util/types";
+import { isBigIntObject, isBoxedPrimitive, isDate, isStringObject, isSymbolObject } from "node:util/types";
 import { limits } from "../../base/limits.ts";
 import { KvClientError } from "../errors.ts";
 
@@ -35,13 +35,42 @@ export function isUnsafeInteger(text: string): boolean {
  * undefined, and for a value that is circular or nested too deeply for a document.
  */
 export function stringifyJson(value: unknown): string {
-  const text = textOf(value, []);
+  return stringify(value, () => undefined);
+}
+
+/** Like `stringifyJson`, but throws for NaN, an infinity or an invalid date, instead of converting it to null. */
+export function stringifyStrictly(value: unknown): string {
+  return stringify(value, invalidValueError);
+}
+
+/**
+ * Like `stringifyJson`, for a merge patch. Throws for a value that is not null but would delete a member. An array
+ * replaces the old value as a whole, so a null in it deletes nothing.
+ */
+export function stringifyPatch(patch: unknown): string {
+  return stringify(patch, (given, value, path) =>
+    isRawJson?.(given) || path.some((step) => typeof step === "number")
+      ? undefined
+      : (invalidValueError(given, value) ?? "toJSON returns null, which would delete it; pass null to do so"),
+  );
+}
+
+/** Returns the reason why `given`, which `converted` turns into `value`, may not become null, or undefined if it may. */
+type NullCheck = (given: unknown, value: unknown, path: readonly (string | number)[]) => string | undefined;
+
+function invalidValueError(given: unknown, value: unknown): string | undefined {
+  if (typeof value === "number") return `JSON cannot hold ${value}; pass a finite number`;
+  return isDate(given) ? "JSON cannot hold an invalid Date; pass a valid one" : undefined;
+}
+
+function stringify(value: unknown, checkNull: NullCheck): string {
+  const text = textOf(value, [], checkNull);
   if (text !== undefined) return text;
   throw unstorable([], "JSON cannot hold undefined, a function or a symbol; pass null instead");
 }
 
 /** `path` has the names and indexes that lead to `given`. Returns undefined for a value that JSON omits. */
-function textOf(given: unknown, path: (string | number)[]): string | undefined {
+function textOf(given: unknown, path: (string | number)[], checkNull: NullCheck): string | undefined {
   const value = converted(given, path.at(-1) ?? "");
   if (typeof value === "bigint") {
     if (value >= -(2n ** 63n) && value < 2n ** 64n) return String(value);
@@ -50,12 +79,17 @@ function textOf(given: unknown, path: (string | number)[]): string | undefined {
   // An exponent keeps a large number a double. As plain digits, it would be read back as a bigint.
   if (isUnsafeNumber(value)) return value.toExponential();
   if (typeof value === "function") return undefined;
-  if (typeof value !== "object" || value === null || isRawJson?.(value)) return JSON.stringify(value);
+  if (typeof value !== "object" || value === null || isRawJson?.(value)) {
+    const text = JSON.stringify(value);
+    const reason = text === "null" && given !== null ? checkNull(given, value, path) : undefined;
+    if (reason !== undefined) throw unstorable(path, reason);
+    return text;
+  }
   if (path.length >= limits.jsonDepthMax)
     throw unstorable([], `it is circular or has more than ${limits.jsonDepthMax} levels; flatten it`);
   const childText = (step: string | number): string | undefined => {
     path.push(step);
-    const text = textOf((value as Record<string, unknown>)[step], path);
+    const text = textOf((value as Record<string, unknown>)[step], path, checkNull);
     path.pop();
     return text;
   };

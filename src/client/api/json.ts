@@ -23,7 +23,14 @@ import {
   revisionSeen,
   whole,
 } from "./commands.ts";
-import { type JsonValue, parseJson, stringifyJson, wellFormed } from "./json-text.ts";
+import {
+  type JsonValue,
+  parseJson,
+  stringifyJson,
+  stringifyPatch,
+  stringifyStrictly,
+  wellFormed,
+} from "./json-text.ts";
 import type { Unrevised } from "./keyspace.ts";
 import { type Prefix, prefixed } from "./prefix.ts";
 import type { OperationOptions, Runner } from "./runner.ts";
@@ -188,7 +195,7 @@ export class JsonDocuments {
 
   /**
    * Merges `patch` into the values at `path`: objects are merged recursively, null deletes a member, and other
-   * values are replaced. Resolves like `set`.
+   * values are replaced. Resolves like `set`. Rejects with ERR if a member is not null but serializes to it, as NaN does.
    */
   merge<T = unknown>(
     key: Key,
@@ -214,7 +221,14 @@ export class JsonDocuments {
     patch: unknown,
     options?: OperationOptions,
   ): Promise<boolean | number | null> {
-    return this.#run(this.#head("JSON.MERGE", key), path, [patch], storing(optionsOfMerge, options), options);
+    return this.#run(
+      this.#head("JSON.MERGE", key),
+      path,
+      [patch],
+      storing(optionsOfMerge, options),
+      options,
+      stringifyPatch,
+    );
   }
 
   /**
@@ -236,7 +250,14 @@ export class JsonDocuments {
   ): Promise<NoInfer<T> | null> {
     // The reply is an array of numbers in RESP3, and JSON text in RESP2.
     const convert = (reply: Reply): T | null => (Array.isArray(reply) ? first(reply) : firstMatch(reply));
-    return this.#run(this.#head("JSON.NUMINCRBY", key), path, [by], writing(convert), options);
+    return this.#run(
+      this.#head("JSON.NUMINCRBY", key),
+      path,
+      [by],
+      writing(convert),
+      options,
+      stringifyStrictly,
+    );
   }
 
   /** Inverts a boolean. Resolves with the new value. */
@@ -267,9 +288,10 @@ export class JsonDocuments {
     values: readonly unknown[],
     tail: Tail<T>,
     options: OperationOptions | undefined,
+    stringify: (value: unknown) => string = stringifyJson,
   ): Promise<T> {
     try {
-      const words = [...head, checked(path), ...values.map((value) => wellFormed(stringifyJson(value)))];
+      const words = [...head, checked(path), ...values.map((value) => wellFormed(stringify(value)))];
       return this.#runner.run({ ...tail, words: [...words, ...(tail.words ?? [])] }, options);
     } catch (error) {
       const named = commandError(error, [...head, "$"]);

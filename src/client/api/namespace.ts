@@ -238,6 +238,8 @@ export class Namespace extends Keyspace {
    *     const config = await client.config("app", { schema });
    *     config.current.limits.burst;
    *     await config.set("limits/burst", 50);
+   *
+   * A name with a trailing slash, such as "app/", does not include the document "app".
    */
   config<T = Record<string, unknown>, Input = unknown>(
     name: string,

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { parseJson, stringifyJson } from "../api/json-text.ts";
+import { parseJson, stringifyStrictly } from "../api/json-text.ts";
 import { KvClientError } from "../errors.ts";
 import { type DocumentWrite, documentAt, writesInto } from "./config-documents.ts";
 import {
@@ -129,7 +129,7 @@ function checkPath(path: string, all: readonly string[]): void {
 /** Serializes a value. Throws `KvClientError` ERR if JSON has no notation for it. */
 function jsonOf(path: string, value: unknown): string {
   try {
-    return stringifyJson(value);
+    return stringifyStrictly(value);
   } catch (error) {
     throw error instanceof KvClientError ? new KvClientError("ERR", `${path}: ${error.message}`) : error;
   }

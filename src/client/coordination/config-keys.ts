@@ -30,7 +30,7 @@ export class ConfigKeys {
     this.#client = client;
     // Append "/" so that "app" does not also match "apple". A name like "app:" already ends in a separator.
     this.prefix = /[\p{L}\p{N}]$/u.test(String(prefixed(client.prefix, name))) ? `${name}/` : name;
-    if (this.prefix.endsWith("/")) this.#document = onlyKey(this.prefix.slice(0, -1));
+    if (this.prefix !== name) this.#document = onlyKey(name);
   }
 
   /** Enables the history, and reads the state from which `follow` can continue. */

@@ -41,6 +41,7 @@ export const exceptions: readonly Exception[] = [
     reason: "0.4.0 reworded these messages. Their codes are unchanged.",
     edits: [
       ["config", "/refused: burst:", "/invalid configuration c.: burst:"],
+      ["config", "/NaN cannot be stored/", "/cannot hold NaN/"],
       ["config", "/undefined cannot be stored/", "/cannot hold undefined/"],
       ["coordination", "/^the configuration/", "/^invalid configuration/"],
       ["coordination", "/lost its key broken", "/has ended or its key broken"],
@@ -72,12 +73,12 @@ export const exceptions: readonly Exception[] = [
     ],
   },
   {
-    reason:
-      "0.4.0 converts NaN to null instead of rejecting it. This is a regression: only a schema or the server rejects these.",
-    edits: [
-      ["config", "/NaN cannot be stored/", "/min: .*received null/"],
-      ["json", "/cannot hold NaN/", "/^(?!.*NaN).*number/"],
-    ],
+    reason: "0.4.0 converted NaN in a configuration to null. It is rejected again, as in 0.3.0.",
+    edits: [["config", "/min: .*received null/", "/min: .*cannot hold NaN/"]],
+  },
+  {
+    reason: 'In 0.4.0, `config("shop/")` included the document `shop`. It does not, as in 0.3.0.',
+    edits: [["config-document", '[client, "shop/", "shop"]', '[client, "shop", "shop"]']],
   },
   {
     reason: "0.4.0 added the option `ttl` for documents, which older servers reject.",
