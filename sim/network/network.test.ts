@@ -370,7 +370,7 @@ test("the same seed does the same, another one something else", async () => {
 
 test("new nodes announce the engine versions of all releases, and the latest one after a restart", () => {
   const net = new Net();
-  const nodes = numbers(0, 100).map((id) => net.node(id));
+  const nodes = numbers(0, 200).map((id) => net.node(id));
   const announced = (): Set<number | undefined> =>
     new Set(nodes.map(({ peers, process }) => peers.engineVersionOf?.(process.id)));
   assert.deepEqual(announced(), new Set([...releases.map((each) => each.engineVersion), engineVersionMax]));
