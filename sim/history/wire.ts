@@ -1,12 +1,5 @@
-import {
-  encodeArguments,
-  encodeTransaction,
-  type Queued,
-  type Watched,
-} from "../../src/engine/executor/transaction.ts";
-import type { Arguments } from "../../src/protocol/arguments.ts";
 import { type Reply as Answer, ReplyError } from "../../src/protocol/reply.ts";
-import type { Action, PartAction, PartReply, Reply } from "./history.ts";
+import { type Action, isWrite, type PartAction, type PartReply, type Reply } from "./history.ts";
 
 /** Converts history actions to commands, and their replies back to outcomes. */
 
@@ -27,52 +20,56 @@ export interface Numbered {
   readonly low: number;
 }
 
-/**
- * Encodes an action in RESP, as a connection passes it to the replica. `tag` is a key that never exists. It
- * is added to a command that would otherwise be indistinguishable from another client's.
- */
-export function commandOfAction(
-  action: Action | Commands,
-  number: Numbered | undefined,
-  watched: readonly Watched[],
-  tag: string,
-): Arguments {
-  const front = number === undefined ? [] : numberWords(number).map(bytesOf);
-  if (action.type === "commands") {
-    const [first = [], ...others] = action.argument;
-    if (others.length === 0) return encodeArguments([...front, ...first.map(bytesOf)]);
-    return encodeTransaction(
-      watched,
-      action.argument.map((words) => queuedOf(words)),
-      front,
-    );
+/** An action as a client sends it. */
+export interface Request {
+  /** The commands in RESP. The reply to the last one is the action's. */
+  readonly commands: readonly string[];
+  /** The command that the engine executes. Of a transaction, only the end, which follows its watched keys. */
+  readonly wire: string;
+}
+
+export function isWriting(action: Action | Commands): boolean {
+  return action.type === "commands" ? action.isWrite : isWrite({ action } as never);
+}
+
+/** Encodes an action. `tag` is a unique number, which distinguishes a command from others with the same meaning. */
+export function requestOf(action: Action | Commands, number: Numbered | undefined, tag: number): Request {
+  const front = number === undefined ? [] : numberWords(number);
+  const parts = distinctCommandsOf(action, tag);
+  if (parts.length === 1) {
+    const wire = wireOf([...front, ...parts[0]!]);
+    return { commands: [wire], wire };
   }
-  if (action.type !== "exec") {
-    const words = wordsOf(action);
-    if (action.type === "del") words.push(tag);
-    return encodeArguments([...front, ...words.map(bytesOf)]);
-  }
+  const queued = parts.map(wireOf);
+  return {
+    commands: [wireOf(["MULTI"]), ...queued, wireOf([...front, "EXEC"])],
+    wire: queued.map((wire) => bulkOf("0") + bulkOf(wire)).join(""),
+  };
+}
+
+function distinctCommandsOf(action: Action | Commands, tag: number): readonly (readonly string[])[] {
+  if (action.type === "commands") return action.argument;
+  if (action.type === "get") return [[spellingsOfGet[tag % spellingsOfGet.length]!, action.key]];
+  // The second key never exists.
+  return action.type === "del" ? [["DEL", action.key, `-${tag}`]] : commandsOf(action);
+}
+
+/** Returns the command of an action, or those of its transaction without MULTI and EXEC. */
+export function commandsOf(action: Action): string[][] {
+  if (action.type !== "exec") return [wordsOf(action)];
   const short = shortWords(action.argument);
-  if (short !== undefined && watched.length === 0) return encodeArguments([...front, ...short.map(bytesOf)]);
-  return encodeTransaction(
-    watched,
-    action.argument.map((part) => queuedOf(wordsOf(part))),
-    front,
-  );
+  return short === undefined ? action.argument.map(wordsOf) : [short];
 }
 
-function queuedOf(words: readonly string[]): Queued {
-  return { db: 0, bytes: bytesOf(wireOf(words)) };
+const spellingsOfGet = ["GET", "GEt", "GeT", "Get", "gET", "gEt", "geT", "get"];
+
+/** Encodes a command in RESP, with one character per byte. */
+export function wireOf(words: readonly string[]): string {
+  return `*${words.length}\r\n${words.map(bulkOf).join("")}`;
 }
 
-/** Encodes one queued command in RESP. */
-export function wireOfPart(part: PartAction): string {
-  return wireOf(wordsOf(part));
-}
-
-function wireOf(words: readonly string[]): string {
-  const { bytes, from, to } = encodeArguments(words.map(bytesOf));
-  return bytes.toString("latin1", from, to);
+function bulkOf(text: string): string {
+  return `$${text.length}\r\n${text}\r\n`;
 }
 
 /** Returns the single Redis command (MGET or MSET) that is equivalent to these parts, if there is one. */
@@ -118,10 +115,6 @@ export function wordsOf(action: PartAction): string[] {
     case "flush":
       return ["FLUSHALL"];
   }
-}
-
-function bytesOf(word: string): Buffer {
-  return Buffer.from(word, "latin1");
 }
 
 /**

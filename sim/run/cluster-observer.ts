@@ -18,6 +18,7 @@ import type { Observation } from "../checkers/cluster/observation.ts";
 import { SnapshotWaits } from "../checkers/cluster/snapshot-waits.ts";
 import type { SentVote } from "../checkers/cluster/votes.ts";
 import { Settlement } from "../checkers/settlement.ts";
+import { WatchedTransactions } from "../checkers/watched-transactions.ts";
 import type { SimProcess } from "../machine/process.ts";
 import type { Addressee, Letter } from "../network/network.ts";
 import type { SimWorld } from "../world/world.ts";
@@ -53,6 +54,7 @@ export class ClusterObserver implements NodeObserver {
   readonly snapshotWaits: SnapshotWaits = new SnapshotWaits(snapshotWaitMs);
   readonly bounds: Bounds;
   readonly settlement: Settlement = new Settlement();
+  readonly watchedTransactions: WatchedTransactions = new WatchedTransactions();
   readonly violations: Violations = new Violations("nodes");
   /** Maps a connection's reply writer to the listener for the commands executed for it. */
   readonly outs: WeakMap<ReplyWriter, (execution: Execution) => void> = new WeakMap();
@@ -155,8 +157,10 @@ export class ClusterObserver implements NodeObserver {
   }
 
   finish(): readonly Violation[] {
-    const { checkers, raftObserver, memberChanges, membersInForce, snapshotWaits, bounds, settlement } = this;
-    const all = [checkers, raftObserver, memberChanges, membersInForce, snapshotWaits, bounds, settlement];
+    const all = [
+      ...[this.checkers, this.raftObserver, this.memberChanges, this.membersInForce, this.snapshotWaits],
+      ...[this.bounds, this.settlement, this.watchedTransactions],
+    ];
     return [...this.violations.all, ...this.#time.finish(), ...all.flatMap((checker) => checker.finish())];
   }
 
@@ -262,10 +266,6 @@ export class ClusterObserver implements NodeObserver {
     if (!hasMet(receiver, sender) || !hasMet(sender, receiver)) return false;
     if (addressee !== undefined && addressee !== String(receiver.incarnation)) return false;
     return mayReceive(endOf(receiver), endOf(sender), isReply(message));
-  }
-
-  closing(nodeProcess: NodeProcess): void {
-    this.onDied(nodeProcess);
   }
 
   died(nodeProcess: NodeProcess): void {

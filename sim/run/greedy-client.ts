@@ -1,7 +1,8 @@
 import { limits } from "../../src/base/limits.ts";
-import { encodeArguments } from "../../src/engine/executor/transaction.ts";
+
 import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import type { Settlement } from "../checkers/settlement.ts";
+import { wireOf } from "../history/wire.ts";
 import { Prng } from "../prng.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import { ClientLink } from "./client-link.ts";
@@ -90,16 +91,13 @@ export class GreedyClient<Node extends { readonly id: string } = SimNode> implem
   }
 }
 
-/** The transport for runs whose nodes have no client port. */
+/** The transport for runs of a single Raft group. */
 export function sendOverLink(scheduler: Scheduler, settlement: Settlement): Send<SimNode> {
   return ({ alive }, words, answered, random) => {
-    if (alive?.member === undefined || alive.isClosing) return undefined;
-    const link = new ClientLink(alive, scheduler, random, { settlement, executed: () => {} });
-    link.send({
-      args: encodeArguments(words.map((word) => Buffer.from(word))),
-      ...{ watches: [], readMode: "linearizable", readQuorum: 0, writeQuorum: 0 },
-      ...{ arrives: () => {}, leaves: () => {}, answered },
-    });
+    if (alive?.server === undefined || alive.isClosing) return undefined;
+    const closed = (): void => answered(new ReplyError("ERR the connection was closed"));
+    const link = new ClientLink(alive, { scheduler, random, settlement, closed });
+    link.send([{ wire: wireOf(words), answered }]);
     return () => link.close();
   };
 }

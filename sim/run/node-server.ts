@@ -8,29 +8,43 @@ import type { NodeProcess } from "./node.ts";
 /** The client port of every node. Each node has its own host. */
 export const clientPort = 6_379;
 
-/** Starts a node's production server, for clients that use simulated sockets. */
+/** Starts a node's production server. `failed` receives the errors that the server logs about its own bugs. */
 export function serverOf(
   nodeProcess: NodeProcess,
   sockets: SimSockets,
+  failed: (message: string) => void,
   changes: Partial<ServerSettings> = {},
 ): Server {
-  const { clusterId } = nodeProcess.node.options.identity;
+  const { identity, knobs } = nodeProcess.node.options;
+  const { bytes: maxmemoryBytes = 0, policy: maxmemoryPolicy = "noeviction" } = knobs.cache ?? {};
+  const error = (message: string): void => {
+    if (message.includes("report this bug")) failed(`${nodeProcess.id}: ${message}`);
+  };
   const server = new Server(
     {
       replica: nodeProcess.durable!.replica,
       clock: nodeProcess.clock,
       net: sockets.netOf(nodeProcess.process),
-      logger: silentLogger,
+      logger: { ...silentLogger, error },
       relay: undefined,
       nodeId: nodeProcess.id,
-      clusterId: () => clusterId,
+      clusterId: () => identity.clusterId,
       writeQuorum: 0,
       runId: nodeProcess.id.padStart(40, "0"),
       process: simulatedHost,
       requestShutdown: () => {},
     },
-    { ...settings, ...changes },
+    { ...settings, maxmemoryBytes, maxmemoryPolicy, ...changes },
   );
+  const engine = nodeProcess.engine!;
+  // One page holds everything that a run writes, so maxmemory counts the bytes of the records instead.
+  Object.defineProperty(server.budget, "countedBytes", {
+    get: () => {
+      if (!nodeProcess.node.hasMemoryLimit) return 0;
+      const reservedBytes = engine.etcdDatabase === 0 ? 0 : engine.etcdKeyspace.usedBytes;
+      return engine.recordBytes - reservedBytes + engine.eviction.looseBytes;
+    },
+  });
   void server.listen(nodeProcess.id, clientPort);
   return server;
 }
@@ -45,7 +59,6 @@ const settings: ServerSettings = {
   loginMsMax: 0,
   idleMsMax: 0,
   tcpKeepAliveMs: 0,
-  // node-cache.ts enforces the memory limit.
   maxmemoryBytes: 0,
   maxmemoryPolicy: "noeviction",
   notifyClasses: "",

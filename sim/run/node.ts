@@ -17,8 +17,7 @@ import type { SimDisk } from "../disk/disk.ts";
 import type { Platform, SimMachine } from "../machine/machine.ts";
 import type { SimProcess } from "../machine/process.ts";
 import type { Knobs } from "../world/knobs.ts";
-import { type CacheOptions, NodeCache } from "./node-cache.ts";
-import type { NodeConnection } from "./node-connection.ts";
+import type { ClientLink } from "./client-link.ts";
 import { type ExecutedWrite, type Execution, ObservedEngine } from "./observed-engine.ts";
 
 /** Receives the events of all nodes. */
@@ -40,8 +39,7 @@ export interface NodeObserver {
   /** Called when a node refused or failed to start. */
   refused(nodeProcess: NodeProcess, error: unknown): void;
   began(nodeProcess: NodeProcess): void;
-  /** Called when a node has disconnected its clients during shutdown. */
-  closing(nodeProcess: NodeProcess): void;
+
   died(nodeProcess: NodeProcess): void;
 }
 
@@ -49,11 +47,8 @@ export interface NodeOptions {
   readonly knobs: Knobs;
   readonly identity: ClusterIdentity;
   readonly first: Configuration;
-  /**
-   * Called when a process has created its engine and member, before they start. Returns its server, if it has
-   * one.
-   */
-  readonly opened: (nodeProcess: NodeProcess) => Server | undefined;
+  /** Called when a process has created its engine and member, before they start. Returns its server. */
+  readonly opened: (nodeProcess: NodeProcess) => Server;
 }
 
 /** An old copy of a data directory, with the boot number and the member ids at that time. */
@@ -93,6 +88,8 @@ export class SimNode {
   wasRefused = false;
   /** Whether it has participated in the cluster since its disk was damaged. */
   hasTakenPart = false;
+  /** Whether its data counts toward maxmemory. */
+  hasMemoryLimit = true;
   /** Its own disk, while another one is mounted. */
   ownDisk: SimDisk | undefined;
   copy: Copy | undefined;
@@ -138,9 +135,7 @@ export class NodeProcess {
   directory: DataDirectory | undefined;
   durable: DurableMember | undefined;
   engine: ObservedEngine | undefined;
-  /** The evictor, if this node has a memory limit. */
-  cache: NodeCache | undefined;
-  /** The server for clients that use simulated sockets. */
+
   server: Server | undefined;
   log: Wal | undefined;
   /** Term and vote as a crash would leave them. */
@@ -148,8 +143,8 @@ export class NodeProcess {
   isServing = false;
   /** Whether the process is shutting down and disconnecting its clients. */
   isClosing = false;
-  /** The client connections. */
-  readonly connections: Set<NodeConnection> = new Set();
+  /** The open connections of clients that do not use `SimSockets`. */
+  readonly links: Set<ClientLink> = new Set();
   readonly isStray: boolean;
   /** Describes the damage that this process must detect by refusing to start, if any. */
   readonly damage: string | undefined;
@@ -217,8 +212,7 @@ export class NodeProcess {
   async close(handsOver: boolean, saves: boolean): Promise<void> {
     this.isClosing = true;
     if (handsOver) await this.member?.transferLeadership().catch(() => {});
-    for (const connection of this.connections) connection.close();
-    this.#observer.closing(this);
+
     await this.server?.close();
     await this.durable?.close(saves);
   }
@@ -229,7 +223,7 @@ export class NodeProcess {
   }
 
   died(): void {
-    for (const connection of this.connections) connection.close();
+    for (const link of this.links) link.reset();
     this.#observer.died(this);
   }
 
@@ -263,7 +257,7 @@ export class NodeProcess {
       },
     });
     this.server = this.node.options.opened(this);
-    if (knobs.cache !== undefined) this.#limit(engine, knobs.cache);
+    if (knobs.cache !== undefined) this.#observeEvictions(engine);
     engine.observer = {
       executed: (execution) => this.#observer.executed(this, execution),
       partExecuted: (execution) => this.#observer.partExecuted(this, execution),
@@ -275,8 +269,7 @@ export class NodeProcess {
     };
   }
 
-  #limit(engine: ObservedEngine, options: CacheOptions): void {
-    this.cache = new NodeCache(this.durable!.replica, engine, this.#platform.clock, options);
+  #observeEvictions(engine: ObservedEngine): void {
     engine.changes.listen((changes) => {
       const evicted = changes.filter(({ db, event }) => db === 0 && event === "evicted");
       const keys = evicted.map(({ key }) => key!.toString("latin1"));

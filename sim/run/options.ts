@@ -66,12 +66,14 @@ export function limited(
       spares: learners === 0 ? 0 : knobs.spares,
       writeQuorum: Math.min(knobs.writeQuorum, voters ?? knobs.voters),
       faults: faults ?? knobs.faults,
+      outageMs: faults === undefined ? knobs.outageMs : 0,
       network: isCalm ? calmNetwork : knobs.network,
     },
     workload: {
       ...workload,
       clients: clients ?? workload.clients,
       usesLeases: workload.usesLeases === true && !stopsClocks,
+      stopsClocks,
     },
   };
 }

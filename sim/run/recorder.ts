@@ -7,7 +7,7 @@ import {
   type ReadMode,
   type Reply,
 } from "../history/history.ts";
-import { type Commands, type Numbered, wireOfPart } from "../history/wire.ts";
+import { type Commands, type Numbered, wireOf, wordsOf } from "../history/wire.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import type { ExecutedWrite } from "./observed-engine.ts";
 
@@ -19,7 +19,9 @@ export interface Pending {
   readonly node: string;
   readonly mode: ReadMode;
   readonly number: Numbered | undefined;
-  /** The command's bytes. */
+  /** For a stale read, the lag in µs that it must not exceed, if any. */
+  readonly maxLag: number | undefined;
+  /** See `Request.wire`. */
   readonly wire: string;
   /** The start time in µs. */
   readonly start: number;
@@ -75,7 +77,7 @@ export class Recorder {
   }
 
   begin(
-    what: Pick<Pending, "process" | "position" | "action" | "node" | "mode" | "number" | "wire">,
+    what: Pick<Pending, "process" | "position" | "action" | "node" | "mode" | "maxLag" | "number" | "wire">,
   ): Pending {
     const start = Math.floor(this.#scheduler.nowMs * 1000);
     const pending: Pending = {
@@ -158,7 +160,7 @@ export class Recorder {
     if (action.type === "commands" || !isUnique(action)) return;
     this.#byWire.set(wire, pending);
     if (action.type !== "exec") return;
-    for (const part of action.argument) if (isUnique(part)) this.#byWire.set(wireOfPart(part), pending);
+    for (const part of action.argument) if (isUnique(part)) this.#byWire.set(wireOf(wordsOf(part)), pending);
   }
 
   #remember(name: string, pending: Pending): void {
@@ -174,13 +176,14 @@ export class Recorder {
 
   #operationOf(pending: Pending & { readonly action: Action }): Operation {
     const { process, position, action, reply, start, end, mode, node } = pending;
-    const { number, revision, hasChanged, clock, clockStart } = pending;
+    const { number, revision, hasChanged, clock, clockStart, maxLag } = pending;
     const outcome = number === undefined && isVain(pending) ? "failed" : pending.outcome;
     const showsRevision = hasChanged || (action.type !== "flush" && outcome === "known");
     const isPlaced = revision !== undefined && revision > 0 && outcome !== "failed" && showsRevision;
     return {
       ...{ process, position, action, outcome, reply, start, end, mode, node },
       ...(isPlaced && { revision }),
+      ...(maxLag !== undefined && { maxLag }),
       ...(number !== undefined && numberOf(pending, number)),
       clock: clock === undefined ? [clockStart, clockStart] : [clock, clock],
     };

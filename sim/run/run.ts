@@ -2,15 +2,18 @@ import { limits } from "../../src/base/limits.ts";
 import { observeReached } from "../../src/base/reached.ts";
 import type { Member } from "../../src/raft/configuration.ts";
 import { tickMs } from "../../src/replica/tick.ts";
+import type { Server } from "../../src/server/server.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { checkHistory, type Judgement } from "../checkers/history.ts";
 import { checkList, journalKey, queueKey } from "../checkers/lists.ts";
 import { showOperation } from "../checkers/show.ts";
 import type { SimMachine } from "../machine/machine.ts";
 import { calmNetwork } from "../network/network.ts";
+import { SimSockets } from "../network/sockets.ts";
 import { Prng } from "../prng.ts";
 import { FaultCounts } from "../world/fault-counts.ts";
 import { describeKnobs, drawKnobs, type Knobs } from "../world/knobs.ts";
+import { beginOutage } from "../world/outage.ts";
 import { Storm } from "../world/storm.ts";
 import { SimWorld } from "../world/world.ts";
 import { entriesOf } from "./ask-engine.ts";
@@ -20,12 +23,14 @@ import { CollectionSource } from "./collections.ts";
 import { sliceEtcdRequests } from "./etcd/slicing.ts";
 import { GreedyClient, sendOverLink } from "./greedy-client.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
+import { serverOf } from "./node-server.ts";
 import { ClusterOperator } from "./operator.ts";
 import { limited, type RunOptions, type RunSize } from "./options.ts";
 import { knobsOf } from "./parameters.ts";
 import { drawPrograms, Programs } from "./programs/programs.ts";
 import { Progress, StandStill } from "./progress.ts";
 import { votersOf } from "./raft-observer.ts";
+import { ReadGroupCounter } from "./read-groups.ts";
 import { Recorder } from "./recorder.ts";
 import { checkRecovery } from "./recovery.ts";
 import {
@@ -46,6 +51,8 @@ export interface RunResult {
   readonly simulatedMs: number;
   readonly events: number;
   readonly operations: Readonly<Record<"known" | "unknown" | "failed", number>>;
+  /** The number of read groups, and of those with several reads. Only runs of a single Raft group count them. */
+  readonly readGroups?: ReadGroupCounter["counts"];
   /**
    * The number of keys for which the linearizability search gave up, so that only the replay checked them.
    */
@@ -74,6 +81,8 @@ const writeMsMax = 35_000;
  * second, a leader trusts its own clock up to a second from the others, and their reports are delayed.
  */
 const wallOffMsMax = 3 * limits.wallClockOffMsMax;
+/** How long clients work without faults before and after an outage. */
+const aroundOutageMs = 2_000;
 /** How many maximum election timeouts the idle cluster is observed for after it has converged. */
 const timeoutsOfRest = 2;
 /** With shorter timeouts, late timers and slow disks alone cause elections. */
@@ -90,6 +99,7 @@ export class SimRun {
   readonly #seconds: number;
   readonly #leaksSessions: boolean;
   readonly #nodes: SimNode[] = [];
+  readonly #sockets: SimSockets;
   readonly #clients: SimClient[] = [];
   readonly #watch: ClusterObserver;
   readonly recorder: Recorder;
@@ -115,6 +125,7 @@ export class SimRun {
     };
     const { knobs: own, workload, seconds } = limited(drawn, options);
     this.world = new SimWorld(random, own);
+    this.#sockets = new SimSockets(this.world.scheduler, this.world.fork());
     this.#seconds = seconds;
     this.#workload = workload;
     const first = firstMembers(own);
@@ -123,14 +134,21 @@ export class SimRun {
       convergeWithinUs: convergeMsMax * 1000,
     });
     this.recorder = new Recorder(this.world.scheduler, () => this.#watch.clusterTime);
-    this.#watch.onDied = (nodeProcess) => this.#died(nodeProcess);
+    this.#watch.onDied = ({ process }) => this.#sockets.left(process);
     this.#watch.onRefused = (nodeProcess, error) => this.#refused(nodeProcess, error);
     this.world.leading = () => this.#leading;
     const usual = parameters === undefined ? drawPrograms(seed) : { programs: 0, applications: 0 };
     const { programs = usual.programs, applications = usual.applications } = options;
     const counts = { programs, applications };
     if (programs + applications > 0)
-      this.#programs = new Programs({ world: this.world, nodes: this.#nodes, seed, counts, parameters });
+      this.#programs = new Programs({
+        world: this.world,
+        nodes: this.#nodes,
+        sockets: this.#sockets,
+        seed,
+        counts,
+        parameters,
+      });
     // Members are exempt from the session limit only after an upgrade, which a run may never complete.
     if (parameters !== undefined || this.#leaksSessions || workload.usesLeases)
       this.world.network.oldReleases = 0;
@@ -172,6 +190,7 @@ export class SimRun {
 
   async run(): Promise<RunResult> {
     using _ = sliceEtcdRequests();
+    using readGroups = new ReadGroupCounter();
     observeReached((point) => this.#reached.count(point));
     using greedy = this.#leaksSessions
       ? new GreedyClient(
@@ -194,7 +213,7 @@ export class SimRun {
     await checkRecovery(this.#seed, this.#nodes, this.#watch.checkers.states, this.world.faults).catch(
       (error: Error) => this.#violations.add(`Point-in-time recovery fails: ${error.stack}`),
     );
-    return this.#result();
+    return { ...this.#result(), readGroups: readGroups.counts };
   }
 
   async #safety(): Promise<void> {
@@ -206,6 +225,19 @@ export class SimRun {
     storm.begin();
     await this.#advance(this.#seconds * 1000);
     storm.end();
+    if (this.world.knobs.outageMs > 0) await this.#outage();
+  }
+
+  /** Takes the quorum away for a long time. Clients keep trying, less often, and continue after it. */
+  async #outage(): Promise<void> {
+    const { scheduler, knobs } = this.world;
+    await this.#advance(scheduler.nowMs + aroundOutageMs);
+    const end = beginOutage(this.world);
+    for (const client of this.#clients) client.slowdown = knobs.outageMs / aroundOutageMs;
+    await this.#advance(scheduler.nowMs + knobs.outageMs);
+    end();
+    for (const client of this.#clients) client.slowdown = 1;
+    await this.#advance(scheduler.nowMs + aroundOutageMs);
   }
 
   async #liveness(greedy: GreedyClient | undefined): Promise<void> {
@@ -213,6 +245,9 @@ export class SimRun {
     const { convergence } = this.#watch.checkers;
     convergence.healed(() => this.#watch.members, scheduler.nowMs * 1000);
     for (const client of this.#clients) client.isLeaving = true;
+    this.#sockets.isCalm = true;
+    // Programs repeat their last writes until they succeed, which they never would in a full store.
+    if (this.#programs !== undefined) for (const node of this.#nodes) node.hasMemoryLimit = false;
     this.#programs?.leave();
     const limitMs = scheduler.nowMs + convergeMsMax;
     if (!(await this.#until(() => convergence.isReached(scheduler.nowMs * 1000), limitMs))) {
@@ -399,7 +434,7 @@ export class SimRun {
     };
     for (const { id } of [...members, ...spares]) {
       const first = { members: members.some((one) => one.id === id) ? members : [] };
-      const opened = (nodeProcess: NodeProcess) => this.#programs?.opened(nodeProcess);
+      const opened = (nodeProcess: NodeProcess) => this.#opened(nodeProcess);
       const node = new SimNode(id, { knobs, identity, first, opened }, this.#watch);
       node.machine = this.world.add(id, (platform) => node.start(platform));
       this.#nodes.push(node);
@@ -422,14 +457,20 @@ export class SimRun {
           voters: this.world.knobs.voters,
           numbers,
           hasSession: isOfCollections ? random.chance(0.5) : i % 3 === 2,
+          ignoresErrors: i % 2 === 0,
         }),
       );
     }
   }
 
-  #died(nodeProcess: NodeProcess): void {
-    if (!nodeProcess.process.isAlive) this.#programs?.died(nodeProcess);
-    for (const client of this.#clients) client.lost(nodeProcess, true);
+  #opened(nodeProcess: NodeProcess): Server {
+    const programs = this.#programs;
+    programs?.opened(nodeProcess);
+    return serverOf(nodeProcess, this.#sockets, (message) => this.#violations.add(message), {
+      ...(programs && { historyBytesMax: programs.historyBytesMax }),
+      // Eviction would remove the keys of locks and leases.
+      ...(programs?.counts.programs && { maxmemoryBytes: 0 }),
+    });
   }
 
   #refused(nodeProcess: NodeProcess, error: unknown): void {

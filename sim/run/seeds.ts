@@ -58,7 +58,8 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
   if (options.shrinks && failures[0] !== undefined)
     print(describeFailure(...(await shrink(pool, failures[0], options.run, print))));
   await pool.close();
-  print(totals.report(performance.now() - startMs));
+  const { user, system } = process.cpuUsage();
+  print(totals.report(performance.now() - startMs, (user + system) / 1000));
   print(`${totals.seeds - totals.failed} passed, ${totals.failed} failed`);
   // Restricted runs reach fewer named states, so only unrestricted ones must reach them all.
   const isWhole = Object.keys(options.run).every((option) => option === "shards");

@@ -22,12 +22,12 @@ test("states that no run has reached are named, and after many runs they are a f
   const [first, second, ...others] = names;
   totals.add(runThatReached(...others));
   assert.deepEqual(totals.neverReached, [first, second]);
-  assert.match(totals.report(1), new RegExp(`never reached: ${first}, ${second}$`));
+  assert.match(totals.report(1, 1), new RegExp(`never reached: ${first}, ${second}$`));
   for (let seeds = 2; seeds < simLimits.seedsOfLongRun; seeds++) totals.add(runThatReached());
   assert.equal(totals.hasMissed, false);
   totals.add(runThatReached(first!));
   assert.equal(totals.hasMissed, true);
   totals.add(runThatReached(second!));
   assert.equal(totals.hasMissed, false);
-  assert.match(totals.report(1), new RegExp(`reached: ${names.length} of ${names.length} named states$`));
+  assert.match(totals.report(1, 1), new RegExp(`reached: ${names.length} of ${names.length} named states$`));
 });

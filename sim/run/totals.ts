@@ -12,6 +12,8 @@ export class Totals {
   #unknown = 0;
   #refused = 0;
   #undecided = 0;
+  #readGroups = 0;
+  #sharedReadGroups = 0;
   readonly #faults: Map<string, number> = new Map();
   readonly #reached: Map<string, number> = new Map();
   readonly #expected: readonly string[];
@@ -21,7 +23,8 @@ export class Totals {
     this.#expected = expected;
   }
 
-  add({ violations, simulatedMs, events, operations, undecided, faults, reached }: RunResult): void {
+  add(result: RunResult): void {
+    const { violations, simulatedMs, events, operations, readGroups, undecided, faults, reached } = result;
     this.seeds++;
     if (violations.length > 0) this.failed++;
     this.#simulatedMs += simulatedMs;
@@ -30,6 +33,8 @@ export class Totals {
     this.#unknown += operations.unknown;
     this.#refused += operations.failed;
     this.#undecided += undecided;
+    this.#readGroups += readGroups?.all ?? 0;
+    this.#sharedReadGroups += readGroups?.shared ?? 0;
     for (const [kind, count] of faults) this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + count);
     for (const [point, count] of reached) this.#reached.set(point, (this.#reached.get(point) ?? 0) + count);
   }
@@ -49,7 +54,7 @@ export class Totals {
     return this.#known.toSorted((a, b) => a - b)[this.#known.length >> 1] ?? 0;
   }
 
-  report(wallMs: number): string {
+  report(wallMs: number, cpuMs: number): string {
     const minutes = wallMs / 60_000;
     const hours = this.#simulatedMs / 3_600_000;
     const known = this.#known.reduce((sum, count) => sum + count, 0);
@@ -58,12 +63,19 @@ export class Totals {
 (${(hours / minutes).toFixed(2)} hours and ${(this.seeds / minutes).toFixed(0)} seeds a minute, ${this.#events} events)`,
       `operations: ${known} acknowledged (median ${this.median} a seed), ${this.#unknown} unknown, ${this.#refused} refused; \
 ${this.#undecided} keys too tangled for the search for an order, judged by replay alone`,
+      `load: ${Math.round((known * 1000) / cpuMs)} acknowledged operations per CPU second${this.#readGroupsReport}`,
       `faults: ${[...this.#faults]
         .sort()
         .map(([kind, count]) => `${kind} ${count}`)
         .join(", ")}`,
       this.#reachedReport,
     ].join("\n");
+  }
+
+  get #readGroupsReport(): string {
+    if (this.#readGroups === 0) return "";
+    const percent = Math.round((100 * this.#sharedReadGroups) / this.#readGroups);
+    return `; ${percent} % of ${this.#readGroups} read groups had several reads`;
   }
 
   /** Reports the coverage of named states. With few runs, missing states mean nothing. */

@@ -10,9 +10,16 @@ export interface WorkloadOptions {
    * The number of clients. In the simulator, the second and the sixth use collections: see collections.ts.
    */
   readonly clients: number;
-  /** The maximum number of commands in flight per connection. */
+  /** The maximum number of operations in flight per connection. */
   readonly depth: number;
+  /** The maximum number of operations in one packet, 1 by default. */
+  readonly burst?: number;
+  /** The mean pause between two packets. */
   readonly thinkMs: number;
+  /** Whether clients send only at multiples of `thinkMs`, so that many act at the same instant. */
+  readonly isAligned?: boolean;
+  /** The probability that a client disconnects during a packet or soon after it. */
+  readonly hangUpChance?: number;
   /** A client closes its connection after waiting this long for a reply. */
   readonly timeoutMs: number;
   /**
@@ -30,6 +37,8 @@ export interface WorkloadOptions {
   readonly modes: readonly ReadMode[];
   /** Whether most linearizable reads use read leases. The checkers treat them like the others. */
   readonly usesLeases?: boolean;
+  /** Whether faults can stop monotonic clocks, on which read leases and MAXLAG rely. */
+  readonly stopsClocks?: boolean;
   /** Per-write values of W, the write quorum. 0 uses the cluster's setting. */
   readonly writeQuorums: readonly number[];
   readonly ttlsMs: readonly number[];
@@ -39,6 +48,7 @@ export interface WorkloadOptions {
 
 /** The additional client of a run with read leases. The others rarely read twice within one lease. */
 export const leaseReader: Partial<WorkloadOptions> = {
+  burst: 1,
   thinkMs: 10,
   timeoutMs: 500,
   modes: ["linearizable"],
@@ -49,20 +59,24 @@ export function drawWorkload(random: Prng, voters: number): WorkloadOptions {
   const keys = ["a", "b", "c", "d", "e", "f", "g", "h"].slice(0, 3 + random.below(6));
   return {
     clients: 4 + random.below(3),
-    depth: random.pick([1, 2, 4, 8]),
+    depth: random.pick([1, 8, 32, 32, 64]),
+    burst: random.pick([4, 16, 16, 32]),
     thinkMs: random.pick([20, 60, 120]),
+    isAligned: random.chance(0.7),
+    hangUpChance: random.pick([0, 0.01, 0.1]),
     timeoutMs: random.pick([500, 2_000, 8_000]),
     loyalty: random.pick([0, 0, 0.9]),
     keys,
     movedKeys: random.chance(0.5) ? ["x", "y"] : [],
     flushChance: random.pick([0, 0, 0, 0.002]),
-    readShare: random.pick([0.2, 0.5]),
+    readShare: random.pick([0.2, 0.5, 0.9]),
     modes: random.pick<readonly ReadMode[]>([
       ["linearizable"],
       ["linearizable", "linearizable", "quorum", "stale"],
+      ["linearizable", "quorum", "stale", "stale"],
       ["quorum"],
     ]),
-    writeQuorums: random.chance(0.3) ? [0, 0, 1 + random.below(voters)] : [0],
+    writeQuorums: random.chance(0.3) ? [0, 0, voters - random.below(voters / 2)] : [0],
     ttlsMs: random.pick([
       [20, 400],
       [1_000, 5_000],
@@ -74,9 +88,21 @@ export function drawWorkload(random: Prng, voters: number): WorkloadOptions {
 }
 
 export function describeWorkload(workload: WorkloadOptions): string {
-  const { clients, depth, thinkMs, timeoutMs, loyalty, keys, movedKeys } = workload;
+  const {
+    clients,
+    depth,
+    burst = 1,
+    thinkMs,
+    isAligned,
+    hangUpChance = 0,
+    timeoutMs,
+    loyalty,
+    keys,
+    movedKeys,
+  } = workload;
+  const pace = `depth ${depth} burst ${burst} think ${thinkMs}ms${isAligned ? " aligned" : ""} hang up ${hangUpChance * 100}%`;
   const stays = loyalty > 0 ? " stay with their nodes" : "";
-  return `${clients} clients${stays} of depth ${depth} think ${thinkMs}ms timeout ${timeoutMs}ms keys ${[...keys, ...movedKeys].join("")}`;
+  return `${clients} clients${stays} of ${pace} timeout ${timeoutMs}ms keys ${[...keys, ...movedKeys].join("")}`;
 }
 
 /** Generates values, increments and TTLs that are unique across all clients of a run. */

@@ -1,3 +1,4 @@
+import { limits } from "../../src/base/limits.ts";
 import { type Config, defaultConfig } from "../../src/raft/index.ts";
 import { busyScoreMin } from "../../src/replica/consensus/commit-notices.ts";
 import type { Delay } from "../chance.ts";
@@ -6,7 +7,6 @@ import type { SimClockOptions } from "../machine/clock.ts";
 import type { DiskPaceOptions } from "../machine/disk-pace.ts";
 import { calmNetwork, type NetworkConditions } from "../network/network.ts";
 import type { Prng } from "../prng.ts";
-import type { CacheOptions } from "../run/node-cache.ts";
 
 /** Faults that hit machines and the network. storm.ts implements them. */
 export const machineFaults = [
@@ -52,13 +52,22 @@ export function isOperatorFault(fault: StormFault): fault is OperatorFault {
 
 const fewFaultsMax = 5;
 
+/** The nodes' maxmemory and maxmemory-policy. */
+export interface CacheOptions {
+  readonly bytes: number;
+  readonly policy: string;
+}
+
+/** Longer than all timeouts: those of writes, sessions and clients, and the longest extension of a lease. */
+const longOutageMs = limits.outageGraceMsMax + 10_000;
+
 /** The parameters of a run, drawn at random before it starts. */
 export interface Knobs {
   readonly voters: number;
   readonly learners: number;
   /** Nodes that are not members at first and wait to be added. */
   readonly spares: number;
-  readonly tickMs: number;
+
   readonly raft: Omit<Config, "id" | "boot" | "random">;
   /** The number of log entries after which a snapshot is requested. */
   readonly snapshotEntries: number;
@@ -91,6 +100,8 @@ export interface Knobs {
   readonly faultEvery: Delay;
   /** How long a fault lasts. */
   readonly faultFor: Delay;
+  /** How long the cluster has no quorum after the other faults, or 0. */
+  readonly outageMs: number;
 }
 
 /**
@@ -105,7 +116,7 @@ export function drawKnobs(random: Prng): Knobs {
     voters,
     learners: random.pick([0, 0, 0, 1, 2]),
     spares: random.pick([0, 1, 2]),
-    ...drawTimes(random),
+    raft: drawRaft(random),
     snapshotEntries: random.pick([1, 7, 50, 50, 1_000, 1_000]),
     snapshotLogBytes: random.pick([0, 1, 20_000, 200_000]),
     snapshotPieceBytes: random.pick([300, 2_000, 262_144]),
@@ -124,6 +135,7 @@ export function drawKnobs(random: Prng): Knobs {
     cache: random.chance(0.25) ? drawCache(random) : undefined,
     stateCheckMs: random.pick([0, 200, 2_000]),
     busyScoreMin: random.pick([0, 2, busyScoreMin]),
+    outageMs: isQuiet || random.chance(0.8) ? 0 : random.pick([10_000, 10_000, longOutageMs]),
   };
 }
 
@@ -134,8 +146,9 @@ function drawCache(random: Prng): CacheOptions {
     "allkeys-random",
     "volatile-lru",
     "volatile-ttl",
+    "noeviction",
   ]);
-  return { bytes: random.pick([2_000, 10_000]), policy };
+  return { bytes: random.pick([2_000, 10_000, 50_000]), policy };
 }
 
 function drawFaults(random: Prng): readonly StormFault[] {
@@ -144,13 +157,12 @@ function drawFaults(random: Prng): readonly StormFault[] {
   return [...new Set(kinds)];
 }
 
-function drawTimes(random: Prng): Pick<Knobs, "tickMs" | "raft"> {
-  const tickMs = random.pick([10, 10, 20, 50]);
+function drawRaft(random: Prng): Knobs["raft"] {
   const heartbeatTicks = random.pick([1, 3, 5]);
   // The timeout must be longer than an election takes, for which a slow disk syncs three times.
   const checkQuorumTicks = heartbeatTicks * 2 + 8 + random.below(24);
   const electionTicksMin = checkQuorumTicks + 1 + random.below(20);
-  const raft = {
+  return {
     ...defaultConfig,
     heartbeatTicks,
     checkQuorumTicks,
@@ -164,7 +176,6 @@ function drawTimes(random: Prng): Pick<Knobs, "tickMs" | "raft"> {
     inflightBytesMax: random.pick([200, 65_536, defaultConfig.inflightBytesMax]),
     uncommittedBytesMax: random.pick([4_096, defaultConfig.uncommittedBytesMax]),
   };
-  return { tickMs, raft };
 }
 
 function drawNetwork(random: Prng): NetworkConditions {
@@ -200,7 +211,7 @@ export function describeKnobs(knobs: Knobs): string {
   const words = [
     `${knobs.voters} voters${knobs.learners > 0 ? ` + ${knobs.learners} learners` : ""}`,
     knobs.spares > 0 ? `${knobs.spares} spares` : undefined,
-    `tick ${knobs.tickMs}ms`,
+
     `heartbeat ${raft.heartbeatTicks}`,
     `quorum ${raft.checkQuorumTicks}`,
     `election ${raft.electionTicksMin}-${raft.electionTicksMax}`,
@@ -222,6 +233,7 @@ export function describeKnobs(knobs: Knobs): string {
     `skew ${knobs.skewMsMax}ms drift ${knobs.driftMax * 100}%`,
     `faults ${knobs.faults.join(", ") || "none"}`,
     `every ${knobs.faultEvery.meanMs}ms for ${knobs.faultFor.meanMs}ms`,
+    knobs.outageMs > 0 ? `outage of ${knobs.outageMs}ms` : undefined,
     knobs.cache === undefined ? undefined : `cache of ${knobs.cache.bytes}B ${knobs.cache.policy}`,
   ];
   return words.filter((word) => word !== undefined).join("; ");

@@ -12,7 +12,7 @@ export const baseline: RunParameters = {
     voters: 3,
     learners: 0,
     spares: 0,
-    tickMs: 10,
+
     snapshotEntries: 1_000,
     snapshotLogBytes: 0,
     snapshotPieceBytes: 262_144,
@@ -31,6 +31,7 @@ export const baseline: RunParameters = {
     faults: [],
     faultEvery: { minMs: 1, meanMs: 200 },
     faultFor: { minMs: 1, meanMs: 200 },
+    outageMs: 0,
   },
   raft: {
     heartbeatTicks: 3,

@@ -1,7 +1,7 @@
 import type { Engine } from "../../../src/engine/engine.ts";
-import type { Server } from "../../../src/server/server.ts";
+
 import { type Violation, Violations } from "../../checkers/checker.ts";
-import { SimSockets } from "../../network/sockets.ts";
+import type { SimSockets } from "../../network/sockets.ts";
 import { Prng } from "../../prng.ts";
 import type { SimWorld } from "../../world/world.ts";
 import { Applications } from "../applications/applications.ts";
@@ -10,7 +10,7 @@ import { Coordination } from "../coordination/coordination.ts";
 import type { SimWatcher } from "../coordination/watcher.ts";
 import { EtcdUsers } from "../etcd/etcd-users.ts";
 import type { NodeProcess, SimNode } from "../node.ts";
-import { serverOf } from "../node-server.ts";
+
 import type { RunParameters } from "../parameters.ts";
 import type { Program, ProgramParts } from "./program.ts";
 
@@ -39,6 +39,7 @@ export interface Team {
 export interface ProgramsParts {
   readonly world: SimWorld;
   readonly nodes: readonly SimNode[];
+  readonly sockets: SimSockets;
   readonly seed: number;
   readonly counts: ProgramCounts;
   readonly parameters: RunParameters | undefined;
@@ -61,21 +62,22 @@ export function drawPrograms(seed: number): ProgramCounts {
 export class Programs {
   readonly #parts: ProgramsParts;
   readonly #random: Prng;
-  readonly #sockets: SimSockets;
+
   readonly #teams: readonly (readonly [team: Team, count: number])[];
   readonly #programs: (Program | SimWatcher)[] = [];
   readonly #violations: Violations = new Violations("client");
-  readonly #historyBytesMax: number;
+  /** The size limit of the change history. */
+  readonly historyBytesMax: number;
 
   constructor(parts: ProgramsParts) {
     const { world, nodes, counts } = parts;
     const random = new Prng(parts.seed ^ 0x70726f67);
     this.#parts = parts;
     this.#random = random;
-    this.#sockets = new SimSockets(world.scheduler, new Prng(random.uint32()));
+
     // The features that programs use are unavailable until the last node with an old release is upgraded.
     world.network.oldReleases = random.pick([0, 0, 0, 0.2]);
-    this.#historyBytesMax = parts.parameters?.historyBytesMax ?? random.pick([1 << 28, 20_000, 2_000]);
+    this.historyBytesMax = parts.parameters?.historyBytesMax ?? random.pick([1 << 28, 20_000, 2_000]);
     this.#teams = [
       [new Coordination(world.knobs, world.scheduler, nodes), counts.programs],
       [new Applications(world), counts.applications && counts.applications + 1],
@@ -88,17 +90,9 @@ export class Programs {
     return this.#parts.counts;
   }
 
-  /** Creates the server of a node's process that has just created its engine. */
-  opened(nodeProcess: NodeProcess): Server {
+  /** Must be called when a node's process has created its engine. */
+  opened(nodeProcess: NodeProcess): void {
     for (const [team, count] of this.#teams) if (count > 0 && !nodeProcess.isStray) team.follow(nodeProcess);
-    const { world, counts } = this.#parts;
-    // The server sets the engine's policy, which node-cache.ts needs to evict beside the applications.
-    const maxmemoryPolicy = (counts.programs === 0 && world.knobs.cache?.policy) || "noeviction";
-    return serverOf(nodeProcess, this.#sockets, { historyBytesMax: this.#historyBytesMax, maxmemoryPolicy });
-  }
-
-  died(nodeProcess: NodeProcess): void {
-    this.#sockets.left(nodeProcess.process);
   }
 
   /** Starts the programs. Must be called after the nodes were added. */
@@ -108,9 +102,8 @@ export class Programs {
     for (const program of this.#programs) program.begin();
   }
 
-  /** Ends the socket faults and tells all programs to finish. */
+  /** Tells all programs to finish. */
   leave(): void {
-    this.#sockets.isCalm = true;
     for (const program of this.#programs) program.leave();
   }
 
@@ -134,12 +127,12 @@ export class Programs {
   }
 
   #partsOfNext(): ProgramParts {
-    const { nodes, world } = this.#parts;
+    const { nodes, world, sockets } = this.#parts;
     return {
       name: `p${this.#programs.length + 1}`,
       scheduler: world.scheduler,
       random: new Prng(this.#random.uint32()),
-      sockets: this.#sockets,
+      sockets,
       hosts: nodes.map(({ id }) => id),
       failed: (text) => this.#violations.add(text),
     };
