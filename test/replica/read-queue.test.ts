@@ -70,6 +70,30 @@ test("only a read of an expired key waits for its removal, and it is counted onc
   for (const { out } of readers) assert.deepEqual([out.hits, out.misses], [0, 1]);
 });
 
+test("only a count that includes an expired key waits for its removal", async (context) => {
+  const { nodes, hang, resume } = await start(context);
+  for (const node of nodes) await node.client().call("RANGE", "PREFIX", "", "COUNT");
+  const writer = nodes[0]!.client();
+  await writer.call("HSETEX", "tokens", "PX", "500", "FIELDS", "1", "a", "1");
+  await writer.call("SET", "online:1", "1", "PX", "500");
+  await hang();
+  const [{ engine }] = nodes as [(typeof nodes)[number]];
+  await until(() =>
+    nodes.every(({ durable }) => durable.member.timeMs! >= engine.keyspaces[0]!.deadlines.earliest),
+  );
+  const reads = [
+    ["RANGE", "PREFIX", "online:", "COUNT"],
+    ["EXISTS", "tokens"],
+  ];
+  const counts = nodes.flatMap((node) => reads.map((read) => node.client().call(...read)));
+  for (const node of nodes) {
+    assert.equal(await node.client().call("RANGE", "PREFIX", "flag", "COUNT"), ":1\r\n");
+    assert.equal(await node.client().call("EXISTS", "flag", "flag"), ":2\r\n");
+  }
+  resume();
+  assert.deepEqual(await Promise.all(counts), Array(6).fill(":0\r\n"));
+});
+
 test("only a read of its keys waits for an expired lease, also in mode lease", async (context) => {
   const { nodes, hang, resume } = await start(context);
   const leader = nodes.find(({ durable }) => durable.member.leads)!;

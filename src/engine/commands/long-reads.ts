@@ -25,28 +25,10 @@ export function waitsForLongWrite({ partlyWritten }: State, command: Command, db
   );
 }
 
-/**
- * Whether a read at `timeMs` could return an expired key without `Executor.read` noticing, so that it must wait until all
- * expired keys are removed.
- */
-export function mayMissExpiry(
-  state: State,
-  command: Command,
-  args: Arguments,
-  db: number,
-  timeMs: number,
-): boolean {
-  const { leases, shard } = state;
-  // A shard that suspends expiry ignores the TTLs of its keys.
-  if (shard.suspendsExpiry) return true;
-  // The keys of a lease have no TTL of their own, and only a plain command is known to read just one key.
-  if (leases.earliest <= timeMs) {
-    if (!command.isPlain) return true;
-    const lease = leases.ownerOf(db, args.bytes, args.start[1]!, args.end[1]!);
-    if (lease !== undefined && (leases.read(lease)?.deadline ?? 0) <= timeMs) return true;
-  }
-  // The engine does not execute WATCH, and later time slices see only the time of the last entry.
-  return command.route !== "read" || isLongRead(state, command, args, db);
+/** Whether `Executor.read` would not notice an expired key, so that a read must wait for an entry with its time. */
+export function mayMissExpiry({ shard }: State, { route }: Command): boolean {
+  // A shard that suspends expiry ignores the TTLs of its keys, and the engine does not execute WATCH.
+  return shard.suspendsExpiry || route !== "read";
 }
 
 /**

@@ -7,6 +7,7 @@ import { isLarge } from "../executor/long/runner.ts";
 import { countPartAt, countRecords, forEachRecord, type KeyRange } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
+import { mayHaveHiddenKeys } from "../storage/keys/expired-keys.ts";
 import { Span } from "../storage/trees/item.ts";
 import { compacted, futureRevision } from "./fault.ts";
 import { keyOverheadBytes, writeKeyValue } from "./key-value.ts";
@@ -76,7 +77,7 @@ function* writeKeys(
     isPast || pending === undefined
       ? new RangeReader(state, isPast ? request.revision : 0, spend, budget)
       : pending.reader(spend, budget);
-  reader.mayUseHistory = isCommitted && (isPast || keyspace.deadlines.forEachExpired(() => {}) === 0);
+  reader.mayUseHistory = isCommitted && (isPast || !mayHaveHiddenKeys(keyspace));
   const cached =
     isPast && isCommitted ? state.listings.find(request.revision, range.from, range.to) : undefined;
   const count = cached ?? (yield* reader.count(range));

@@ -89,13 +89,14 @@ export class Executor implements NestedExecutor {
    * Executes a read at `estimate`, the estimated current cluster time, which may be ahead of the last log entry.
    * Returns false if it found a key that has expired according to the estimate but not the log. It then leaves
    * no reply and no statistics, and the caller retries after an entry with that time is applied. A long read
-   * returns a slice function, as in `execute`; its slices see the time of the last entry.
+   * returns a slice function, as in `execute`; its slices see the time of the last entry (see `runInSlices`).
    */
   read(command: Command, args: Arguments, db: number, out: ReplyWriter, estimate: number): boolean | Slice {
     const x = this.#execution;
     const context = this.#context;
     if (this.state.shard.isActive && this.refusesSlots(command, args, db, out)) return true;
     if (estimate > context.now) context.estimate = estimate;
+    context.hidesAllExpired = true;
     x.maySlice = true;
     const { length, hits, misses } = out;
     this.#run(command, args, db, out);
@@ -105,11 +106,22 @@ export class Executor implements NestedExecutor {
       this.#reportMisses(false);
     context.estimate = context.now;
     context.metOverdue = false;
-    if (!isOverdue) return x.slice ?? true;
+    context.hidesAllExpired = this.state.rules.immediateExpiry;
+    if (!isOverdue) return x.slice === undefined || this.#hidingAllExpired(x.slice);
     out.truncate(length);
     out.hits = hits;
     out.misses = misses;
     return false;
+  }
+
+  /** Wraps the slices of a read, so that they see no expired key under any engine version. */
+  #hidingAllExpired(slice: Slice): Slice {
+    return (isGone) => {
+      this.#context.hidesAllExpired = true;
+      const isDone = slice(isGone);
+      this.#context.hidesAllExpired = this.state.rules.immediateExpiry;
+      return isDone;
+    };
   }
 
   /** Replies with an error, and returns true, if this shard does not serve the keys of a command or transaction. */

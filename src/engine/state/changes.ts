@@ -135,8 +135,8 @@ export class Changes {
   }
 
   /** Reports a removal. Must be called before the record is freed, since it reads the key. */
-  removed(keyspace: Keyspace, handle: number): void {
-    const event = keyspace.isLive(handle) ? this.#names.removed : expiry;
+  removed(keyspace: Keyspace, handle: number, isExpired: boolean): void {
+    const event = isExpired ? expiry : this.#names.removed;
     const change = changeOf(keyspace, handle, event, false);
     // RENAME and MOVE write the new key first, but Redis reports the old key first.
     const isMove = event === "rename_from" || event === "move_from";

@@ -73,8 +73,8 @@ export class KeyNotifier implements KeyObserver {
     if (this.#waiters.count > 0 && kindOf(this.#keyspace.arena, handle) === kinds.stream) this.ready(handle);
   }
 
-  removing(handle: number): void {
-    if (this.#isReported(handle)) this.#changes.removed(this.#keyspace, handle);
+  removing(handle: number, isExpired: boolean): void {
+    if (this.#isReported(handle)) this.#changes.removed(this.#keyspace, handle, isExpired);
     if (this.#hasHistory()) this.#history.removes(this.#keyspace, handle);
     this.#detachFromLease(handle);
     this.droppingCollection(handle);

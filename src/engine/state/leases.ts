@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { viewOf } from "../../base/words.ts";
 import { type ApplyContext, endsAt } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { LeaseLookup } from "../storage/keys/shared.ts";
 import { Span } from "../storage/trees/item.ts";
 import { RowKey, readNumber } from "./tables/row-key.ts";
 import { Rows, type Table, type Tables, tables } from "./tables/tables.ts";
@@ -10,7 +11,7 @@ import { Rows, type Table, type Tables, tables } from "./tables/tables.ts";
 export type LeaseId = Buffer;
 
 /** A key that is attached to a lease. */
-interface LeasedKey {
+export interface LeasedKey {
   readonly db: number;
   readonly key: Buffer;
 }
@@ -44,8 +45,7 @@ export interface Pause {
  * A key has at most one lease. It is detached when it is overwritten or removed, but not by a command that
  * changes part of its value.
  */
-export class Leases {
-  /** Cluster time at which the next lease expires; Infinity if there is none. */
+export class Leases implements LeaseLookup {
   earliest: number = Number.POSITIVE_INFINITY;
 
   readonly #tables: Tables;
@@ -114,6 +114,29 @@ export class Leases {
     // renewed. Setting `metOverdue` requests a retry of the read.
     if (times.deadline > this.#context.now) this.#context.metOverdue = true;
     return undefined;
+  }
+
+  deadlineOfKey(db: number, { bytes, from, to }: Span): number {
+    const id = this.ownerOf(db, bytes, from, to);
+    if (id === undefined || !this.#rows.seek(tables.leases, rowKeyOf(id))) return Number.POSITIVE_INFINITY;
+    return readNumber(this.#rows.readValue(found), 6);
+  }
+
+  forEachDueKey(db: number, timeMs: number, limit: number, visit: (key: Span) => void): number {
+    if (this.earliest > timeMs || !this.hasKeysIn(db)) return 0;
+    const rows = this.#rows;
+    const ids: LeaseId[] = [];
+    for (this.#seekFirst(tables.ends); rows.isAt(tables.ends) && ids.length < limit; rows.next()) {
+      if (readNumber(rows.readKey(found), 0) > timeMs) break;
+      ids.push(found.copy().subarray(6));
+    }
+    let examined = ids.length;
+    for (const id of ids)
+      for (const leased of this.keysOf(id, limit - examined)) {
+        examined++;
+        if (leased.db === db) visit(found.set(leased.key, 0, leased.key.length));
+      }
+    return examined;
   }
 
   /**

@@ -65,6 +65,7 @@ export class State {
     now: Number.NEGATIVE_INFINITY,
     estimate: Number.NEGATIVE_INFINITY,
     metOverdue: false,
+    hidesAllExpired: false,
     wallAheadMs: 0,
     quietUntil: Number.NEGATIVE_INFINITY,
     revision: 0,
@@ -445,6 +446,7 @@ export class State {
   set version(version: number) {
     this.#version = version;
     this.rules = rulesAt(version);
+    this.context.hidesAllExpired = this.rules.immediateExpiry;
   }
 
   /**

@@ -305,7 +305,7 @@ export class ReadQueue {
     if (waitsForLongWrite(engine, command, db)) return false;
     if (!isOverdue) return executeReadBeforeExpiry(engine, command, args, db, origin, group.timeMs);
     const rest =
-      !mayMissExpiry(engine, command, args, db, group.timeMs) &&
+      !mayMissExpiry(engine, command) &&
       executeRead(engine.executor, command, args, db, origin, group.timeMs);
     if (rest !== false) return rest;
     queued.overdueAtMs = engine.now;

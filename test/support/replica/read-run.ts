@@ -1,3 +1,4 @@
+import { OutputPool } from "../../../src/protocol/output-pool.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import { ClusterTime } from "../../../src/replica/apply/cluster-time.ts";
 import { type AppliedState, ApplyProgress } from "../../../src/replica/apply/progress.ts";
@@ -9,10 +10,20 @@ import type { ReadQueue, ReadQueueHost } from "../../../src/replica/read/read-qu
 import { Reads } from "../../../src/replica/read/reads.ts";
 import type { Batch } from "../../../src/replica/write/batch.ts";
 import type { WriteQueue } from "../../../src/replica/write/write-queue.ts";
-import { commandOf, decode, type EngineClient, newestClient, show } from "../engine/harness.ts";
+import {
+  argumentsOf,
+  commandOf,
+  decode,
+  type EngineClient,
+  newestClient,
+  show,
+  type Word,
+} from "../engine/harness.ts";
 import { TurnClock } from "../server/turn-clock.ts";
 import { newWriteQueue, words } from "./write-queue.ts";
 
+// Allocating new buffers would take longer than most reads.
+const pool = new OutputPool(64 * 1024);
 const defaults: ReadOptions = { readMode: "linearizable", readQuorum: 0, readLagMs: 0 };
 
 /** The reads of a member whose Raft core and event loop the test controls. The key "k" has the value "v". */
@@ -41,7 +52,7 @@ export class ReadRun implements ReadQueueHost {
   }
 
   /** Sends a read from a new client. */
-  read(line: string, options: Partial<ReadOptions> = {}): Reader {
+  read(line: string | readonly Word[], options: Partial<ReadOptions> = {}): Reader {
     return new Reader(this).read(line, options);
   }
 
@@ -98,7 +109,7 @@ export class ReadRun implements ReadQueueHost {
 
 /** A client of a `ReadRun`. */
 export class Reader implements Origin {
-  readonly out: ReplyWriter = new ReplyWriter();
+  readonly out: ReplyWriter = new ReplyWriter(pool);
   readonly hold: Hold = new Hold(() => {});
   readonly replies: string[] = [];
   /** The result of submitting the last read. */
@@ -117,8 +128,9 @@ export class Reader implements Origin {
     return this.#sent > this.replies.length;
   }
 
-  read(line: string, options: Partial<ReadOptions> = {}): this {
-    const request = { command: commandOf(line.split(" ")), args: words(line), db: 0, writeQuorum: 0 };
+  read(line: string | readonly Word[], options: Partial<ReadOptions> = {}): this {
+    const all = typeof line === "string" ? line.split(" ") : line;
+    const request = { command: commandOf(all), args: argumentsOf(all), db: 0, writeQuorum: 0 };
     this.verdict = this.#run.reads.submit({ ...request, origin: this, ...defaults, ...options });
     if (this.verdict !== HOLD) this.#sent++;
     if (this.verdict === DONE) this.answered();

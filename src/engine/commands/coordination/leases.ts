@@ -9,6 +9,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
 import { rejectSyntax, syntaxError } from "../shared/errors.ts";
+import { countExpiredLeasedKeys, liveKeysAmong } from "../shared/leased-keys.ts";
 import { findKey } from "../shared/lookup.ts";
 import { peekKey } from "../shared/peek.ts";
 import { putArgument } from "../shared/values.ts";
@@ -116,7 +117,10 @@ function keys(x: Execution): void {
     x,
     all.reduce((steps, { key: name }) => steps + stepsPerWalkedKey + name.length, 0),
   );
-  const found = all.filter(({ db }) => db === x.db);
+  const found = liveKeysAmong(
+    x.state,
+    all.filter(({ db }) => db === x.db),
+  );
   x.out.array(found.length);
   for (const { key: name } of found) x.out.bulk(name, 0, name.length);
 }
@@ -146,12 +150,15 @@ function list(x: Execution): void {
     return times === undefined ? [] : [{ id, ...times }];
   });
   x.work += 4 * ids.length * stepsPerWalkedKey;
+  const expiredKeys = countExpiredLeasedKeys(x);
   out.array(2);
   if (next === undefined) out.null();
   else out.bulkText(String(viewOf(next).getBigInt64(0)));
   out.array(page.length);
   for (const { id, ttlMs, deadline } of page) {
-    const firstKeys = leases.keysOf(id, limits.listedLeaseKeysMax);
+    const expired = expiredKeys.get(id.toString("latin1")) ?? 0;
+    const firstKeys = liveKeysAmong(x.state, leases.keysOf(id, limits.listedLeaseKeysMax + expired));
+    firstKeys.splice(limits.listedLeaseKeysMax);
     out.map(5);
     out.bulkText("id");
     out.bigInteger(viewOf(id).getBigInt64(0));
@@ -160,7 +167,7 @@ function list(x: Execution): void {
     out.bulkText("granted-ttl");
     out.integer(ttlMs);
     out.bulkText("key-count");
-    out.integer(leases.countKeysOf(id));
+    out.integer(leases.countKeysOf(id) - expired);
     out.bulkText("first-keys");
     out.array(firstKeys.length);
     for (const { db, key: name } of firstKeys) {

@@ -20,6 +20,7 @@ import { buildOrder } from "../../state/history/key-range.ts";
 import type { LeaseId } from "../../state/leases.ts";
 import type { State } from "../../state/state.ts";
 import { valueLength } from "../../storage/memory/record.ts";
+import { liveKeysAmong } from "../shared/leased-keys.ts";
 import { replying, replyingInSlices } from "./replying.ts";
 
 /**
@@ -184,8 +185,8 @@ function grantLease(x: Execution, request: ProtobufReader, response: ProtobufWri
   const { leases } = x.state;
   if (id === undefined) throw noLease();
   if (seconds > leaseSecondsMax) throw new EtcdFault("outOfRange", "too large lease TTL");
-  if (leases.read(id) !== undefined) throw new EtcdFault("failedPrecondition", "lease already exists");
-  checkLeaseLimit(x.state);
+  if (leases.read(id) !== undefined) throw leaseExists();
+  checkNewLease(x.state, id);
   const granted = Math.max(seconds, leaseSecondsMin);
   leases.grant(id, granted * 1000);
   writeLease(response, id);
@@ -208,12 +209,18 @@ function copyLease(x: Execution, request: ProtobufReader): void {
   }
   if (id === undefined) throw noLease();
   if (Math.max(seconds, left) > leaseSecondsMax) throw new EtcdFault("outOfRange", "too large lease TTL");
-  if (x.state.leases.read(id) === undefined) checkLeaseLimit(x.state);
+  if (x.state.leases.read(id) === undefined) checkNewLease(x.state, id);
   x.state.leases.grant(id, Math.max(seconds, leaseSecondsMin) * 1000, Math.max(left, 0) * 1000);
 }
 
-function checkLeaseLimit({ leaseRefusal }: State): void {
+function checkNewLease({ leaseRefusal, leases, rules }: State, id: LeaseId): void {
+  // The new lease would revive the keys of an expired one with this ID that are not removed yet.
+  if (rules.immediateExpiry && leases.countKeysOf(id) > 0) throw leaseExists();
   if (leaseRefusal !== "") throw new EtcdFault("resourceExhausted", leaseRefusal);
+}
+
+function leaseExists(): EtcdFault {
+  return new EtcdFault("failedPrecondition", "lease already exists");
 }
 
 function* revokeLease(x: Execution, request: ProtobufReader): Steps {
@@ -276,7 +283,7 @@ function* timeToLive(x: Execution, request: ProtobufReader, response: ResponseWr
   const { etcdDatabase } = x.state;
   let keys = wantsKeys ? leases.keysOf(id, leasedKeysPerSlice) : [];
   while (keys.length > 0) {
-    for (const { db, key } of keys) {
+    for (const { db, key } of liveKeysAmong(x.state, keys)) {
       if (etcdDatabase === 0 || db === etcdDatabase) response.bytes(5, key);
       response.checkSize();
     }
@@ -287,10 +294,12 @@ function* timeToLive(x: Execution, request: ProtobufReader, response: ResponseWr
 }
 
 function* listLeases(x: Execution, _request: ProtobufReader, response: ProtobufWriter): Steps {
+  const { leases, context } = x.state;
   for (let next: LeaseId | undefined; ; yield) {
-    const ids = x.state.leases.all(next, leasedKeysPerSlice + 1);
+    const ids = leases.all(next, leasedKeysPerSlice + 1);
     next = ids[leasedKeysPerSlice];
     for (const id of ids.slice(0, leasedKeysPerSlice)) {
+      if (context.hidesAllExpired && leases.earliest <= x.now && leases.read(id) === undefined) continue;
       const status = response.begin(2);
       const view = viewOf(id);
       response.int64(1, view.getInt32(0), view.getInt32(4));

@@ -1,10 +1,12 @@
-import { stepsPerChange, stepsPerElement, stepsPerFlush } from "../../costs.ts";
+import { limits } from "../../../base/limits.ts";
+import { stepsPerChange, stepsPerElement, stepsPerFlush, stepsPerLookup } from "../../costs.ts";
 import { refusesMemory } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
+import { forEachDueIndirectly } from "../../storage/keys/expired-keys.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { countOf, isTree, kindOf, kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -170,9 +172,15 @@ function dbsize(x: Execution): void {
     countOwnKeys(x);
     return;
   }
-  const count = x.keyspace.count(x.state.limits.countedExpiredMax);
-  addWork(x, (x.keyspace.records - count) * stepsPerElement);
-  x.out.integer(count);
+  const { keyspace } = x;
+  let count = keyspace.count(x.state.limits.countedExpiredMax);
+  addWork(x, (keyspace.records - count) * stepsPerElement);
+  const examined = forEachDueIndirectly(keyspace, limits.expiredPerTick, (handle) => {
+    if (!keyspace.isLive(handle)) count--;
+  });
+  addWork(x, examined * stepsPerLookup);
+  if (examined < limits.expiredPerTick) x.out.integer(count);
+  else countOwnKeys(x);
 }
 
 function flushall(x: Execution): void {

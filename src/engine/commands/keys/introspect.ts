@@ -2,6 +2,7 @@ import { parseInt64 } from "../../../base/int64.ts";
 import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { checkOverdueFields } from "../../storage/keys/expired-keys.ts";
 import {
   bytesOf,
   deadlineOf,
@@ -143,6 +144,7 @@ function memoryUsage(x: Execution): void {
  */
 function bytesTakenBy(x: Execution, handle: number): number {
   const { arena } = x.keyspace;
+  checkOverdueFields(x.keyspace, handle);
   // Ignore `shortFormFlag`, which selects a shorter record layout. It differs between cluster members, depending
   // on their release and on the snapshot that they started from.
   const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~shortFormFlag;

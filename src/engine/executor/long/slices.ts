@@ -4,6 +4,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { State } from "../../state/state.ts";
+import { checkOverdueFields } from "../../storage/keys/expired-keys.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { refusesMemory, refusesWork } from "../command-work.ts";
 import { setEvent } from "../events.ts";
@@ -21,6 +22,18 @@ export function runInSlices<Opened extends Collection | undefined>(x: Execution,
   else if (job.isolation === "retry") x.slice = sliceRetry(x, job);
   else if (job.isolation === "snapshot") x.slice = sliceSnapshot(x, job);
   else x.slice = sliceUnisolated(x, job);
+  checkOverdue(x, job);
+}
+
+/**
+ * Sets `metOverdue` if the slices of a read could visit something that only its estimate of the time has expired. They
+ * see the time of the last entry, and cannot take back a reply. An isolated job has already looked up its keys.
+ */
+function checkOverdue({ state, keyspace }: Execution, job: Job<Collection | undefined>): void {
+  const { context } = state;
+  if (context.estimate === context.now) return;
+  if (job.isolation === "none" && state.isDue(context.estimate)) context.metOverdue = true;
+  if (job.collection !== undefined) checkOverdueFields(keyspace, job.collection.elements.handle);
 }
 
 function sliceWrite<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): Slice {

@@ -6,6 +6,7 @@ import {
   stepsPerRemovedKey,
   uncounted,
 } from "../../costs.ts";
+import { forEachDue } from "../../storage/keys/expired-keys.ts";
 import type { KeyOrder } from "../../storage/keys/key-order.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { keyLength } from "../../storage/memory/record.ts";
@@ -67,13 +68,17 @@ export function countKeys(keyspace: Keyspace, range: KeyRange): number {
 /** Like `countKeys`, but returns undefined if so many keys have expired that the range must be scanned. */
 export function countWithoutScan(keyspace: Keyspace, range: KeyRange, spend: Spend): number | undefined {
   let count = countRecords(keyspace, range);
-  const expired = keyspace.deadlines.forEachExpired((handle) => {
-    if (isWithin(keyOf(keyspace, handle), range.from, range.to)) count--;
+  const examined = forEachDue(keyspace, (handle) => {
+    if (isWithin(keyOf(keyspace, handle), range.from, range.to) && !keyspace.isLive(handle)) count--;
   });
-  skipped.rows += expired;
-  spend(expired * stepsPerLookup);
+  skipped.rows += examined;
+  spend(examined * stepsPerLookup);
   // At most `limits.expiredPerTick` expired keys were checked, and which ones differs between members.
-  return expired < limits.expiredPerTick ? count : undefined;
+  if (examined < limits.expiredPerTick) return count;
+  const { context } = keyspace;
+  // A long scan is likely to find an overdue key, and its result would be discarded.
+  if (context.estimate > context.now && count > limits.keysPerSlice) context.metOverdue = true;
+  return context.metOverdue ? count : undefined;
 }
 
 /**

@@ -14,6 +14,11 @@ export interface ApplyContext {
   estimate: number;
   /** Set when a read finds a deadline between `now` and `estimate`. */
   metOverdue: boolean;
+  /**
+   * Whether everything that has expired is missing even before its removal. It is false only in log entries before engine
+   * version 11, which still see the keys of an expired lease and a hash whose fields have all expired.
+   */
+  hidesAllExpired: boolean;
   /** Wall time minus cluster time, in ms. It converts absolute deadlines (EXPIREAT) to cluster time. */
   wallAheadMs: number;
   /**

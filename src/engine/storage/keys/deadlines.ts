@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import type { Arena } from "../memory/arena.ts";
 import {
   deadlineOf,
@@ -69,11 +68,6 @@ export class Deadlines {
     if (context.estimate > context.now && this.countUpTo(context.estimate, expired + 1) > expired)
       context.metOverdue = true;
     return expired;
-  }
-
-  /** Visits up to `limits.expiredPerTick` expired records that await removal, and returns their number. */
-  forEachExpired(visit: (handle: number) => void): number {
-    return this.countUpTo(this.#context.now, limits.expiredPerTick, visit);
   }
 
   /** Visits `count` of the records with a deadline, from a random position on. */

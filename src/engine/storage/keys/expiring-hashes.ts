@@ -1,10 +1,18 @@
 import { bytesOf, keyLength, keyStart, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
-import { deadlineShape, seekAbsolute, seekRelative, setDeadline } from "../trees/deadline-order.ts";
+import {
+  countPassed,
+  deadlineShape,
+  rankOfFirstPassed,
+  seekAbsolute,
+  seekRelative,
+  setDeadline,
+} from "../trees/deadline-order.ts";
 import { countOf, isTree, kinds, openTree, smallHeadBytes, smallShapes } from "../trees/head.ts";
 import { Item, Span } from "../trees/item.ts";
 import { Pack } from "../trees/pack.ts";
 import { Tree } from "../trees/tree.ts";
 import { endsAt } from "./apply-context.ts";
+import { clusterTimeOf } from "./deadline.ts";
 import type { Keyspace } from "./keyspace.ts";
 
 /**
@@ -53,6 +61,24 @@ export class ExpiringHashes {
     else seekRelative(tree);
     tree.leaf.readKey(tree.leaf.at, key);
     return this.#keyspace.locate(key.bytes, key.from, key.to);
+  }
+
+  /**
+   * Visits the keys of up to `limit` entries whose deadline has passed at `timeMs`, and returns their number. A hash may
+   * be visited twice.
+   */
+  forEachDue(timeMs: number, limit: number, visit: (key: Span) => void): number {
+    if (this.earliest > timeMs) return 0;
+    const tree = this.#tree;
+    const { wallAheadMs } = this.#keyspace.context;
+    const count = Math.min(limit, countPassed(tree, timeMs, wallAheadMs));
+    const first = rankOfFirstPassed(tree, timeMs, wallAheadMs);
+    for (let i = 0; i < count; i++) {
+      tree.seekRank(first + i);
+      tree.leaf.readKey(tree.leaf.at, key);
+      visit(key);
+    }
+    return count;
   }
 
   /** Adds a hash with its current deadlines. */
@@ -127,17 +153,49 @@ export class ExpiringHashes {
   }
 }
 
-/** Returns the earliest relative and the earliest absolute field deadline of a hash; 0 for none. */
-function earliestOf({ arena, nodes }: Keyspace, handle: number): readonly [span: number, point: number] {
+/** Counts the fields of a hash whose deadline has passed at the cluster time `timeMs`. */
+export function countDueFields(keyspace: Keyspace, handle: number, timeMs: number): number {
+  const { wallAheadMs } = keyspace.context;
+  if (openFields(keyspace, handle)) return countPassed(byDeadline, timeMs, wallAheadMs);
+  let due = 0;
+  let at = pack.first;
+  for (let left = countOf(keyspace.arena, handle); left > 0; left--, at = pack.after(at)) {
+    const deadline = pack.deadlineAt(at);
+    if (deadline !== 0 && clusterTimeOf(deadline, wallAheadMs) <= timeMs) due++;
+  }
+  return due;
+}
+
+/** Whether all fields of a hash have a deadline that has passed at `timeMs`. Usually it stops at the first field. */
+export function areAllFieldsDue(keyspace: Keyspace, handle: number, timeMs: number): boolean {
+  const { wallAheadMs } = keyspace.context;
+  const count = countOf(keyspace.arena, handle);
+  if (openFields(keyspace, handle)) return countPassed(byDeadline, timeMs, wallAheadMs) === count;
+  for (let at = pack.first, left = count; left > 0; left--, at = pack.after(at)) {
+    const deadline = pack.deadlineAt(at);
+    if (deadline === 0 || clusterTimeOf(deadline, wallAheadMs) > timeMs) return false;
+  }
+  return true;
+}
+
+/** Opens `byDeadline` and returns true if a hash is large. Otherwise opens `pack`. */
+function openFields({ arena, nodes }: Keyspace, handle: number): boolean {
   const view = viewOfPage(arena, handle);
   const start = valueStart(arena, handle);
   if (isTree(arena, handle)) {
     openTree(byDeadline, nodes, view, start, true);
-    return [seekRelative(byDeadline), seekAbsolute(byDeadline)];
+    return true;
   }
   const count = countOf(arena, handle);
   const end = start + valueLength(arena, handle);
   pack.open(bytesOf(arena, handle), view, start + smallHeadBytes, end, count, smallShapes[kinds.hash]!);
+  return false;
+}
+
+/** Returns the earliest relative and the earliest absolute field deadline of a hash; 0 for none. */
+function earliestOf(keyspace: Keyspace, handle: number): readonly [span: number, point: number] {
+  if (openFields(keyspace, handle)) return [seekRelative(byDeadline), seekAbsolute(byDeadline)];
+  const count = countOf(keyspace.arena, handle);
   let relative = 0;
   let absolute = 0;
   let at = pack.first;

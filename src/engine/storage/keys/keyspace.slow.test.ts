@@ -20,6 +20,7 @@ const context = {
   now: 0,
   estimate: 0,
   metOverdue: false,
+  hidesAllExpired: true,
   isUndoable: false,
   isTight: false,
   wallAheadMs: 0,

@@ -31,6 +31,7 @@ import { type ApplyContext, hasExpired } from "./apply-context.ts";
 import type { CandidateSet } from "./candidate-set.ts";
 import type { Deadlines } from "./deadlines.ts";
 import { usesDeltas } from "./edits.ts";
+import { hasExpiredIndirectly, mayExpireIndirectly } from "./expired-keys.ts";
 import { ExpiringHashes } from "./expiring-hashes.ts";
 import type { Index } from "./index.ts";
 import type { KeyFinder } from "./key-finder.ts";
@@ -137,7 +138,7 @@ export class Keyspace {
     return this.saver !== undefined || this.nodes.isHeld;
   }
 
-  /** Number of keys that a reader sees. Exact while at most `expiredMax` expired keys await removal. */
+  /** Number of records whose own deadline has not passed. Exact while at most `expiredMax` expired keys await removal. */
   count(expiredMax: number = limits.expiredPerTick): number {
     return this.#index.size - this.deadlines.countExpired(expiredMax);
   }
@@ -164,8 +165,14 @@ export class Keyspace {
     return this.#finder.find(bytes, start, end);
   }
 
+  /**
+   * Whether a record has not expired: by its own deadline, with its lease, or with its last field. Every lookup and scan
+   * decides this here. If only a read's estimate of the time has expired it, the result is true and `metOverdue` is set.
+   */
   isLive(handle: number): boolean {
-    return !hasExpired(this.context, deadlineOf(this.arena, handle));
+    const { context } = this;
+    if (hasExpired(context, deadlineOf(this.arena, handle))) return false;
+    return !mayExpireIndirectly(this, context.estimate) || !hasExpiredIndirectly(this, handle);
   }
 
   hashOf(handle: number): number {
@@ -220,12 +227,12 @@ export class Keyspace {
     const size = valueTo - valueFrom;
     let handle = this.#finder.find(key, keyFrom, keyTo);
     const hash = this.#finder.foundHash;
+    handle = this.#removeIfExpired(handle);
     if (handle !== 0 && deadline === 0 && this.#tryFastUpdate(handle, 0, size)) {
       this.observer.replaced(handle);
       writeBytes(arena, value, valueFrom, valueTo, handle, valueStart(arena, handle));
       return handle;
     }
-    handle = this.#removeIfExpired(handle);
     if (handle === 0) {
       handle = this.#add(hash, this.store.create(key, keyFrom, keyTo, size, deadline), deadline);
     } else {
@@ -271,7 +278,7 @@ export class Keyspace {
   putZeros(key: Buffer, keyFrom: number, keyTo: number, size: number): number {
     const hash = this.#finder.hash(key, keyFrom, keyTo);
     const expired = this.#finder.locate(hash, key, keyFrom, keyTo);
-    if (expired !== 0) this.remove(expired);
+    if (expired !== 0) this.remove(expired, true);
     const handle = this.#add(hash, this.store.create(key, keyFrom, keyTo, size, 0), 0);
     const start = valueStart(this.arena, handle);
     bytesOf(this.arena, handle).fill(0, start, start + size);
@@ -382,14 +389,15 @@ export class Keyspace {
     return this.#nextVersion(handle, deadline, flagsOf(this.arena, handle), size, size, size, false);
   }
 
-  remove(handle: number): void {
+  /** Removes a key. `isExpired` reports it as expired even if its own deadline has not passed. */
+  remove(handle: number, isExpired: boolean = false): void {
     if (isCollection(this.arena, handle)) dropNodes(this, handle);
-    this.removeRecord(handle);
+    this.removeRecord(handle, isExpired);
   }
 
   /** Removes a key but not its tree nodes, which now belong to another key. */
-  removeRecord(handle: number): void {
-    this.observer.removing(handle);
+  removeRecord(handle: number, isExpired: boolean = false): void {
+    this.observer.removing(handle, isExpired || hasExpired(this.context, deadlineOf(this.arena, handle)));
     this.#saveBeforeRelease(handle);
     const hash = this.#finder.hashOf(handle);
     if (this.order !== undefined) this.order.leave(hash, handle);
@@ -597,7 +605,7 @@ export class Keyspace {
   /** Returns `handle` if its key is live. Otherwise removes the record, if there is one, and returns 0. */
   #removeIfExpired(handle: number): number {
     if (handle === 0 || this.isLive(handle)) return handle;
-    this.remove(handle);
+    this.remove(handle, true);
     return 0;
   }
 

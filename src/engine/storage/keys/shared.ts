@@ -1,4 +1,5 @@
 import type { PagePool } from "../memory/pages.ts";
+import type { Span } from "../trees/item.ts";
 import type { Accesses } from "./accesses.ts";
 import type { ApplyContext } from "./apply-context.ts";
 import type { SegmentPool } from "./index-table.ts";
@@ -17,8 +18,17 @@ export interface Shared {
   observerOf(keyspace: Keyspace): KeyObserver;
 }
 
-/** Finds the lease that a key is attached to. */
+/** Finds the lease that a key is attached to, and the keys of expired leases. */
 export interface LeaseLookup {
+  /** Cluster time at which the next lease expires; Infinity if there is none. */
+  readonly earliest: number;
+  /** Returns the cluster time at which the lease of a key expires; Infinity if it has none. */
+  deadlineOfKey(db: number, key: Span): number;
+  /**
+   * Visits a database's keys whose leases have expired at `timeMs`. Examines up to `limit` leases and keys, and returns
+   * their number.
+   */
+  forEachDueKey(db: number, timeMs: number, limit: number, visit: (key: Span) => void): number;
   /** Returns the id of the lease of the key `bytes[from..to)`, or undefined if it has none. */
   ownerOf(db: number, bytes: Buffer, from: number, to: number): Buffer | undefined;
 }
@@ -35,8 +45,8 @@ export interface KeyObserver {
   replaced(handle: number): void;
   /** A collection is about to be overwritten by a string. */
   droppingCollection(handle: number): void;
-  /** A record is about to be removed. */
-  removing(handle: number): void;
+  /** A record is about to be removed. The elements of a collection may be gone already. */
+  removing(handle: number, isExpired: boolean): void;
   /**
    * A key may now unblock a command: it became a collection, or its stream gained an entry or lost a group.
    */

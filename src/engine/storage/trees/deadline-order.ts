@@ -34,7 +34,12 @@ export function seekAbsolute(tree: Tree): number {
 /** Counts the deadlines that have passed at the cluster time `timeMs`, which must be an integer. */
 export function countPassed(tree: Tree, timeMs: number, wallAheadMs: number): number {
   if (tree.root === 0) return 0;
-  return seekDeadline(tree, timeMs + 1) - seekDeadline(tree, -timeMs - wallAheadMs);
+  return seekDeadline(tree, timeMs + 1) - rankOfFirstPassed(tree, timeMs, wallAheadMs);
+}
+
+/** Returns the rank at which the entries that `countPassed` counts begin. The tree must not be empty. */
+export function rankOfFirstPassed(tree: Tree, timeMs: number, wallAheadMs: number): number {
+  return seekDeadline(tree, -timeMs - wallAheadMs);
 }
 
 /** Seeks the first entry with this deadline or a greater one, and returns its rank. */

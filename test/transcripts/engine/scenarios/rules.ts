@@ -174,5 +174,13 @@ export const ruleScenarios: readonly Scenario[] = [
     script KEYS *`,
   ),
   scenario("countedDecoding, prepaidDecoding", 8, `multi RESTORE k 0 ${compressedString}`),
+  scenario(
+    "immediateExpiry",
+    10,
+    `alone LEASE GRANT 1 ; LEASE SET 1 k v ; LOCK TRY lock 1 ; HSETEX h PX 1 FIELDS 1 f v
+    multi EXISTS k h ; DBSIZE ; RANGE PREFIX '' COUNT
+    multi LEASE KEYS 1 ; LEASE LIST ; LOCK HOLDER lock ; ETCD LEASES ''
+    multi APPEND k v ; HSET h g v ; ETCD LEASEGRANT ${etcdRequest("LeaseGrantRequest", { ID: 1n, TTL: 1n })}`,
+  ),
   scenario("lastExistingEntry", 10, "multi XADD s 1 f v ; XADD s 2 f v ; XDEL s 2 ; XREAD STREAMS s +"),
 ];

@@ -1,0 +1,89 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { EngineClient } from "../../../test/support/engine/harness.ts";
+import { encoded, etcdEngine, etcdTxn } from "../../../test/support/etcd/engine-calls.ts";
+import { datasetDigest } from "../snapshot/redis-digest.ts";
+import { engineVersionMax, introducedIn } from "../version.ts";
+
+const keys = ["leased", "small", "large"];
+const lease = 7n;
+const grant = ["ETCD", "LEASEGRANT", encoded("LeaseGrantRequest", { ID: lease, TTL: 1n })] as const;
+
+/** Returns a store in which a lease and all fields of two hashes have expired, and nothing is removed yet. */
+function withBacklog(version: number = engineVersionMax): EngineClient {
+  const client = etcdEngine(version);
+  client.run(...grant);
+  // From its second version on, a record can be overwritten in place.
+  for (const _ of [1, 2]) client.run("LEASE", "SET", String(lease), "leased", 5);
+  client.run("LOCK", "TRY", "lock", String(lease));
+  client.run("HSETEX", "small", "PX", 1_000, "FIELDS", 1, "f0", 5);
+  client.run("HSETEX", "large", "PX", 1_000, "FIELDS", 2, "f0", 5, "f1", "v".repeat(20_000));
+  client.run("SET", "other", 1);
+  client.now += 1_000;
+  client.engine.advance(client.now, 0);
+  return client;
+}
+
+function removeExpired(client: EngineClient): EngineClient {
+  while (client.engine.advance(client.now, 1_000) > 0);
+  return client;
+}
+
+test("a write has the same result before and after the removal of an expired lease or hash", () => {
+  const writes = `SET @ 6; SET @ 6 NX; SET @ 6 XX GET; SET @ 6 KEEPTTL; MSETNX @ 6; APPEND @ 6; INCR @; SETRANGE @ 2 x
+    SETBIT @ 9 1; GETDEL @; DEL @; EXPIRE @ 9; PERSIST @; RENAME @ new; RENAME other @; RENAMENX other @; COPY @ new
+    COPY other @; MOVE @ 1; HSET @ f0 6; HSETNX @ f0 6; HINCRBY @ f0 1; HDEL @ f0; HPERSIST @ FIELDS 1 f0; RPUSH @ 6
+    SADD @ 6; ZADD @ 6 m; XADD @ 1 f 6; PFADD @ 6; JSON.SET @ $ 6; SUNIONSTORE @ absent; BITOP NOT @ other`;
+  for (const line of writes.split(/[;\n] */))
+    for (const key of keys) {
+      const [early, late] = [withBacklog(), removeExpired(withBacklog())].map((client) => [
+        client.run(...line.replace("@", key).split(" ")),
+        client.transaction(["IF", key, "VERSION", "=", 1]),
+        datasetDigest(removeExpired(client).engine),
+      ]);
+      assert.deepEqual(early, late, `${line} with ${key}`);
+    }
+});
+
+test("a write reports the expiry of the key that it replaces", () => {
+  const client = withBacklog();
+  const events: string[] = [];
+  client.engine.changes.listen((changes) =>
+    events.push(...changes.map(({ key, event }) => `${event} ${key}`)),
+  );
+  client.run("SET", "leased", 6);
+  removeExpired(client);
+  assert.deepEqual(events.slice(0, 2), ["expired leased", "set leased"]);
+  assert.deepEqual(
+    events.filter((event) => event.endsWith("small")),
+    ["hexpired small", "del small"],
+  );
+});
+
+test("log entries see an expired lease or hash before its removal only under earlier engine versions", () => {
+  const all = { key: Buffer.from("a"), range_end: Buffer.from("z") };
+  const seenIn = (version: number): unknown[] => {
+    const client = withBacklog(version);
+    const { succeeded, responses } = etcdTxn(client, {
+      compare: [{ key: Buffer.from("leased"), target: 0, version: 0n }],
+      success: [{ request_range: { ...all, count_only: true } }],
+    });
+    const newLease = client.run("LEASE", "GRANT", 1_000);
+    const isLocked = client.run("LOCK", "TRY", "lock", newLease) === "nil";
+    return [
+      succeeded,
+      responses[0]?.response_range?.count,
+      isLocked,
+      ...client.transaction(["EXISTS", ...keys]),
+    ];
+  };
+  assert.deepEqual(seenIn(introducedIn.immediateExpiry - 1), [false, undefined, true, "3"]);
+  assert.deepEqual(seenIn(introducedIn.immediateExpiry), [true, 1n, false, "0"]);
+});
+
+test("a new lease does not revive the keys of an expired one with its ID", () => {
+  const client = withBacklog();
+  assert.match(client.run(...grant), /lease already exists/);
+  assert.doesNotMatch(removeExpired(client).run(...grant), /^-/);
+  assert.equal(client.run("EXISTS", "leased"), "0");
+});
