@@ -1,6 +1,7 @@
 import { limits } from "../base/limits.ts";
 import { Arguments } from "./arguments.ts";
 import { sessionPrefixLength } from "./commands/families/session.ts";
+import { renamedBytesMax } from "./commands/renames.ts";
 import { InlineSplitter } from "./inline.ts";
 
 /** Result of `next`: `args` holds a complete command. */
@@ -37,6 +38,8 @@ export class RequestDecoder {
    */
   position = 0;
   error = "";
+  /** After TOO_LARGE, the name of the skipped command; "" if that is too long to be one. */
+  skippedName = "";
   /**
    * After PARTIAL inside a bulk string, the number of bytes from the command's start to that string's end.
    * Otherwise 0.
@@ -102,16 +105,13 @@ export class RequestDecoder {
     this.#parsedCount = 0;
     this.#base = at;
     this.#resume = numberEnd - at;
-    if (size > limits.argumentsMax) {
-      this.#refusal = `TOO_LARGE a command may have ${limits.argumentsMax} arguments, this one has ${size}`;
-      this.#skip = numberEnd - at;
-    }
     return COMMAND;
   }
 
   #bulks(bytes: Buffer, at: number, end: number): Found {
     const args = this.args;
     const declaredCount = this.#declaredCount;
+    const hasTooMany = declaredCount > limits.argumentsMax;
     if (at !== this.#base) this.#rebase(at);
     let p = at + this.#resume;
     let i = this.#parsedCount;
@@ -126,9 +126,11 @@ export class RequestDecoder {
       }
       const start = numberEnd;
       const stop = start + size;
-      if (size > limits.valueBytesMax || stop - at > limits.commandBytesMax) {
+      if (size > limits.valueBytesMax || stop - at > limits.commandBytesMax || hasTooMany) {
         args.bytes = bytes;
-        const refusal = sizeRefusal(args, i, size, stop - at);
+        const refusal = hasTooMany
+          ? countRefusal(declaredCount, i, size)
+          : sizeRefusal(args, i, size, stop - at);
         if (refusal !== "") return this.#refuse(refusal, bytes, start, end, size, i);
       }
       if (stop + 2 > end) {
@@ -173,6 +175,7 @@ export class RequestDecoder {
     size: number,
     parsedCount: number,
   ): Found {
+    this.skippedName = parsedCount > 0 && this.args.lengthOf(0) <= renamedBytesMax ? this.args.text(0) : "";
     this.args.clear();
     this.#refusal = refusal;
     this.#parsedCount = parsedCount + 1;
@@ -238,6 +241,12 @@ export class RequestDecoder {
     this.error = `ERR Protocol error: ${what}`;
     return BROKEN;
   }
+}
+
+/** Returns the TOO_LARGE error for a command with too many arguments, or "" if its name has to be parsed first. */
+function countRefusal(count: number, index: number, size: number): string {
+  if (index === 0 && size <= renamedBytesMax) return "";
+  return `TOO_LARGE a command may have ${limits.argumentsMax} arguments, this one has ${count}`;
 }
 
 /**

@@ -54,6 +54,20 @@ for (const [name, code, timeout, begin] of endings) {
   });
 }
 
+test("a WATCH that a split has rejected is repeated after UNWATCH", async () => {
+  const replies = ["-TRYAGAIN a split is moving the slot"];
+  await using server: BadServer = await BadServer.start(([word]) =>
+    word === "KVORUM"
+      ? status("n1", 1, "n1", { n1: server.address })
+      : (word === "WATCH" && replies.shift()) || "+OK",
+  );
+  await using client = new KvClient(server.address);
+  using lease = await client.acquire();
+  assert.equal(await lease.call("WATCH", "a"), "OK");
+  const names = server.commands.map(([name]) => name).filter((name) => name!.endsWith("WATCH"));
+  assert.deepEqual(names, ["WATCH", "UNWATCH", "WATCH"]);
+});
+
 test("a borrowed connection is reused only if its state was not changed", async () => {
   await using server: BadServer = await BadServer.start(([word]) =>
     word === "KVORUM" ? status("n1", 1, "n1", { n1: server.address }) : "+OK",

@@ -218,6 +218,10 @@ test("transactions are forwarded with their watched keys", async () => {
   ]);
   assert.equal((await run(client, "MULTI", `INCR ${a}`, `INCR ${b}`, "EXEC")).at(-1), crossSlot);
   assert.equal((await run(client, `WATCH ${c}`, ...lines)).at(-1), crossSlot);
+  const unguarded = await run(client, `WATCH ${b} ${c}`, ...lines);
+  assert.equal(unguarded[0], crossSlot);
+  assert.match(String(unguarded.at(-1)), /^-EXECABORT .*WATCH has failed/);
+  assert.equal((await run(client, `WATCH ${b} ${c}`, `WATCH ${b}`, ...lines)).at(-1), null);
   assert.match(
     String((await run(client, "MULTI", "FLUSHALL", "EXEC")).at(-1)),
     /^-CROSSSLOT Keys in request .* needs all shards/,

@@ -5,6 +5,7 @@ import type { LeaseRoute } from "../cluster/lease-route.ts";
 import type { ClientNode } from "../cluster/node.ts";
 import type { Connection } from "../connection/connection.ts";
 import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
+import { lower } from "../operations/definitions.ts";
 import { commandError } from "../operations/failed-call.ts";
 import { aborted, withTimeout } from "../operations/timeout.ts";
 import { optionsOfLease } from "../options/operation-options.ts";
@@ -99,6 +100,8 @@ export class Lease {
       // A retry must not follow a command that the caller has sent after this one.
       if (pending !== this.#lastReply || this.#moving !== undefined) throw error;
       route.refused();
+      // The server would abort the next transaction because of the failed WATCH.
+      if (isWatch(words)) this.#call(["UNWATCH"], {}).catch(() => {});
     }
   }
 
@@ -124,8 +127,8 @@ export class Lease {
 
   #moveFor(words: readonly RequestArgument[], route: LeaseRoute, options: SendOptions): Promise<void> {
     const failed = (error: unknown): never => {
-      // EXEC must not execute the rest of a transaction that lacks this command.
-      if (route.isInMulti) this.release();
+      // EXEC must not execute a transaction that lacks this command.
+      if (route.isInMulti || isWatch(words)) this.release();
       throw error;
     };
     this.#moving = this.#move(words, route, options)
@@ -166,4 +169,8 @@ export class Lease {
   [Symbol.dispose](): void {
     this.release();
   }
+}
+
+function isWatch(words: readonly RequestArgument[]): boolean {
+  return lower(words[0]) === "watch";
 }

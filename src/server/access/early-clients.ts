@@ -100,7 +100,7 @@ export class EarlyClients {
     const options = origin.request ?? {};
     if (this.#isCaughtUp || this.#isLoading || !this.#needsCurrentUsers(command, options, client?.state))
       return "";
-    if (error !== undefined) return error;
+    if (error !== undefined) return command.whileSubscribed ? this.#subscribers.hold(origin) : error;
     const held = new WaitList(this.#server.clock, "currentUsers");
     void this.#catchUp(held, options, client === undefined);
     return held.add(origin);

@@ -175,7 +175,7 @@ export class Transaction {
   isShardWide = false;
   /** The branch of a conditional transaction (IF … ELSE) for the next queued command; "" before IF. */
   branch: "" | "if" | "else" = "";
-  /** Whether a command was rejected while being queued. If so, EXEC replies EXECABORT. */
+  /** Whether a WATCH has failed, or a command was rejected while being queued. If so, EXEC executes nothing. */
   isBroken = false;
 
   constructor(db: number) {

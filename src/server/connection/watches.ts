@@ -3,10 +3,16 @@ import { limits } from "../../base/limits.ts";
 import type { Watched } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 
-/** The keys that a connection watches, each once, with its revision at the time of WATCH. */
+/**
+ * The keys that a connection watches, each once, with its revision at the time of WATCH. WATCH is a read, so it can
+ * fail in admission control, in the replica or in another shard. It counts as failed from `begin` until `add` succeeds.
+ */
 export class Watches {
   /** The total length of the watched keys. */
   bytes = 0;
+  /** Whether the last WATCH is not in force. */
+  isLastMissing = false;
+  #isEarlierMissing = false;
   /** The watched keys, indexed by the database number and the key, joined with a space. */
   #keys: Map<string, Watched> = new Map();
 
@@ -21,6 +27,22 @@ export class Watches {
 
   get all(): readonly Watched[] {
     return [...this.#keys.values()];
+  }
+
+  /** Whether every WATCH since the last `clear` is in force. Repeating one does not cover the changes in between. */
+  get isComplete(): boolean {
+    return !this.isLastMissing && !this.#isEarlierMissing;
+  }
+
+  /** Records that the client has sent WATCH. The previous one must have been answered. */
+  begin(): void {
+    this.#isEarlierMissing ||= this.isLastMissing;
+    this.isLastMissing = true;
+  }
+
+  /** Reverts `begin` for a command that has to wait, and is decoded again later. */
+  postpone(): void {
+    this.isLastMissing = false;
   }
 
   /**
@@ -47,6 +69,7 @@ export class Watches {
     }
     for (const [name, key] of added) this.#keys.set(name, { db, key, revision: revisionOf(db, key) });
     this.bytes = bytes;
+    this.isLastMissing = false;
     return "";
   }
 
@@ -57,6 +80,8 @@ export class Watches {
   }
 
   clear(): void {
+    this.isLastMissing = false;
+    this.#isEarlierMissing = false;
     if (this.#keys.size === 0) return;
     this.#keys = emptied(this.#keys);
     this.bytes = 0;

@@ -7,6 +7,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { type HeldClient, HOLD, WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
+import { isQueued } from "../admission.ts";
 import { databaseAt } from "../commands/parsing.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import { isMember, SettingReconciler } from "./setting-reconciler.ts";
@@ -72,8 +73,9 @@ export class EngineSettings {
     if (this.isSettled(db)) return "";
     // The write decides whether a database above the configured number remains.
     if (db === selected && db >= this.#databases && this.#hold(client) === HOLD) return HOLD;
-    if (state.transaction === undefined && (command.group === "connection" || command.fullName === "info"))
-      return "";
+    const usesNoData =
+      command.group === "connection" || command.fullName === "info" || setsOnlyState(command);
+    if (usesNoData && (state.transaction === undefined || !isQueued(command))) return "";
     const { replica } = this.#parts;
     if (db < replica.store.settings.databases && !readsSettings(command)) return "";
     if (db >= this.databases) return databaseOutOfRange;
@@ -126,6 +128,12 @@ export class EngineSettings {
 }
 
 const notStored = "CLUSTERDOWN this member has not stored its configuration yet, try again";
+
+/** Whether a command only changes its connection, as MULTI does. If it were refused, later commands would do something else. */
+function setsOnlyState({ changesConnection, flags, sharding, insideMulti }: Command): boolean {
+  const usesKeys = sharding.scope === "keys" || insideMulti === "commit";
+  return changesConnection === true && flags.includes("loading") && !usesKeys;
+}
 
 /** Whether a command can name another database, or call commands by name. */
 function readsSettings({ inner }: Command): boolean {

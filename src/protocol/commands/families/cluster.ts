@@ -215,6 +215,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         ...own,
         name: "read",
         arity: -3,
+        flags: ["loading", "stale", "fast"],
         changesConnection: true,
         summary:
           "Sets the read mode, the number of voters for a quorum read, or the maximum lag of a stale read",
@@ -230,6 +231,7 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         ...own,
         name: "write",
         arity: 3,
+        flags: ["loading", "stale", "fast"],
         changesConnection: true,
         summary: "Sets how many voters must store a write before the reply; 0 restores the configured number",
         syntax: "voters",

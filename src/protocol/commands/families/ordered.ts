@@ -52,7 +52,7 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
     name: "unwatchkeys",
     categories: ["read"],
     arity: 2,
-    flags: ["noscript", "no_multi", "fast"],
+    flags: ["noscript", "loading", "no_multi", "fast"],
     changesConnection: true,
     summary: "Cancels a watch created by WATCHKEYS; returns 0 if no watch has this id",
     complexity: "O(log(N)) where N is the number of watches",

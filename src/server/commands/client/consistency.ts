@@ -1,21 +1,22 @@
 import type { Int64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { majorityOf } from "../../../raft/quorum.ts";
-import { topologyOf } from "../../cluster/topology.ts";
+import { redisTopologyOf, topologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { requiringCluster } from "../cluster/cluster.ts";
 import { notAnInteger, syntaxError, timeoutProblem } from "../parsing.ts";
 
 /** CONSISTENCY, READONLY and READWRITE: set how consistent the reads and writes of a connection are. */
 export const consistencyHandlers: Readonly<Record<string, LocalHandler>> = {
-  readonly: requiringCluster(({ out, request, state }) => {
+  readonly: unlessStandalone(({ out, request, state }) => {
     state.isReadonly = true;
     state.hasOwnReadMode = true;
     request.readMode = "stale";
     request.readLagMs = 0;
     out.ok();
   }),
-  readwrite: requiringCluster((connection) => {
+  readwrite: unlessStandalone((connection) => {
     resetReads(connection);
     connection.out.ok();
   }),
@@ -24,6 +25,13 @@ export const consistencyHandlers: Readonly<Record<string, LocalHandler>> = {
   "consistency|write": write,
   "consistency|show": show,
 };
+
+/** Like `requiringCluster`, but also executes the handler while the node is starting and does not know its members. */
+function unlessStandalone(handler: LocalHandler): LocalHandler {
+  const checked = requiringCluster((client, _topology, args, command) => handler(client, args, command));
+  return (client, args, command) =>
+    (redisTopologyOf(client.server) === undefined ? handler : checked)(client, args, command);
+}
 
 /** Sets read mode and quorums to those of a new connection. */
 export function resetConsistency(connection: ClientContext): void {
@@ -143,6 +151,8 @@ function quorumProblem(name: "R" | "W", quorum: Int64 | undefined, server: Serve
   if (quorum === undefined) return notAnInteger;
   const voters = votersOf(server);
   const majority = majorityOf(voters);
+  // A node that is starting or joining does not know the voters yet.
+  if (voters === 0 && quorum >= 0 && quorum <= limits.intendedVotersMax) return "";
   if (quorum === 0 || (quorum >= majority && quorum <= voters)) return "";
   if (quorum > voters)
     return `ERR ${name} ${quorum} is more than there are: this cluster has ${voters} voters`;

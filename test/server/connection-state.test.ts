@@ -1,0 +1,266 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Engine } from "../../src/engine/engine.ts";
+import { encodeAbout } from "../../src/peers/about.ts";
+import { sleep } from "../../src/platform/clock.ts";
+import { commands } from "../../src/protocol/commands/table.ts";
+import { ReplyError } from "../../src/protocol/reply.ts";
+import { PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
+import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import type { Replica, Unavailability } from "../../src/replica/contract.ts";
+import * as errors from "../../src/replica/errors.ts";
+import { MemoryReplica } from "../../src/replica/memory.ts";
+import type { Server } from "../../src/server/server.ts";
+import type { ServerSettings } from "../../src/settings/settings.ts";
+import { newPagePool } from "../support/engine/page-pool.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { makeServer } from "../support/server/make-server.ts";
+import { MemoryNet } from "../support/server/memory-net.ts";
+import { until } from "../support/until.ts";
+import { VirtualTime } from "../support/virtual-time.ts";
+import { lowerLimits } from "../support/with-limits.ts";
+
+/** The commands that set the state of a connection, whose replies clients often ignore. */
+
+/** Sends a pipeline, whose commands are separated by semicolons. Resolves with the replies as text. */
+type Send = (pipeline: string) => Promise<string[]>;
+
+/** A server on virtual time. */
+class Node implements AsyncDisposable {
+  readonly server: Server;
+  readonly #net: MemoryNet;
+
+  private constructor(clock: VirtualTime, replica: Replica, changes: Partial<ServerSettings>) {
+    this.#net = new MemoryNet(clock);
+    this.server = makeServer({ replica, clock, net: this.#net }, { writeTimeoutMs: 500, ...changes });
+  }
+
+  static async start(
+    clock: VirtualTime,
+    changes: Partial<ServerSettings> = {},
+    replica: Replica = memoryReplica(clock),
+  ): Promise<Node> {
+    const node = new Node(clock, replica, changes);
+    await node.server.listen("127.0.0.1", 1);
+    return node;
+  }
+
+  connect(): Send {
+    const decoder = new ReplyDecoder("text");
+    const replies: string[] = [];
+    const received = (bytes: Buffer): boolean => {
+      decoder.push(Buffer.from(bytes));
+      for (let found = decoder.next(); found === REPLY || found === PUSH; found = decoder.next())
+        replies.push(decoder.value instanceof ReplyError ? `-${decoder.value.code}` : String(decoder.value));
+      return true;
+    };
+    const handler = { connected() {}, drained() {}, ended() {}, closed() {}, received };
+    const stream = this.#net.connect({ port: 1, handler });
+    return async (pipeline) => {
+      const requests = pipeline.split("; ").map((line) => encodeRequest(line.split(" ")));
+      stream.write(Buffer.concat(requests));
+      await until(() => replies.length >= requests.length);
+      return replies.splice(0);
+    };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { stream } of this.server.clients.values()) stream.destroy();
+    await this.server.close();
+  }
+}
+
+function memoryReplica(clock: VirtualTime): MemoryReplica {
+  return new MemoryReplica(new Engine([1, 2], newPagePool()), clock);
+}
+
+const options = { writeTimeoutMs: 500 };
+const increment = "MULTI; INCR n; EXEC";
+const aborted = ["OK", "QUEUED", "-EXECABORT"];
+
+test("after a WATCH without a quorum, the next transaction is not executed", async () => {
+  await using cluster = await ClusterRun.start(["n1", "n2"], options);
+  await cluster.leader();
+  await using node = await Node.start(cluster.time, {}, cluster.nodes.get("n1")!.durable.member);
+  const [first, second, retrying] = [node.connect(), node.connect(), node.connect()];
+  assert.deepEqual(await second("WATCH other"), ["OK"]);
+  cluster.kill("n2");
+  for (const send of [first, second, retrying]) assert.deepEqual(await send("WATCH n"), ["-CLUSTERDOWN"]);
+  await cluster.startNode("n2");
+  await until(async () => (await first("GET n"))[0] === "null");
+  assert.deepEqual(await first(`GET n; ${increment}; ${increment}`), [
+    "null",
+    ...aborted,
+    "OK",
+    "QUEUED",
+    "1",
+  ]);
+  assert.deepEqual(await second(increment), aborted);
+  const guarded = `WATCH n; ${increment}`;
+  assert.deepEqual([(await retrying(guarded)).at(-1), (await retrying(guarded)).at(-1)], ["null", "2"]);
+});
+
+test("a WATCH that gets MOVED aborts the next transaction, even if the member can execute it by then", async () => {
+  await using cluster = new ClusterRun(["n1", "n2"], options);
+  for (const id of ["n1", "n2"]) await cluster.startNode(id, { members: [voter("n1"), voter("n2")] });
+  const follower = cluster.nodes.get((await cluster.leader()) === "n1" ? "n2" : "n1")!;
+  await cluster.settled();
+  await using node = await Node.start(cluster.time, { redirect: "moved" }, follower.durable.member);
+  const send = node.connect();
+  assert.deepEqual(await send("WATCH n"), ["-MOVED"]);
+  Object.assign(node.server.settings, { redirect: "forward" });
+  assert.deepEqual(await send(increment), aborted);
+});
+
+for (const [cause, limits, changes, before, watch, error] of [
+  ["too many watched keys", { watchedKeysMax: 1 }, {}, "PING", "WATCH a b", "-TOO_LARGE"],
+  ["too many watched bytes", { watchedBytesMax: 3 }, {}, "WATCH ab", "WATCH cd", "-TOO_LARGE"],
+  ["too many arguments", { argumentsMax: 3 }, {}, "PING", "watch a b c", "-TOO_LARGE"],
+  ["a long argument", { valueBytesMax: 9 }, {}, "PING", "WATCH 0123456789", "-TOO_LARGE"],
+  ["a new name", { argumentsMax: 3 }, { renamedCommands: "w watch" }, "PING", "W a b c", "-TOO_LARGE"],
+  ["a missing permission", {}, {}, "ACL SETUSER default resetkeys ~n", "WATCH a", "-NOPERM"],
+] as const)
+  test(`a WATCH that fails with ${cause} aborts the next transaction, unless it is reset`, async () => {
+    using _ = lowerLimits(limits);
+    using time = new VirtualTime();
+    await using node = await Node.start(time, changes);
+    const send = node.connect();
+    for (const [reset, expected] of [
+      ["UNWATCH", "1"],
+      ["MULTI; DISCARD", "2"],
+      ["RESET", "3"],
+      ["MULTI; EXEC", "4"],
+      ["PING", "-EXECABORT"],
+      ["EXEC; DISCARD", "-EXECABORT"],
+      ["MULTI; UNWATCH", "-EXECABORT"],
+    ]) {
+      const replies = await send(`${before}; ${watch}; ${reset}; ${increment}`);
+      assert.deepEqual([replies[1], replies.at(-1)], [error, expected], reset);
+    }
+  });
+
+test("as in Redis, a WATCH without keys or inside MULTI has no effect, nor has another oversized command", async () => {
+  using _ = lowerLimits({ argumentsMax: 3 });
+  using time = new VirtualTime();
+  await using node = await Node.start(time);
+  const send = node.connect();
+  assert.equal((await send(`WATCH; DEL a b c; ${increment}`)).at(-1), "1");
+  assert.deepEqual(await send("MULTI; WATCH n; INCR n; EXEC"), ["OK", "-ERR", "QUEUED", "2"]);
+  assert.equal((await send(increment)).at(-1), "3");
+});
+
+test("a WATCH that has to wait does not count as failed", async () => {
+  using time = new VirtualTime();
+  await using node = await Node.start(time);
+  assert.equal((await node.connect()(`CLIENT PAUSE 100; WATCH n; ${increment}`)).at(-1), "1");
+});
+
+/** A pipeline for each command that must succeed in any state of the node. */
+const infallible: Readonly<Record<string, string>> = {
+  auth: "AUTH default any",
+  "client|no-evict": "CLIENT NO-EVICT ON",
+  "client|no-touch": "CLIENT NO-TOUCH ON",
+  "client|reply": "CLIENT REPLY ON",
+  "client|setname": "CLIENT SETNAME a",
+  "client|tracking": "CLIENT TRACKING ON OPTIN; CLIENT CACHING YES",
+  "consistency|read": "CONSISTENCY READ LINEARIZABLE; CONSISTENCY READ QUORUM R 0",
+  "consistency|write": "CONSISTENCY WRITE 0",
+  discard: "MULTI; DISCARD",
+  hello: "HELLO 3",
+  multi: "MULTI",
+  psubscribe: "PSUBSCRIBE a",
+  punsubscribe: "PUNSUBSCRIBE a",
+  quit: "MULTI; QUIT",
+  readonly: "READONLY",
+  readwrite: "READWRITE",
+  reset: "MULTI; RESET",
+  select: "SELECT 1",
+  ssubscribe: "SSUBSCRIBE a",
+  subscribe: "SUBSCRIBE a",
+  sunsubscribe: "SUNSUBSCRIBE a",
+  unsubscribe: "UNSUBSCRIBE a",
+  unwatch: "UNWATCH",
+  unwatchkeys: "UNWATCHKEYS 1",
+};
+
+test("the table has every command that changes a connection, except those that read data", () => {
+  const missing = commands.filter((one) => one.changesConnection && !(one.fullName in infallible));
+  const names = missing.map(({ fullName }) => fullName).sort();
+  assert.deepEqual(names, ["exec", "monitor", "replconf", "sync", "watch", "watchkeys"]);
+});
+
+/** Returns the pipelines of `infallible` that get an error in database `db`. */
+async function failuresAt(node: Node, db: number): Promise<string[]> {
+  const pipelines = Object.values(infallible).map((pipeline) => `SELECT ${db}; ${pipeline}`);
+  const replies = await Promise.all(pipelines.map((pipeline) => node.connect()(pipeline)));
+  return pipelines.flatMap((pipeline, i) =>
+    replies[i]!.filter((reply) => reply.startsWith("-")).map((error) => `${pipeline}: ${error}`),
+  );
+}
+
+const unavailabilities: Readonly<Record<string, Unavailability>> = {
+  loading: errors.loading,
+  corrupt: errors.corrupt,
+  diskFailed: errors.diskFailed("EIO"),
+  failedInstalling: errors.failedInstalling,
+  applyFailed: errors.applyFailed,
+  releaseOutdated: errors.releaseOutdated("too old"),
+  diskAlmostFull: errors.diskAlmostFull,
+  diskFull: errors.diskFull,
+};
+
+for (const [name, unavailability] of Object.entries(unavailabilities))
+  test(`no state command fails at a node that is unavailable: ${name}`, async () => {
+    using time = new VirtualTime();
+    const status = { id: "n1", term: 0, role: "follower", configuration: { members: [] }, peers: [] };
+    await using node = await Node.start(
+      time,
+      {},
+      Object.assign(memoryReplica(time), { status, unavailability }),
+    );
+    assert.deepEqual(await failuresAt(node, 0), []);
+  });
+
+test("the consistency can be chosen at a node that does not know its members yet", async () => {
+  using time = new VirtualTime();
+  const replica = Object.assign(memoryReplica(time), { persistence: {}, unavailability: errors.loading });
+  await using node = await Node.start(time, {}, replica);
+  const pipeline =
+    "READONLY; READWRITE; CONSISTENCY READ QUORUM R 3; CONSISTENCY WRITE 3; CONSISTENCY WRITE 999";
+  assert.deepEqual(await node.connect()(pipeline), ["OK", "OK", "OK", "OK", "-ERR"]);
+});
+
+for (const [state, changes, db] of [
+  ["has no quorum", {}, 0],
+  ["is over maxmemory", { maxmemoryBytes: 1 }, 0],
+  ["has not stored its number of databases", { databases: 32 }, 20],
+] as const)
+  test(`no state command fails at a member that ${state}`, async () => {
+    await using cluster = new ClusterRun(["n1", "n2"], options);
+    const { member } = (await cluster.startNode("n1", { members: [voter("n1"), voter("n2")] })).durable;
+    await using node = await Node.start(cluster.time, changes, member);
+    assert.deepEqual(await failuresAt(node, db), []);
+  });
+
+function voter(id: string): { id: string; isVoter: boolean; about: string } {
+  return {
+    id,
+    isVoter: true,
+    about: encodeAbout({ client: "127.0.0.1:1", peer: "127.0.0.1:2", incarnation: "0".repeat(16) }),
+  };
+}
+
+test("at a joining member, the subscription commands wait out an outage instead of failing", async () => {
+  await using cluster = new ClusterRun(["n1", "n2"], options);
+  const members = { members: [voter("n1"), voter("n2")] };
+  await using node = await Node.start(
+    cluster.time,
+    {},
+    (await cluster.startNode("n1", members)).durable.member,
+  );
+  Object.assign(node.server.parts, { isJoining: () => true });
+  const failures = failuresAt(node, 0);
+  await sleep(cluster.time, 2_000);
+  await cluster.startNode("n2", members);
+  assert.deepEqual(await failures, []);
+});
