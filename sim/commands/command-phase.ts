@@ -3,10 +3,10 @@ import type { StallParts } from "../health/stall-phase.ts";
 import { SimProcess } from "../machine/process.ts";
 import type { Cut } from "../network/partition.ts";
 import type { Prng } from "../prng.ts";
+import { drawThresholds } from "../run/low-limits.ts";
 import { type NodeParts, ShardNode } from "../shards/node.ts";
 import { ProgramClient, type Transcript } from "./client.ts";
 import { drawProgram, type Program, type ProgramOptions } from "./program.ts";
-import { drawThresholds } from "./thresholds.ts";
 
 /** The number of clients that have their own keys, unless there are more nodes. */
 const ownersMin = 6;

@@ -120,9 +120,9 @@ class ObservedExecutor extends Executor {
     return attempt;
   }
 
-  override staysInBounds(command: Command, args: Arguments): boolean {
+  override finishesWithin(ms: number, command: Command, args: Arguments, db: number): boolean {
     this.#isTrying = true;
-    const doesIt = super.staysInBounds(command, args);
+    const doesIt = super.finishesWithin(ms, command, args, db);
     this.#isTrying = false;
     return doesIt;
   }

@@ -1,6 +1,7 @@
 import { defaultConfig } from "../../src/raft/index.ts";
 import type { SplitParameters } from "../shards/plan.ts";
 import type { Knobs } from "../world/knobs.ts";
+import type { Limits } from "./low-limits.ts";
 import type { WorkloadOptions } from "./workload.ts";
 
 /**
@@ -12,6 +13,8 @@ export interface RunParameters {
   readonly raft: Omit<Knobs["raft"], "toleratesLostTail">;
   readonly workload: WorkloadOptions;
   readonly splits: SplitParameters;
+  /** The limits that a run of a single Raft group lowers. */
+  readonly limits: Limits;
   /** Whether a client fills the session table. */
   readonly leaksSessions: boolean;
   /** The size limit of the change history, in runs with programs. */

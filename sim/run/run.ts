@@ -3,6 +3,7 @@ import { observeReached } from "../../src/base/reached.ts";
 import type { Member } from "../../src/raft/configuration.ts";
 import { tickMs } from "../../src/replica/tick.ts";
 import type { Server } from "../../src/server/server.ts";
+import { lowerLimits } from "../../test/support/with-limits.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { checkHistory, type Judgement } from "../checkers/history.ts";
 import { checkList, journalKey, queueKey } from "../checkers/lists.ts";
@@ -22,6 +23,7 @@ import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
 import { sliceEtcdRequests } from "./etcd/slicing.ts";
 import { GreedyClient, sendOverLink } from "./greedy-client.ts";
+import { drawLimits, type Limits } from "./low-limits.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
 import { serverOf } from "./node-server.ts";
 import { ClusterOperator } from "./operator.ts";
@@ -98,6 +100,7 @@ export class SimRun {
   readonly #seed: number;
   readonly #seconds: number;
   readonly #leaksSessions: boolean;
+  readonly #limits: Limits;
   readonly #nodes: SimNode[] = [];
   readonly #sockets: SimSockets;
   readonly #clients: SimClient[] = [];
@@ -140,6 +143,7 @@ export class SimRun {
     const usual = parameters === undefined ? drawPrograms(seed) : { programs: 0, applications: 0 };
     const { programs = usual.programs, applications = usual.applications } = options;
     const counts = { programs, applications };
+    this.#limits = parameters?.limits ?? drawLimits(new Prng(seed ^ 0x6c696d69), programs + applications > 0);
     if (programs + applications > 0)
       this.#programs = new Programs({
         world: this.world,
@@ -163,6 +167,8 @@ export class SimRun {
     if (programs > 0) words.push(`${programs} programs`);
     if (applications > 0) words.push(`${applications} applications`);
     if (this.#leaksSessions) words.push("a client leaks sessions");
+    const lowered = Object.entries(this.#limits).map(([name, value]) => `${name} ${value}`);
+    if (lowered.length > 0) words.push(`limits ${lowered.join(", ")}`);
     return words.join("; ");
   }
 
@@ -189,7 +195,8 @@ export class SimRun {
   }
 
   async run(): Promise<RunResult> {
-    using _ = sliceEtcdRequests();
+    using _limits = lowerLimits(this.#limits);
+    using _slices = sliceEtcdRequests();
     using readGroups = new ReadGroupCounter();
     observeReached((point) => this.#reached.count(point));
     using greedy = this.#leaksSessions

@@ -73,6 +73,7 @@ export const baseline: RunParameters = {
     },
     writesToAll: false,
   },
+  limits: {},
   leaksSessions: false,
   historyBytesMax: 268_435_456,
   initialShards: 1,
