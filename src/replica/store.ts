@@ -66,6 +66,10 @@ export class EngineStore implements Store {
     return this.#engine.revisionOf(db, key);
   }
 
+  hasKey(db: number, key: Buffer): boolean {
+    return this.#engine.revisionOf(db, key) !== 0;
+  }
+
   keyspace(db: number): KeyspaceView {
     this.#removeExpired();
     const keyspace = this.#engine.keyspaces[db]!;

@@ -28,6 +28,7 @@ import type { ClusterClients } from "./cluster/cluster-clients.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { DeferredReply } from "./connection/deferred-reply.ts";
 import type { HeldMemory } from "./connection/held-memory.ts";
+import type { MissingKeys } from "./connection/missing-keys.ts";
 import type { LeaseHolders } from "./lease-holders.ts";
 import type { MemoryBudget } from "./memory/budget.ts";
 import type { ClientMemory } from "./memory/client-memory.ts";
@@ -132,6 +133,7 @@ export interface ServerContext {
   readonly admission: Admission;
   readonly monitors: Monitors;
   readonly leaseHolders: LeaseHolders;
+  readonly missingKeys: MissingKeys;
   readonly pause: ClientPause;
   readonly messages: PubSubHub;
   readonly tracking: Tracking;

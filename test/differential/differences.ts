@@ -127,12 +127,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     redis: "-ERR unknown command 'IF', with args beginning with: 'a' 'NUMBER' '>' '0' ",
     kvorum: "+QUEUED",
   },
-  {
-    title: "A watched key that is created and deleted before `EXEC`",
-    conversation: readScript("WATCH a | @1 SET a 1 ; DEL a | MULTI ; PING ; EXEC"),
-    redis: "*-1",
-    kvorum: "*1",
-  },
+
   {
     title: "Databases with watched keys that are swapped and swapped back before EXEC",
     conversation: readScript("SET a 1 | WATCH a | @1 SWAPDB 0 1 ; SWAPDB 0 1 | MULTI ; PING ; EXEC"),

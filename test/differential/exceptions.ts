@@ -198,8 +198,8 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }) => nameOf(args) === "pfcount" && args.length === 2,
   },
   {
-    // A key that is created and deleted again, or databases that are swapped and swapped back, make Redis
-    // refuse an EXEC although the keys are as they were. A SET whose deadline has passed counts for two.
+    // Databases that are swapped and swapped back make Redis refuse an EXEC although the keys are as they were.
+    // So does a SET whose deadline has passed, which counts for two.
     title: "A second write while keys are watched",
     omits: (_step, _book, writes) => writes > 1,
   },

@@ -100,6 +100,32 @@ test("after a WATCH without a quorum, the next transaction is not executed", asy
   assert.deepEqual([(await retrying(guarded)).at(-1), (await retrying(guarded)).at(-1)], ["null", "2"]);
 });
 
+test("EXEC fails if a watched key was created and deleted again", async () => {
+  await using cluster = await ClusterRun.start(["n1", "n2"], options);
+  const leader = await cluster.leader();
+  const memberOf = (id: string) => Node.start(cluster.time, {}, cluster.nodes.get(id)!.durable.member);
+  await using node = await memberOf(leader === "n1" ? "n2" : "n1");
+  await using otherNode = await memberOf(leader);
+  const [send, other, leaving] = [node.connect(), otherNode.connect(), node.connect()];
+  for (const [create, remove, expected] of [
+    ["SET k 1", "DEL k", "null"],
+    ["RPUSH k job", "LPOP k", "null"],
+    ["SET k 1", "FLUSHALL", "null"],
+    ["SELECT 1; SET k 1; SWAPDB 0 1; SELECT 0", "DEL k", "null"],
+    ["SELECT 1; SET k 1; SELECT 0; SET l 1; SWAPDB 0 2", "FLUSHALL", "PONG"],
+  ] as const) {
+    await send("WATCH k");
+    await other(create);
+    await send("EXISTS k");
+    await other(remove);
+    assert.equal((await send("MULTI; PING; EXEC")).at(-1), expected, create);
+  }
+  const { events } = node.server.replica.store;
+  assert.equal(events.isHeard, false);
+  await leaving("WATCH k; QUIT");
+  await until(() => !events.isHeard);
+});
+
 test("a WATCH that gets MOVED aborts the next transaction, even if the member can execute it by then", async () => {
   await using cluster = new ClusterRun(["n1", "n2"], options);
   for (const id of ["n1", "n2"]) await cluster.startNode(id, { members: [voter("n1"), voter("n2")] });

@@ -2,6 +2,7 @@ import { emptied } from "../../base/emptied.ts";
 import { limits } from "../../base/limits.ts";
 import type { Watched } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { type MissingKeys, nameOf, type WatchedKey } from "./missing-keys.ts";
 
 /**
  * The keys that a connection watches, each once, with its revision at the time of WATCH. WATCH is a read, so it can
@@ -14,11 +15,13 @@ export class Watches {
   isLastMissing = false;
   #isEarlierMissing = false;
   /** The watched keys, indexed by the database number and the key, joined with a space. */
-  #keys: Map<string, Watched> = new Map();
+  #keys: Map<string, WatchedKey> = new Map();
+  /** Where the keys that did not exist are registered, if there are any. */
+  #missingKeys: MissingKeys | undefined;
 
-  /** Estimated memory use: each key is stored twice, plus a few objects. */
+  /** Estimated memory use: each key is stored twice, plus a few objects, and as much again if it is missing. */
   get heldBytes(): number {
-    return 2 * this.bytes + this.#keys.size * watchedBytes;
+    return (this.#missingKeys === undefined ? 1 : 2) * (2 * this.bytes + this.#keys.size * watchedBytes);
   }
 
   get size(): number {
@@ -48,12 +51,14 @@ export class Watches {
   /**
    * Watches all keys of a WATCH command, or none if they exceed a limit. Returns the error for that, "" if there is none.
    * Skips keys over the length limit: no such key can exist, so it cannot change either.
+   * `missingKeys` is absent if the keys belong to another shard.
    */
   add(
     db: number,
     args: Arguments,
     revisionOf: (db: number, key: Buffer) => number,
     keysMax: number = limits.watchedKeysMax,
+    missingKeys?: MissingKeys,
   ): string {
     const added: Map<string, Buffer> = new Map();
     let { bytes } = this;
@@ -67,7 +72,13 @@ export class Watches {
       if (bytes > limits.watchedBytesMax)
         return `TOO_LARGE the keys that a connection watches may have ${limits.watchedBytesMax} bytes`;
     }
-    for (const [name, key] of added) this.#keys.set(name, { db, key, revision: revisionOf(db, key) });
+    for (const [name, key] of added) {
+      const watched = { db, key, revision: revisionOf(db, key) };
+      this.#keys.set(name, watched);
+      if (watched.revision !== 0 || missingKeys === undefined) continue;
+      missingKeys.add(watched);
+      this.#missingKeys = missingKeys;
+    }
     this.bytes = bytes;
     this.isLastMissing = false;
     return "";
@@ -75,7 +86,7 @@ export class Watches {
 
   /** Watches a key with the revision that WATCH saw at another member. */
   restore(watched: Watched): void {
-    this.#keys.set(`${watched.db} ${watched.key.toString("latin1")}`, watched);
+    this.#keys.set(nameOf(watched.db, watched.key), watched);
     this.bytes += watched.key.length;
   }
 
@@ -83,6 +94,9 @@ export class Watches {
     this.isLastMissing = false;
     this.#isEarlierMissing = false;
     if (this.#keys.size === 0) return;
+    if (this.#missingKeys !== undefined)
+      for (const watched of this.#keys.values()) this.#missingKeys.delete(watched);
+    this.#missingKeys = undefined;
     this.#keys = emptied(this.#keys);
     this.bytes = 0;
   }

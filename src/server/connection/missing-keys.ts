@@ -1,0 +1,66 @@
+import type { Change } from "../../engine/state/changes.ts";
+import { NameMap } from "../../pubsub/name-map.ts";
+import type { Store } from "../../replica/contract.ts";
+
+/** A key that a connection watches, and the revision that EXEC requires it to have. */
+export interface WatchedKey {
+  readonly db: number;
+  readonly key: Buffer;
+  revision: number;
+}
+
+/**
+ * The watched keys that did not exist at WATCH. Such a key has revision 0, and has it again after it was created
+ * and deleted, although the client may have read it in between. When this member applies its creation, the watch
+ * therefore gets a revision that no key has.
+ */
+export class MissingKeys {
+  readonly #store: Pick<Store, "events" | "hasKey">;
+  readonly #byName = new NameMap<Set<WatchedKey>>();
+  /** Defined only while there are keys, because a listener slows down every write. */
+  #stopListening: (() => void) | undefined;
+
+  constructor(store: Pick<Store, "events" | "hasKey">) {
+    this.#store = store;
+  }
+
+  add(watched: WatchedKey): void {
+    const name = nameOf(watched.db, watched.key);
+    this.#byName.set(name, (this.#byName.get(name) ?? new Set()).add(watched));
+    this.#stopListening ??= this.#store.events.listen((changes) => this.#changed(changes));
+  }
+
+  delete(watched: WatchedKey): void {
+    const name = nameOf(watched.db, watched.key);
+    const watches = this.#byName.get(name);
+    if (watches?.delete(watched) && watches.size === 0) this.#byName.delete(name);
+    if (this.#byName.size > 0) return;
+    this.#stopListening?.();
+    this.#stopListening = undefined;
+  }
+
+  #changed(changes: readonly Change[]): void {
+    for (const { db, key } of changes) {
+      if (key !== undefined) this.#invalidate(this.#byName.get(nameOf(db, key)) ?? []);
+      else for (const watches of this.#byName.values()) this.#invalidateIfCreated(db, watches);
+    }
+  }
+
+  /** SWAPDB and a snapshot can create keys without naming them. */
+  #invalidateIfCreated(changedDb: number, watches: ReadonlySet<WatchedKey>): void {
+    const [first] = watches;
+    if (first!.db === changedDb && this.#store.hasKey(changedDb, first!.key)) this.#invalidate(watches);
+  }
+
+  #invalidate(watches: Iterable<WatchedKey>): void {
+    for (const watched of watches) {
+      watched.revision = Number.MAX_SAFE_INTEGER;
+      this.delete(watched);
+    }
+  }
+}
+
+/** Returns a string that identifies a key among those of all databases. */
+export function nameOf(db: number, key: Buffer): string {
+  return `${db} ${key.toString("latin1")}`;
+}
