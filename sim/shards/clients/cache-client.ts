@@ -1,4 +1,5 @@
-import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
+import { ReplyError } from "../../../src/protocol/reply.ts";
+import { handshakeOf, NodeRedisCache, trackingModes } from "../../run/caching/node-redis-cache.ts";
 import type { Connection } from "./connection.ts";
 import { RedisClient } from "./redis-client.ts";
 
@@ -13,9 +14,7 @@ const staleRoundMs = 100;
  * connections, and checks that each cached copy is then invalidated.
  */
 export class CacheClient extends RedisClient {
-  readonly #cached = new Set<string>();
-  /** The outstanding reads. As in node-redis, a null invalidation drops them here, but their replies are still cached. */
-  readonly #loading = new Map<string, { isValid: boolean }>();
+  #cache = new NodeRedisCache(false);
   #connection: Connection | undefined;
   #mode = "";
   #keyCount = 0;
@@ -27,8 +26,8 @@ export class CacheClient extends RedisClient {
   }
 
   protected async work(): Promise<void> {
-    if (!this.#connection?.isOpen) this.#cached.clear();
-    if (this.#isFinishing && this.#cached.size === 0) super.leave();
+    if (!this.#connection?.isOpen) this.#cache.invalidate(this.#cache.keys);
+    if (this.#isFinishing && this.#cache.keys.length === 0) super.leave();
     else if (!this.#connection?.isOpen) await this.#connect();
     else if (this.#isFinishing || this.random.chance(0.2)) await this.#change(this.#connection);
     else await this.#read(this.#connection);
@@ -39,32 +38,34 @@ export class CacheClient extends RedisClient {
       this.random.chance(0.3) ? this.pickClusterAddress() : this.pickNode().client,
     );
     this.#connection = connection;
-    this.#mode = this.random.pick(["ON", "ON NOLOOP", "ON OPTIN", "ON OPTOUT", "ON BCAST"]);
-    connection.onPush = (push) => this.#invalidate((push as Reply[])[1] as string[] | null);
+    this.#mode = this.random.pick(trackingModes);
+    this.#cache = new NodeRedisCache(this.#mode === "ON BCAST");
+    connection.onPush = this.#cache.onPush;
     await this.use(connection, async () => {
-      for (const command of ["HELLO 3", `CLIENT TRACKING ${this.#mode}`])
-        if ((await connection.send(command.split(" "))) instanceof ReplyError) connection.close();
+      for (const command of handshakeOf(this.#mode))
+        if ((await connection.send(command)) instanceof ReplyError) connection.close();
     });
   }
 
   async #read(connection: Connection): Promise<void> {
     const load = async (): Promise<void> => {
       const key = `${this.parts.workload.pickTag(this.random)}${this.name}.${this.#keyCount++}`;
-      const entry = { isValid: true };
-      this.#loading.set(key, entry);
       if (this.#mode === "ON OPTIN") void connection.send(["CLIENT", "CACHING", "YES"]);
-      if ((await connection.send(["GET", key])) === null && entry.isValid) this.#cached.add(key);
-      this.#loading.delete(key);
+      const read = this.#cache.read(key, () => connection.send(["GET", key]));
+      // The invalidation for the client's own write may arrive in one packet with the reply to the read.
+      if (this.#mode !== "ON NOLOOP" && this.random.chance(0.2))
+        await connection.send(["EVAL", setAndDelete, "1", key]);
+      await read;
     };
     await this.use(connection, () => Promise.all(Array.from({ length: readsPerRound }, load)));
   }
 
   /** Changes the oldest cached key and all others of its slot, and waits for their invalidations. */
   async #change(connection: Connection): Promise<void> {
-    const [oldest] = this.#cached;
+    const [oldest] = this.#cache.keys;
     if (oldest === undefined) return;
     const tag = oldest.slice(0, oldest.indexOf("}") + 1);
-    const keys = [...this.#cached].filter((key) => key.startsWith(tag));
+    const keys = this.#cache.keys.filter((key) => key.startsWith(tag));
     const script = ["EVAL", setAndDelete, String(keys.length), ...keys];
     if ((await this.connected(tag, (writer) => this.call(writer, tag, script))) !== null) return;
     for (
@@ -72,7 +73,7 @@ export class CacheClient extends RedisClient {
       (await this.use(connection, () => connection.send(["PING"]))) !== undefined;
       round++
     ) {
-      const stale = keys.find((key) => this.#cached.has(key));
+      const stale = keys.find((key) => this.#cache.get(key) !== undefined);
       if (stale === undefined) return;
       if (round === staleRoundsMax) {
         this.parts.failed(
@@ -81,20 +82,6 @@ export class CacheClient extends RedisClient {
         connection.close();
       }
       await this.pause(staleRoundMs);
-    }
-  }
-
-  #invalidate(keys: readonly string[] | null): void {
-    if (keys === null) {
-      this.#cached.clear();
-      // With BCAST, the server does not know the client's keys, so the null invalidation must suffice.
-      if (this.#mode === "ON BCAST") for (const entry of this.#loading.values()) entry.isValid = false;
-      this.#loading.clear();
-    }
-    for (const key of keys ?? []) {
-      this.#cached.delete(key);
-      const entry = this.#loading.get(key);
-      if (entry !== undefined) entry.isValid = false;
     }
   }
 }
