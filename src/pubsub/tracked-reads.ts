@@ -1,5 +1,4 @@
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
-import { Invalidation } from "./invalidation.ts";
 import { NameMap } from "./name-map.ts";
 import type { Tracker } from "./tracker.ts";
 
@@ -37,17 +36,8 @@ export class TrackedReads {
       if (!(tracker.noLoop && tracker.out === by)) changed.add(key);
   }
 
-  /**
-   * Invalidates all reads, both now and after their replies. Call it before a null invalidation, after which
-   * node-redis no longer associates its outstanding reads with their keys.
-   */
-  invalidateAll(): void {
-    for (const key of this.#byKey.keys()) {
-      const message = new Invalidation([key]);
-      for (const { tracker, changed } of this.#byKey.get(key)!) {
-        changed.add(key);
-        if (!tracker.isBroadcast) tracker.sendInvalidation(message);
-      }
-    }
+  /** Records that any key may have changed. */
+  changedAll(): void {
+    for (const key of this.#byKey.keys()) this.changed(key);
   }
 }

@@ -8,8 +8,11 @@ import type { TrackedRead } from "./tracked-reads.ts";
 /** A connection that can receive invalidation messages. */
 export interface TrackedClient {
   readonly out: ReplyWriter;
-  readonly state: { readonly isSubscribed: boolean };
+  readonly state: { readonly isSubscribed: boolean; readonly libraryName: string };
+  /** Whether commands have arrived that cannot be decoded yet. */
+  readonly hasWaitingInput: boolean;
   push(message: PushMessage): void;
+  pushInvalidation(message: PushMessage): void;
 }
 
 /** The CLIENT TRACKING settings and state of one client. */
@@ -33,6 +36,8 @@ export class Tracker {
   noLoop = false;
   /** Whether the client may cache keys of other shards: it has forwarded a read, or is a plain client with BCAST. */
   spansShards = false;
+  /** Whether a read has arrived whose reply may not have been sent yet. */
+  hasUnansweredReads = false;
   /** The shards whose flush the last invalidation of all keys stands for; undefined once a key is tracked again. */
   flushedShards: Set<number> | undefined;
   readonly forwardedReads: Set<TrackedRead> = new Set();
@@ -69,21 +74,31 @@ export class Tracker {
     if (target === undefined) {
       this.isBroken = true;
       if (this.out.protocol === 3) this.#client.push(redirectionBroken(this.redirect));
-    } else if (target.out.protocol === 3) target.push(invalidation.push);
+    } else if (target.out.protocol === 3) target.pushInvalidation(invalidation.push);
     // A RESP2 client can only receive invalidations as Pub/Sub messages, so it must be subscribed.
     else if (this.redirect !== 0 && target.state.isSubscribed) target.push(invalidation.message);
   }
 
   /**
-   * Reports that all keys of a shard have changed. Each shard executes FLUSHALL on its own, but one invalidation is
-   * enough if the client reads nothing in between. With BCAST, its reads are unknown.
+   * Whether a flush may be reported with a null invalidation. After one, node-redis caches the replies to its
+   * outstanding reads, even if their keys are invalidated before or with them. The server cannot see the reads that
+   * are still in the network, so it never sends one to that library.
    */
-  sendFlush(shard: number, everything: Invalidation): void {
-    if (this.flushedShards === undefined || this.flushedShards.has(shard) || this.isBroadcast) {
-      this.flushedShards = new Set();
-      this.sendInvalidation(everything);
-    }
-    this.flushedShards?.add(shard);
+  get acceptsNull(): boolean {
+    if (this.isBroadcast || this.redirect !== 0) return true;
+    const { hasWaitingInput, state } = this.#client;
+    return !(this.hasUnansweredReads || hasWaitingInput || state.libraryName.startsWith("node-redis"));
+  }
+
+  /**
+   * Records a flush of a shard, and returns whether the client must be told. Each shard executes FLUSHALL on its own,
+   * but one report is enough if the client reads nothing in between. With BCAST, its reads are unknown.
+   */
+  recordFlush(shard: number): boolean {
+    const isNews = this.flushedShards === undefined || this.flushedShards.has(shard) || this.isBroadcast;
+    if (isNews) this.flushedShards = new Set();
+    this.flushedShards!.add(shard);
+    return isNews;
   }
 
   /** Called when all shards have reported a flush or, if `isComplete` is false, the wait for some has timed out. */

@@ -144,7 +144,6 @@ export class Tracking {
     if (!this.#forwarded.remove(read)) return;
     if (changed.size > 0) tracker.sendInvalidation(new Invalidation([...changed]));
     if (tracker.isBroadcast) return;
-    // A client may have ignored that invalidation, as node-redis does if a null invalidation preceded the reply.
     for (const key of keys) this.#track(key, tracker);
     this.#evictExcess();
   }
@@ -167,16 +166,13 @@ export class Tracking {
 
   /** Reports the flush of another shard to the clients that may have cached its keys. */
   flushedElsewhere(shard: number): void {
-    this.#forwarded.invalidateAll();
-    const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers)
-      if (tracker.spansShards && !tracker.awaitsAllFlushes) tracker.sendFlush(shard, everything);
+    this.#sendFlush(shard, ({ spansShards, awaitsAllFlushes }) => spansShards && !awaitsAllFlushes);
     this.#flushes.add(shard, this.#shardCount);
   }
 
   /** Invalidates all keys of the clients that may have cached keys of other shards. */
   invalidateOtherShards(): void {
-    this.#forwarded.invalidateAll();
+    this.#forwarded.changedAll();
     this.#invalidateCaches([...this.trackers].filter(({ spansShards }) => spansShards));
   }
 
@@ -185,10 +181,13 @@ export class Tracking {
     this.#invalidateCaches([...this.trackers].filter(({ spansShards }) => !spansShards));
   }
 
-  /**
-   * Invalidates all keys of some clients, by name unless they use BCAST. After a null invalidation, node-redis
-   * caches the replies to its outstanding reads even if an invalidation of their keys arrives with them.
-   */
+  /** Invalidates all caches, because this member may have missed changes. */
+  #missedChanges(): void {
+    this.#forwarded.changedAll();
+    this.#invalidateCaches([...this.trackers]);
+  }
+
+  /** Invalidates all keys of some clients, by name unless they use BCAST. `Tracker.acceptsNull` has the reason. */
   #invalidateCaches(trackers: readonly Tracker[]): void {
     const everything = new Invalidation(undefined);
     for (const tracker of trackers) if (tracker.isBroadcast) tracker.sendInvalidation(everything);
@@ -200,12 +199,15 @@ export class Tracking {
     for (let i = 0; i < Math.min(count, evictionBatchSize); i++) {
       const { done, value: key } = keys.next();
       if (done) return;
-      const found = this.#readers.get(key)!;
-      const readers = found instanceof Set ? [...found] : [found];
-      if (readers.some((reader) => trackers.has(reader))) this.#invalidate(key, undefined);
+      if ([...this.#readersOf(key)].some((reader) => trackers.has(reader))) this.#invalidate(key, undefined);
     }
     if (count > evictionBatchSize)
       this.#parts.clock.nextTurn(() => this.#evictKeysOf(trackers, keys, count - evictionBatchSize));
+  }
+
+  #readersOf(key: string): Iterable<Tracker> {
+    const found = this.#readers.get(key)!;
+    return found instanceof Set ? found : [found];
   }
 
   get #shardCount(): number {
@@ -240,7 +242,7 @@ export class Tracking {
     if (this.trackers.size === 0) return;
     this.#evictExcess();
     const hasLeader = this.#parts.hasLeader();
-    if (this.#hadLeader && !hasLeader) this.#invalidateAll(false);
+    if (this.#hadLeader && !hasLeader) this.#missedChanges();
     this.#hadLeader = hasLeader;
   }
 
@@ -263,13 +265,17 @@ export class Tracking {
     const reads = isLast ? this.#takeDeferred() : this.#deferred;
     // Broadcasting so many keys would take too much memory.
     if (total > this.#parts.limits.trackedBytesMax / broadcastKeyBytes) {
-      if (isLast) this.#invalidateAll(false, by);
+      if (!isLast) return;
+      for (const read of reads) this.#track(read.key, read.tracker);
+      this.#invalidateAll(false, by);
       return;
     }
     let next = first === 0 ? 0 : reads.findLastIndex(({ changesBefore }) => changesBefore <= first) + 1;
     const lastFlush = changes.findLastIndex(({ key }) => key === undefined);
     for (const [i, { key, event }] of changes.entries()) {
-      if (key !== undefined) this.#changed(key.toString("latin1"), by);
+      // NOLOOP does not cover a key that had expired when the client's command found it.
+      if (key !== undefined) this.#changed(key.toString("latin1"), event === expiry ? undefined : by);
+      else if (i === lastFlush && event === "replaced") this.#missedChanges();
       else if (i === lastFlush) this.#invalidateAll(event === "flushdb", by);
       for (; next < reads.length && reads[next]!.changesBefore <= first + i + 1; next++)
         this.#track(reads[next]!.key, reads[next]!.tracker);
@@ -350,15 +356,35 @@ export class Tracking {
   }
 
   #invalidateAll(isFlush: boolean, by?: ReplyWriter): void {
-    this.#forwarded.invalidateAll();
+    this.#sendFlush(ownShard, ({ awaitsAllFlushes }) => !(isFlush && awaitsAllFlushes));
     this.#clear();
-    const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers)
-      if (!(isFlush && tracker.awaitsAllFlushes)) tracker.sendFlush(ownShard, everything);
     if (isFlush) this.#flushes.add(ownShard, this.#shardCount);
     // A flush that was not forwarded, such as FLUSHDB outside database 0, affects no other shard.
     for (const { out, awaitsAllFlushes } of this.trackers)
       if (awaitsAllFlushes && out === by) this.#flushes.stopWaiting();
+  }
+
+  /**
+   * Reports a flush to some clients: with a null invalidation if they accept one, and otherwise with the names of
+   * their keys. It does not yield, because a client must not use its cache after the reply to its own flush.
+   */
+  #sendFlush(shard: number, isAffected: (tracker: Tracker) => boolean): void {
+    this.#forwarded.changedAll();
+    const everything = new Invalidation(undefined);
+    const named = new Map<Tracker, string[]>();
+    for (const tracker of this.trackers) {
+      if (!isAffected(tracker) || !tracker.recordFlush(shard)) continue;
+      if (tracker.acceptsNull) tracker.sendInvalidation(everything);
+      else named.set(tracker, []);
+    }
+    if (named.size === 0) return;
+    for (const key of this.#readers.keys())
+      for (const reader of this.#readersOf(key)) {
+        const keys = named.get(reader);
+        if (keys?.push(key) === keysPerMessage) reader.sendInvalidation(new Invalidation(keys.splice(0)));
+      }
+    for (const [tracker, keys] of named)
+      if (keys.length > 0) tracker.sendInvalidation(new Invalidation(keys));
   }
 
   #clear(): void {
@@ -370,10 +396,12 @@ export class Tracking {
   }
 }
 
-/** Stands for this member's shard in `Tracker.sendFlush` and `PendingFlushes`. */
+/** Stands for this member's shard in `Tracker.recordFlush` and `PendingFlushes`. */
 const ownShard = -1;
 /** Maximum number of keys evicted per batch (about 1 ms of work). */
 const evictionBatchSize = 1_000;
+/** Maximum number of keys in one invalidation after a flush. */
+const keysPerMessage = 100;
 /** Estimated memory per tracked (key, client) pair in bytes, excluding the key itself. */
 const readerBytes = 100;
 

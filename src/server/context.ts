@@ -76,6 +76,10 @@ export interface ClientContext {
 
   /** Sends a push message after the replies written so far, never inside one. */
   push(message: PushMessage): void;
+  /** Like `push`, but sends the message again after any reply to a read that it overtakes. */
+  pushInvalidation(message: PushMessage): void;
+  /** Whether commands have arrived that cannot be decoded yet. */
+  readonly hasWaitingInput: boolean;
   /** Sends part of a deferred reply. Resolves when it has been sent, or the connection has closed. */
   sendRaw(bytes: Buffer): Promise<void>;
   /** Sends a MONITOR line, ordered like a push message. */

@@ -36,7 +36,7 @@ test("a client is notified when its redirect target has disconnected", redis8, a
   }
 });
 
-test("clients are notified to flush their caches when all data is replaced", async () => {
+test("caches are invalidated when all data is replaced", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   using writer = await RawClient.connect(node.port);
@@ -46,9 +46,10 @@ test("clients are notified to flush their caches when all data is replaced", asy
   await client.call("get", "k");
   await writer.call("swapdb", 0, 1);
   assert.deepEqual(await client.reply(), ["invalidate", null]);
+  await client.call("get", "k");
   // The member has installed a snapshot of its leader.
   node.server.replica.store.events.replaced(100);
-  assert.deepEqual(await client.reply(), ["invalidate", null]);
+  assert.deepEqual(await client.reply(), ["invalidate", ["k"]]);
   await client.call("get", "k");
   await client.call("reset");
   await writer.call("set", "k", "2");

@@ -35,10 +35,10 @@ export class ClientObserver extends CommandObserver {
   /** The nesting depth of running commands, whose replies may be incomplete. */
   #depth = 0;
   /**
-   * Whether a long-running read is writing its reply in time slices. Short commands of the same client may
-   * run in between.
+   * Whether a reply continues in a later event loop iteration: that of a command in time slices, or of an EXEC that
+   * waits for asynchronous work. Short commands of the same client may run in between.
    */
-  #isInSlices = false;
+  #isIncomplete = false;
   /**
    * The sampling weight of the running command's duration (how many commands it represents); 0 if it is not
    * timed.
@@ -83,7 +83,7 @@ export class ClientObserver extends CommandObserver {
 
   /** Whether a reply is being written, which no other output may interrupt. */
   get isReplying(): boolean {
-    return this.#depth > 0 || this.isInTransaction || this.#isInSlices;
+    return this.#depth > 0 || this.isInTransaction || this.#isIncomplete;
   }
 
   onError(text: string): void {
@@ -107,6 +107,7 @@ export class ClientObserver extends CommandObserver {
 
   override onStart(command: Command, args: Arguments): void {
     if (this.hasUnclaimedReply) this.rejectSurplusReply();
+    this.#out.isHolding = true;
     if (this.#isLinkPrefix(command, args)) return;
     this.#depth++;
     const { tracker, noTouch } = this.#connection.state;
@@ -128,7 +129,6 @@ export class ClientObserver extends CommandObserver {
       this.#completeReply();
     // An internal command wraps the one that the client sent, which is recorded by itself.
     if (command.isInternal === undefined) this.#record(command, args);
-    if (this.#out.hasHeld) this.#out.releaseHeld();
   }
 
   override onCancel(): void {
@@ -174,6 +174,8 @@ export class ClientObserver extends CommandObserver {
 
   /** Called when no replies are outstanding. Completes the statistics of a command that replied later. */
   answered(): void {
+    // A write in time slices never ends if a snapshot replaces the data.
+    this.#isIncomplete = false;
     const record = this.#onAnswered;
     this.#onAnswered = undefined;
     record?.();
@@ -181,9 +183,10 @@ export class ClientObserver extends CommandObserver {
 
   /** Tracks the keys of a read-only command for CLIENT TRACKING, also if a script calls it. */
   #trackKeys(tracker: Tracker, command: Command, args: Arguments): void {
-    if (!tracker.tracksReads) return;
     if (command.script !== undefined) this.#script = command;
     else if (command.flags.includes("readonly")) {
+      this.#out.hasCacheableReply = true;
+      if (!tracker.tracksReads) return;
       const isInWrite = this.isInTransaction || this.#script?.isLogged === true;
       this.#server.tracking.reads(tracker, command, args, isInWrite);
     }
@@ -212,13 +215,14 @@ export class ClientObserver extends CommandObserver {
     const savedArgs = args.copy();
     this.#depth--;
     if (this.#mutesAccesses) this.#muteAccesses(false);
-    this.#isInSlices = true;
+    this.#isIncomplete = true;
     let spentMs = clock.monotonicMs() - this.#startMs;
     let replyBytes = this.#writtenBytes() - this.#writtenBefore;
     return (isGone) => {
       const writtenBefore = this.#writtenBytes();
       const startMs = clock.monotonicMs();
       this.#errorsBefore = this.#out.errors;
+      this.#out.isHolding = true;
       if (this.#out.length > limits.outputHighWaterBytes && this.#out.mayLend) this.#out.setAside();
       const isDone = slice(isGone);
       spentMs += clock.monotonicMs() - startMs;
@@ -228,9 +232,8 @@ export class ClientObserver extends CommandObserver {
         this.#logIfLarge(command, savedArgs, replyBytes);
         this.#recordDuration(command, savedArgs, spentMs);
         this.#show(command, savedArgs);
-        this.#isInSlices = false;
+        this.#isIncomplete = false;
         this.#completeReply();
-        if (this.#out.hasHeld) this.#out.releaseHeld();
       }
       return isDone;
     };
@@ -258,6 +261,7 @@ export class ClientObserver extends CommandObserver {
   override onTransactionStart(): void {
     this.#transactionAt = this.#out.length;
     this.isInTransaction = true;
+    this.#out.isHolding = true;
     this.#out.ownReplyBytes = 0;
     const { db, replyMode } = this.#connection.state;
     this.#before = { db, replyMode, protocol: this.#out.protocol, muted: this.#out.muted };
@@ -287,8 +291,10 @@ export class ClientObserver extends CommandObserver {
     this.#stats.calls[execCommand.id]!++;
     this.#recordDuration(execCommand, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
     this.#show(execCommand, execAlone);
-    if (this.#out.hasHeld) this.#out.releaseHeld();
-    this.#connection.late.execReply?.detach(this.#transactionAt);
+    const { execReply } = this.#connection.late;
+    if (execReply === undefined) return;
+    this.#isIncomplete = true;
+    execReply.detach(this.#transactionAt);
   }
 
   #muteAccesses(isMuted: boolean): void {

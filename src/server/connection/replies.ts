@@ -4,20 +4,32 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Server } from "../server.ts";
 import { ClientObserver } from "./client-observer.ts";
 import type { Connection } from "./connection.ts";
+import { ReplyQueue } from "./reply-queue.ts";
 
-/** The reply buffer of a client. It keeps push messages and MONITOR lines out of incomplete replies. */
+/** A push message, a MONITOR line, or an invalidation of CLIENT TRACKING. */
+type HeldOutput = PushMessage | string | { readonly invalidation: PushMessage };
+
+/**
+ * The reply buffer of a client, and the only path for its push messages and MONITOR lines.
+ *
+ * Whoever executes a command may remove its reply from the buffer, to postpone it or to replace it with an error.
+ * Messages therefore stay outside the buffer from the start of a command until the connection calls `releaseHeld`.
+ */
 export class ClientReplies extends ReplyWriter {
   override readonly observer: ClientObserver;
+  readonly queue: ReplyQueue = new ReplyQueue(this);
   /** Total reply bytes that server-handled commands such as INFO have written in the running transaction. */
   ownReplyBytes = 0;
   /** Total bytes passed to the client's stream. */
   sentBytes = 0;
-  /** Whether any output waits for `releaseHeld`. */
-  hasHeld = false;
+  /** Whether a command has started since the last `releaseHeld`, so that the end of the buffer may still be removed. */
+  isHolding = false;
+  /** Whether such a command has read keys that the client may cache. */
+  hasCacheableReply = false;
   /** Bytes of the held push messages. */
   heldBytes = 0;
-  /** The push messages and MONITOR lines that wait until the current reply is complete. */
-  #held: (PushMessage | string)[] = [];
+  /** The push messages and MONITOR lines that wait for `releaseHeld`. */
+  #held: HeldOutput[] = [];
   readonly #server: Server;
   readonly #connection: Connection;
 
@@ -67,23 +79,35 @@ export class ClientReplies extends ReplyWriter {
     this.observer.hasUnclaimedReply = false;
   }
 
-  /** Writes a push message, immediately or after the reply that is being written. */
+  override cut(length: number): Buffer {
+    // A blocking command is the last one, and may never be answered.
+    if (this.hasCacheableReply) this.queue.postponeRead(this.queue.owed - (this.#connection.mayWait ? 1 : 0));
+    return super.cut(length);
+  }
+
+  /** Writes a push message, immediately or after the reply of the running command. */
   override pushMessage(message: PushMessage): void {
-    if (this.observer.isReplying) {
-      this.#hold(message);
+    if (this.isHolding) {
+      this.#held.push(message);
       this.heldBytes += message.length;
     } else super.pushMessage(message);
   }
 
-  /** Writes a MONITOR line, ordered like a push message. */
-  monitorLine(line: string): void {
-    if (this.observer.isReplying) this.#hold(line);
-    else this.simple(line);
+  /** Like `pushMessage`, but writes the message again after any postponed reply to a read. */
+  pushInvalidation(invalidation: PushMessage): void {
+    if (this.isHolding) {
+      this.#held.push({ invalidation });
+      this.heldBytes += invalidation.length;
+    } else {
+      super.pushMessage(invalidation);
+      this.queue.repeatAfterReads(invalidation);
+    }
   }
 
-  #hold(output: PushMessage | string): void {
-    this.#held.push(output);
-    this.hasHeld = true;
+  /** Writes a MONITOR line, ordered like a push message. */
+  monitorLine(line: string): void {
+    if (this.isHolding) this.#held.push(line);
+    else this.simple(line);
   }
 
   /** Discards the MONITOR lines of a transaction that was rolled back. */
@@ -91,13 +115,16 @@ export class ClientReplies extends ReplyWriter {
     this.#held = this.#held.filter((output) => typeof output !== "string");
   }
 
-  /** Writes the held output after a reply, unless an enclosing reply is still incomplete. */
+  /** Writes the held output, unless a reply is incomplete. Call it only where no complete reply can be removed any more. */
   releaseHeld(): void {
-    if (this.observer.isReplying) return;
-    this.hasHeld = false;
+    if (!this.isHolding || this.observer.isReplying) return;
+    this.isHolding = false;
+    this.hasCacheableReply = false;
+    if (this.#held.length === 0) return;
     this.heldBytes = 0;
     for (const output of this.#held.splice(0)) {
       if (typeof output === "string") this.simple(output);
+      else if ("invalidation" in output) this.pushInvalidation(output.invalidation);
       else super.pushMessage(output);
     }
   }

@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
+import type { PushMessage } from "../../protocol/push-message.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 
 /**
@@ -13,16 +14,22 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
  *   INCR a    held until after reply 1 (QUEUED)
  *   EXEC      owed reply 2
  *   PING      held until after reply 2
+ *
+ * It also repeats the invalidations that overtake the reply to a read, since a client could otherwise cache that
+ * reply forever.
  */
 export class ReplyQueue {
   /** The number of accepted commands whose replies are outstanding. */
   owed = 0;
-  /** Memory of the held replies. */
+  /** Memory of the held replies and invalidations. */
   heldBytes = 0;
   readonly #out: ReplyWriter;
   readonly #held: Fifo<HeldReply> = new Fifo();
   /** Number of replies that were outstanding and have been written, since the connection opened. */
   #writtenCount = 0;
+  /** The value of `#writtenCount` at which all postponed replies to reads are written. */
+  #postponedUntil = 0;
+  #repeated: Fifo<{ readonly after: number; readonly message: PushMessage }> | undefined;
 
   constructor(out: ReplyWriter) {
     this.#out = out;
@@ -50,9 +57,27 @@ export class ReplyQueue {
     this.#writtenCount++;
     for (let next = this.#held.peek(); next?.after === this.#writtenCount; next = this.#held.peek()) {
       this.#held.shift();
-      this.heldBytes -= memoryOf(next);
+      this.heldBytes -= memoryOf(next.reply);
       this.#out.raw(next.reply);
     }
+    while (this.#repeated?.peek()?.after === this.#writtenCount) {
+      const { message } = this.#repeated.shift()!;
+      this.heldBytes -= memoryOf(message);
+      this.#out.pushMessage(message);
+    }
+  }
+
+  /** Records that one of the next `count` replies belongs to a read that has been executed already. */
+  postponeRead(count: number): void {
+    this.#postponedUntil = Math.max(this.#postponedUntil, this.#writtenCount + count);
+  }
+
+  /** Writes an invalidation again after the postponed replies to reads, if there are any. */
+  repeatAfterReads(message: PushMessage): void {
+    if (this.#postponedUntil <= this.#writtenCount) return;
+    this.#repeated ??= new Fifo();
+    this.#repeated.push({ after: this.#postponedUntil, message });
+    this.heldBytes += memoryOf(message);
   }
 
   /**
@@ -63,7 +88,7 @@ export class ReplyQueue {
     assert(this.owed > 0, "a reply is held only while earlier ones are outstanding");
     const held = { after: this.#writtenCount + this.owed, reply: this.#out.cut(before) };
     this.#held.push(held);
-    this.heldBytes += memoryOf(held);
+    this.heldBytes += memoryOf(held.reply);
   }
 }
 
@@ -73,7 +98,7 @@ interface HeldReply {
   readonly reply: Buffer;
 }
 
-/** Memory of a held reply: its bytes and two objects. */
-function memoryOf({ reply }: HeldReply): number {
-  return reply.length + 192;
+/** Memory of a held reply or message: its bytes and two objects. */
+function memoryOf({ length }: Buffer | PushMessage): number {
+  return length + 192;
 }

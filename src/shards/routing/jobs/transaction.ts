@@ -106,20 +106,16 @@ export class TransactionJob extends SingleJob {
         : numberOf(result) >= 0;
     if (!isExecuted) return reply;
     const replies = result === undefined ? [] : elementsOf(result);
-    const pushes = this.#performLocal(transaction, replies);
-    if (!isError(reply)) return Buffer.concat([arrayReply(replies), pushes]);
-    this.#client.out.raw(pushes);
-    return reply;
+    this.#performLocal(transaction, replies);
+    return isError(reply) ? reply : arrayReply(replies);
   }
 
   /**
    * Executes commands such as PING and PUBLISH, which the shard has skipped with an error, and replaces their replies.
-   * No member of the shard can execute them exactly once, because any may fail. Returns the messages that the client
-   * has published to itself.
+   * No member of the shard can execute them exactly once, because any may fail.
    */
-  #performLocal(transaction: Transaction, replies: Buffer[]): Buffer {
+  #performLocal(transaction: Transaction, replies: Buffer[]): void {
     const { out, state } = this.#client;
-    const pushes: Buffer[] = [];
     let at = -1;
     out.ownReplyBytes = 0;
     forEachCommand(transaction, (command, args) => {
@@ -129,14 +125,9 @@ export class TransactionJob extends SingleJob {
       if (this.#wrapsPublish && command.publishes === "channel") return;
       const before = out.length;
       this.#client.perform(command, args);
-      if (out.muted || out.length === before) return;
-      const written = out.cut(before);
-      const [reply = written] = elementsOf(arrayReply([written]));
-      replies[at] = reply;
-      pushes.push(written.subarray(reply.length));
+      if (out.length > before) replies[at] = out.cut(before);
     });
     if (transaction.usesConnectionState) state.db = transaction.db;
-    return Buffer.concat(pushes);
   }
 
   override plan(map: readonly ShardInfo[]): Part[] {

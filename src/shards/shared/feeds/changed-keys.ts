@@ -1,3 +1,4 @@
+import { expiry } from "../../../engine/state/changes.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { ShardParts, ShardTask } from "../../parts.ts";
 import { FeedReaders } from "./readers.ts";
@@ -13,7 +14,8 @@ export function changedKeyTasks(parts: ShardParts): ShardTask[] {
       // The source of a merge erases its keys, but they have not changed.
       if (own.state.phase === "merged") return;
       const label = (by && tracking.forwardedWriters.get(by)) ?? "";
-      for (const { revision, db, key } of changes) source.add({ revision, db, key, label });
+      for (const { revision, db, key, event } of changes)
+        source.add({ revision, db, key, label: event === expiry ? "" : label });
     }),
   );
   const writerOf = (label: string): ReplyWriter | undefined =>
