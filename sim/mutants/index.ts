@@ -1,5 +1,6 @@
 import { applications } from "./applications.ts";
 import { collections } from "./collections.ts";
+import { connections } from "./connections.ts";
 import { coordination } from "./coordination.ts";
 import { elections } from "./elections.ts";
 import { etcd } from "./etcd.ts";
@@ -30,6 +31,7 @@ export const mutants: readonly Mutant[] = [
   ...storage,
   ...reads,
   ...replies,
+  ...connections,
   ...pairs,
   ...readLeases,
   ...sessions,

@@ -9,7 +9,8 @@ import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 export function askEngine(engine: Engine, ...words: readonly string[]): Reply {
   const args = encodeArguments(words.map((word) => Buffer.from(word)));
   const out = new ReplyWriter();
-  engine.executor.read(commandOf(args), args, 0, out, engine.now);
+  const slice = engine.executor.read(commandOf(args), args, 0, out, engine.now);
+  if (typeof slice === "function") while (!slice());
   const decoder = new ReplyDecoder("text");
   decoder.push(out.buffer, out.length);
   decoder.next();

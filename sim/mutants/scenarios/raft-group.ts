@@ -14,6 +14,7 @@ const snapshots = { snapshotEntries: 7, snapshotLogBytes: 1, segmentBytes: 2_048
 const longFaults = { faultEvery: { minMs: 1, meanMs: 700 }, faultFor: { minMs: 300, meanMs: 700 } };
 const busy = { clients: 6, thinkMs: 20, depth: 8 };
 const loyal = { loyalty: 0.9, timeoutMs: 2_000, depth: 8, thinkMs: 40 };
+const crowd = { ...loyal, clients: 6, burst: 8, depth: 16, isAligned: true };
 const writers = { thinkMs: 20, readShare: 0.2, elementBytes: 60 };
 const readers = { clients: 9, thinkMs: 20, depth: 1, readShare: 0.8, timeoutMs: 2_000 };
 const slowElections = {
@@ -53,6 +54,13 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
     { knobs: { ...longFaults, snapshotEntries: 50 } },
   ),
   coordination: scenario({ seconds: 10, voters: 1, clients: 2, programs: 6 }),
+  crowds: scenario(
+    { seconds: 5, faults: ["partition"] },
+    {
+      knobs: { ...slowNetwork, ...longFaults, writeTimeoutMs: 300 },
+      workload: { ...crowd, modes: ["linearizable", "stale"] },
+    },
+  ),
   crashes: scenario({ seconds: 6, faults: ["crash", "machine off", "transfer"] }),
   "delayed-writes": scenario(
     { seconds: 10, clients: 1, applications: 1, faults: ["slow link", "partition"] },
@@ -262,6 +270,10 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
   snapshots: scenario(
     { seconds: 6, faults: ["crash", "partition"] },
     { knobs: { ...snapshots, ...longFaults }, workload: { thinkMs: 20 } },
+  ),
+  "transient-keys": scenario(
+    { seconds: 10 },
+    { knobs: slowNetwork, workload: { ...crowd, keys: ["a", "b"], flushChance: 0.05 } },
   ),
   "uneven-disks": scenario(
     { seconds: 5, voters: 4, faults: ["slow disk"] },
