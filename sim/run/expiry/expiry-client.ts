@@ -33,17 +33,19 @@ interface Round extends ExpiringData {
 
 /** No other client uses this database. */
 const db = "11";
-const ttlMs = 60;
+const ttlMs = 150;
 /** The key "clock" expires this long after the data, so its TTL shows whether a member's time has passed the data's end. */
 const clockMs = 2_000;
-const pauseMsMax = 1_000;
-const timeoutMs = 2_000;
-const connectionCount = 3;
+const pauseMsMax = 400;
+const timeoutMs = 1_000;
+const connectionCount = 8;
 const elementBytes = 8;
 const allKeys = [
   ...new Set(causes.flatMap((cause) => expiringData(cause, { ttlMs, lease: "", elementBytes }).keys)),
 ];
 const examples = [...stableReads, ...varyingReads];
+/** Counts and listings each have their own way to omit expired data, so they are drawn more often. */
+const listings = examples.filter((example) => !example.includes("@"));
 
 /**
  * Checks that no linearizable or leased read observes an expired key, field or lease. Each round creates short-lived
@@ -53,8 +55,6 @@ export class ExpiryClient {
   readonly violations: Violations = new Violations("expiry");
   /** Whether the client has left and closed its connections. */
   isAtRest = false;
-  /** The number of replies that were checked. */
-  checked = 0;
   readonly #parts: ExpiryClientParts;
   readonly #random: Prng;
   readonly #process: SimProcess;
@@ -83,7 +83,8 @@ export class ExpiryClient {
       while (this.#connections.length < connectionCount) this.#connections.push(this.#connect());
       const round = await this.#create(number);
       if (round !== undefined) await Promise.all(this.#connections.map((each) => this.#check(each, round)));
-      this.#connections.shift()!.close();
+      // The first connection creates the data, so it stays while its node works.
+      this.#connections[round === undefined ? 0 : 1 + this.#random.below(connectionCount - 1)]!.close();
     }
     for (const connection of this.#connections) connection.close();
     this.isAtRest = true;
@@ -117,26 +118,30 @@ export class ExpiryClient {
 
   async #check(connection: Connection, round: Round): Promise<void> {
     const random = this.#random;
-    const example = random.pick(examples);
+    const example = random.pick(random.chance(0.3) ? listings : examples);
     const read = readOf(example, random.pick(round.keys), round.lease);
     const time = ["PTTL", "clock"];
+    const { scheduler } = this.#parts;
+    const sentMs = scheduler.nowMs;
     const [leftMs] = await this.#send(connection, [time]);
-    if (typeof leftMs !== "number") return;
-    await this.#sleep(Math.max(0, leftMs - clockMs) + random.below(3));
+    if (typeof leftMs !== "number") {
+      connection.close();
+      return;
+    }
+    await this.#sleep(Math.max(0, sentMs + leftMs - clockMs + random.below(3) - scheduler.nowMs));
     const corrections = this.#corrections;
     const [before, early] = await this.#send(connection, [time, read]);
     const hasEnded = typeof before === "number" && before >= 0 && before <= clockMs;
     if (!hasEnded || !isResult(early) || corrections !== this.#corrections) return;
-    // EXISTS waits for the removal. The last two reads show that no flush, eviction or late write has changed the data.
+    // The log entry of DEL removes the data. The last two reads show that no flush, eviction or late write has changed the data.
     const [, late, survivors, number] = await this.#send(connection, [
-      ["EXISTS", ...round.keys],
+      ["DEL", "absent"],
       read,
       ["EXISTS", ...round.survivors],
       ["GET", "clock"],
     ]);
     const isIntact = survivors === round.survivors.length && number === String(round.number);
     if (!isResult(late) || !isIntact || round.extensions !== this.#extensions) return;
-    this.checked++;
     if (stableReads.includes(example) ? isDeepStrictEqual(early, late) : !show(early).includes("gone"))
       return;
     this.violations.add(
