@@ -6,6 +6,7 @@ import { lockLimits } from "./limits/locks.ts";
 import { memberLimits } from "./limits/members.ts";
 import { programLimits } from "./limits/programs.ts";
 import { regexLimits } from "./limits/regex.ts";
+import { retainedLimits } from "./limits/retained.ts";
 import { scriptLimits } from "./limits/scripts.ts";
 import { shardLimits } from "./limits/shards.ts";
 import { storageLimits } from "./limits/storage.ts";
@@ -20,6 +21,7 @@ export const limits: typeof commandLimits &
   typeof lockLimits &
   typeof memberLimits &
   typeof regexLimits &
+  typeof retainedLimits &
   typeof scriptLimits &
   typeof shardLimits &
   typeof programLimits = {
@@ -31,6 +33,7 @@ export const limits: typeof commandLimits &
   ...lockLimits,
   ...memberLimits,
   ...regexLimits,
+  ...retainedLimits,
   ...scriptLimits,
   ...shardLimits,
   ...programLimits,

@@ -1,3 +1,5 @@
+import { limits } from "../../base/limits.ts";
+
 /**
  * Maps revisions to write times with a resolution of about one second, so that OBJECT IDLETIME needs no
  * timestamp in each record. Older samples are downsampled. The data is local to this member and is lost on
@@ -13,7 +15,7 @@ export class WriteTimes {
     if (last >= 0 && nowMs - this.#times[last]! < intervalMs) return;
     this.#revisions.push(revision);
     this.#times.push(nowMs);
-    if (this.#times.length >= samplesMax) this.#thin();
+    if (this.#times.length >= limits.writeTimesMax) this.#thin();
   }
 
   /**
@@ -40,11 +42,10 @@ export class WriteTimes {
 
   /** Drops every second sample of the older half. */
   #thin(): void {
-    const kept = (_: number, i: number): boolean => i >= samplesMax / 2 || i % 2 === 0;
+    const kept = (_: number, i: number): boolean => i >= limits.writeTimesMax / 2 || i % 2 === 0;
     this.#revisions.splice(0, Number.POSITIVE_INFINITY, ...this.#revisions.filter(kept));
     this.#times.splice(0, Number.POSITIVE_INFINITY, ...this.#times.filter(kept));
   }
 }
 
 const intervalMs = 1_000;
-const samplesMax = 4_096;

@@ -46,7 +46,7 @@ export class CommitTimes {
     if (commitIndex === 0) return;
     const reconnectTimeMs = this.#wasDisconnected && commitIndex > lastIndex ? timeMs : undefined;
     this.#wasDisconnected = false;
-    if (commitIndex <= this.#sampledIndex || this.#samples.size >= samplesMax) return;
+    if (commitIndex <= this.#sampledIndex || this.#samples.size >= limits.commitTimesMax) return;
     this.#sampledIndex = commitIndex;
     this.#samples.push({ index: commitIndex, atMs, reconnectTimeMs });
   }
@@ -73,5 +73,3 @@ export class CommitTimes {
 const silenceMsMax = 1_000;
 /** The usual delay of a healthy follower is below this. Its clients may use stale reads, and need all messages. */
 const recentMs = 100;
-/** Limits the samples to a few MiB. Entries without a sample get the time of a later one. */
-const samplesMax = 32_768;

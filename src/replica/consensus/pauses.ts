@@ -20,10 +20,6 @@ interface Period {
 }
 
 /**
- * Maximum number of remembered pauses. Timeouts reach back a few seconds, in which far fewer pauses fit.
- */
-const periodsMax = 1_024;
-/**
  * A timeout grows by at most this many times the longest pause, and this many times `commandMsMax`. So a request
  * outlasts a few long commands, but an endless series of them does not suspend its timeout.
  */
@@ -106,7 +102,7 @@ export class Pauses implements PauseStats {
   }
 
   get recentMs(): number {
-    return this.#extend(recentServiceMs, periodsMax) - recentServiceMs;
+    return this.#extend(recentServiceMs, limits.pausesMax) - recentServiceMs;
   }
 
   /**
@@ -130,7 +126,7 @@ export class Pauses implements PauseStats {
     while (periods.length > 0 && periods.at(-1)!.toMs >= fromMs)
       fromMs = Math.min(fromMs, periods.pop()!.fromMs);
     periods.push({ fromMs, toMs });
-    if (periods.length > periodsMax) periods.shift();
+    if (periods.length > limits.pausesMax) periods.shift();
     if (toMs - fromMs < limits.longPauseMs) return;
     if (fromMs > this.#countedToMs) this.longCount++;
     this.longMs += toMs - Math.max(fromMs, this.#countedToMs);

@@ -70,7 +70,7 @@ export class PendingWork {
     this.#pendingMs -= work.estimatedMs;
     if (!isExecuted) return;
     const estimates = this.#msBySignature;
-    if (estimates.size > signaturesMax) estimates.clear();
+    if (estimates.size > limits.signaturesMax) estimates.clear();
     const slowStartMs = limits.pendingWorkMsMax / (growthPerBatch * work.total);
     // Writes are not timed individually, so each signature is assumed to have taken the whole time.
     const estimate = (count: number, beforeMs: number = slowStartMs): number =>
@@ -104,5 +104,3 @@ function signatureOfOne({ inner, innerAt }: Command, args: Arguments): number | 
 const toleranceMs = 50;
 /** Lets a fast script reach a thousand calls per batch after five commits. */
 const growthPerBatch = 4;
-/** Enough for hundreds of scripts with dozens of signatures each, in under 1 MiB. */
-const signaturesMax = 16_384;

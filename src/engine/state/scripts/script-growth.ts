@@ -1,3 +1,4 @@
+import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { parseKeyCount } from "../../../protocol/commands/keys.ts";
@@ -29,7 +30,7 @@ export class ScriptGrowth {
   }
 
   record(signature: number, bytes: number): void {
-    if (this.#bytesBySignature.size > signaturesMax) this.clear();
+    if (this.#bytesBySignature.size > limits.signaturesMax) this.clear();
     if (signature === this.#wanted) this.#wanted = undefined;
     const earlier = this.#bytesBySignature.get(signature) ?? 0;
     this.#bytesBySignature.set(signature, Math.max(bytes, Math.floor(earlier * decayPerSample)));
@@ -87,8 +88,6 @@ function hashOfScript({ bytes, start, end }: Arguments, index: number, isSource:
   return hash;
 }
 
-/** Enough for hundreds of scripts with dozens of signatures each, in under 1 MiB. */
-const signaturesMax = 16_384;
 /** Halves the weight of an unusually large call after 70 other samples. */
 const decayPerSample = 0.99;
 /** Measuring adds a tenth to a short script. The number is prime, so that alternating scripts are all sampled. */

@@ -1,3 +1,4 @@
+import { limits } from "../../../base/limits.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
 import type { Ownership } from "./ownership.ts";
 
@@ -12,8 +13,6 @@ type Use = Span & { readonly atMs: number };
 
 /** Within this period, a span is stored only if no earlier one contains it. */
 const periodMs = 10_000;
-/** The oldest spans beyond this number are dropped. Random keys add about 50 in each period. */
-const spansMax = 1_024;
 /** The interval of `skipsNext`. It is prime, so that it does not follow a pattern of the clients. */
 const sampleInterval = 31;
 
@@ -37,7 +36,7 @@ export class RecentSpans {
     return (
       this.#hasWideSpan &&
       this.#isInPeriod(nowMs) &&
-      ++this.#calls > spansMax &&
+      ++this.#calls > limits.slotSpansMax &&
       this.#calls % sampleInterval !== 0
     );
   }
@@ -58,7 +57,7 @@ export class RecentSpans {
     const id = min * slotCount + max;
     this.#uses.delete(id);
     this.#uses.set(id, { min, max, keys: span.keys, atMs });
-    if (this.#uses.size > spansMax) this.#uses.delete(this.#uses.keys().next().value!);
+    if (this.#uses.size > limits.slotSpansMax) this.#uses.delete(this.#uses.keys().next().value!);
   }
 
   latest(matches: (min: number, max: number) => boolean): Use | undefined {

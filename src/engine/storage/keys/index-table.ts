@@ -1,3 +1,5 @@
+import { limits } from "../../../base/limits.ts";
+
 /** Whether record `a` comes before record `b`, in an order that is the same on every member. */
 export type HandleOrder = (a: number, b: number) => boolean;
 
@@ -236,7 +238,7 @@ export class SegmentPool {
   }
 
   give(segment: Int32Array): void {
-    if (this.#spares.length < sparesMax) this.#spares.push(segment);
+    if (this.#spares.length < limits.spareSegmentsMax) this.#spares.push(segment);
   }
 
   dropSpares(): void {
@@ -258,8 +260,6 @@ const denseEntries = 614;
 const useBits = segmentBits + 1;
 const useMask = (1 << useBits) - 1;
 const segmentBytes = segmentSlots * 8;
-/** Maximum number of free segments retained for reuse (4 MiB). */
-const sparesMax = 64;
 const overrunSlots = 64;
 /** Number of possible hash values. Hashes have 31 bits. */
 const hashes = 2 ** 31;

@@ -1,10 +1,8 @@
+import { limits } from "../../../base/limits.ts";
 import { noteAllocation } from "../../../base/memory/allocations.ts";
 
 /** Bytes of one page. A handle has 17 bits for the offset in a page, in units of 8 bytes. */
 export const pageBytes: number = 1 << 20;
-
-/** Maximum number of empty pages retained for reuse (64 MiB). Others are left to the garbage collector. */
-const sparesMax = 64;
 
 /** One large buffer, viewed as bytes, as aligned 32-bit words and as a DataView. */
 export interface Page {
@@ -89,7 +87,7 @@ export class PagePool {
   }
 
   give(page: Page): void {
-    if (this.#spares.length >= sparesMax) {
+    if (this.#spares.length >= limits.sparePagesMax) {
       this.droppedBytes += page.touchedBytes;
       return;
     }
