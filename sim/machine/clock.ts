@@ -92,6 +92,7 @@ class SimTimer implements Timer {
     this.#delayMs = Math.max(delayMsMin, delayMs);
     this.#lateness = lateness;
     this.#task = task;
+    process.timers.add(this);
   }
 
   once(): this {
@@ -107,6 +108,7 @@ class SimTimer implements Timer {
 
   cancel(): void {
     this.#repeats = false;
+    this.#process.timers.delete(this);
     if (this.#event !== undefined) this.#event.isCancelled = true;
   }
 
@@ -125,5 +127,6 @@ class SimTimer implements Timer {
     this.#task();
     // The next interval starts now, however late this tick was. Missed ticks are not made up.
     if (this.#repeats) this.once();
+    else this.#process.timers.delete(this);
   }
 }

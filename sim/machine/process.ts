@@ -1,4 +1,5 @@
 import { assert } from "../../src/base/assert.ts";
+import type { Timer } from "../../src/platform/clock.ts";
 import type { Prng } from "../prng.ts";
 import type { EventOwner, Scheduler, SimEvent } from "../world/scheduler.ts";
 
@@ -12,6 +13,8 @@ export class SimProcess implements EventOwner {
   readonly scheduler: Scheduler;
   /** Counts the steps taken, so that observers can tell when the process has run. */
   steps = 0;
+  /** The timers that have neither ended nor been canceled. */
+  readonly timers: Set<Timer> = new Set();
   #isAlive = true;
   #isPaused = false;
   readonly #random: Prng;

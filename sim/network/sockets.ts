@@ -189,7 +189,7 @@ export class SimSockets {
 }
 
 /** One end of a connection. */
-class End implements DialledStream {
+export class End implements DialledStream {
   readonly process: SimProcess;
   readonly remoteAddress: string;
   readonly localAddress: string;

@@ -38,6 +38,7 @@ export class SimWatcher {
   #stream: WatchStream | undefined;
   #session: Session | undefined;
   #isLeaving = false;
+  #isClosed = false;
   /** Whether watches are refused because a member runs an older release. */
   #isRefused = false;
 
@@ -70,11 +71,13 @@ export class SimWatcher {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#session?.close();
     this.#session = undefined;
   }
 
   #step(): void {
+    if (this.#isClosed) return;
     const random = this.#random;
     if (this.#session?.isOver !== false) this.#connect();
     else if (!this.#isLeaving && random.chance(0.1)) this.#session.close();

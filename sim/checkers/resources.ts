@@ -1,0 +1,118 @@
+import { limits } from "../../src/base/limits.ts";
+import { pageBytes } from "../../src/engine/storage/memory/pages.ts";
+import { nodeBytesMax } from "../../src/engine/storage/trees/nodes.ts";
+import { commands } from "../../src/protocol/commands/table.ts";
+import { type Census, pathOf } from "./census.ts";
+
+/** Bounds by the names of a census. A bound also covers the names that continue its own with `.` or `[`. */
+export type Bounds = Readonly<Record<string, number>>;
+
+/**
+ * Finds what is larger in `census` than in `initial`, or than its bound if it has one. Returns a description for
+ * each such name.
+ */
+export function excessOf(census: Census, initial: Census, bounds: Bounds): Map<string, string> {
+  const excess = new Map<string, string>();
+  for (const [name, { size, field }] of census) {
+    const initialSize = initial.get(name)?.size ?? 0;
+    if (Math.abs(size) <= Math.abs(initialSize) && !(name in bounds)) continue;
+    const bound = bounds[name];
+    if (bound === undefined ? isCovered(name, bounds) : Math.abs(size) <= bound) continue;
+    const expected = bound === undefined ? `a new member has ${initialSize}` : `the bound is ${bound}`;
+    const path = pathOf(field.parent);
+    excess.set(name, `${name} is ${size}, but ${expected}${path === "" ? "" : ` (referenced by ${path})`}`);
+  }
+  return excess;
+}
+
+function isCovered(name: string, bounds: Bounds): boolean {
+  return [...name.matchAll(/[.[]/g)].some(({ index }) => name.slice(0, index) in bounds);
+}
+
+/** The limits before a run lowers them. Some bounds hold only for these, because buffers also have minimum sizes. */
+const defaults = { ...limits };
+
+/** The bound of names whose values do not measure memory, or that the code allocates once with a constant size. */
+const any = Number.POSITIVE_INFINITY;
+
+/**
+ * What a member may hold without clients and data, beyond what a new member holds. Before you add a name, check that
+ * clients cannot make it grow past the bound. Users can notice large bounds: list those in docs/reference/limits.md.
+ */
+export function boundsAtRest(nodes: number): Bounds {
+  return {
+    // Pools.
+    "PagePool.spares": limits.sparePagesMax,
+    "PagePool.spareBytes": limits.sparePagesMax * pageBytes,
+    "SegmentPool.spares": limits.spareSegmentsMax,
+    "OutputPool.spareBytes": limits.outputSpareBytes,
+    "OutputPool.spares[]": any,
+    ...each("ReplyWriter.buffer ReplyWriter.view", limits.spareReplyBytesMax),
+    ...each("Slab.bytes Slab.view", defaults.bulkBlockBytes),
+
+    // A structure that has been used keeps a segment or two, so that a key which comes and goes allocates nothing.
+    ...each("IndexTable.live IndexTable.segments IndexTable.uses DeadlineHeap.chunks", 2),
+    "RecentWaiters.keys": limits.databases,
+    "History.used": limits.databases,
+    ...each("RecentWaiters.commands RecentReads RecentSpans.reach Accesses.reportBytes", any),
+    // Each arena may have used every page number. `arenaBytes` and `tableBytes` measure the pages that they still hold.
+    ...each("Arena PagePool.users", any),
+    "tables.settings": any,
+    tableBytes: 2 * nodeBytesMax,
+    ...each("tables.scriptTime tables.scriptGrowth", 1),
+
+    // Reused cursors keep their last position, and the last command.
+    ...each("Arguments.start Arguments.end", 4 * defaults.argumentsKept),
+    "Arguments.count": defaults.argumentsKept,
+    "Arguments.bytes": defaults.itemBytesMax,
+    ...each("Span.bytes Span.view Node.bytes Node.view", defaults.itemBytesMax),
+    ...each("Node.count Node.offsets Node.prefixBytes Tree.count Tree.path Cause.length", any),
+
+    // Recent observations.
+    ...each("WriteTimes.revisions WriteTimes.times", limits.writeTimesMax),
+    ...each("LeaseHolders.recent LeaseHolders.older", limits.leaseHoldersKept),
+    "LagHistory.marks": limits.lagMarks,
+    "Pauses.periods": limits.pausesMax,
+    ...each("PendingWork.msBySignature ScriptGrowth.bytesBySignature", limits.signaturesMax + 1),
+    "CommitTimes.samples": limits.commitTimesMax,
+    "RecentSpans.uses": limits.slotSpansMax,
+    // One sample per tick of 100 ms.
+    "RecentRevisions.samples": limits.largeRevisionKeptMs / 100 + 1,
+    ...each("Usage.spans Usage.others Stats.durations", commands.length),
+    "Stats.errors": limits.errorCodesMax + 1,
+    "Users.compiled": limits.usersMax,
+    // Each abort takes one time limit, and removes the offenders whose last abort is two maximum delays ago.
+    "Throttle.offenders": 2 * limits.throttleFactorMax,
+    // The three settings that old releases relay.
+    "LegacyBridge.latest": 3,
+
+    // Each member has a session for its writes, and a view of the subscriber counts, which is numbered with one byte.
+    ...each("Sessions.byId SessionQueue.heap", nodes),
+    "ReplicatedCounts.views": 256,
+    ...each("Inflights.indexes Inflights.sizes", 2 * limits.inflightMessagesMax),
+
+    // Deleting keys removes neither log entries nor snapshots. These describe the files, which retention limits.
+    "EntryCache.bytes": limits.logCacheBytesMax,
+    ...each("EntryCache.entries Runs Segment SegmentChain.segments Retention SnapshotStore.kept", any),
+    ...each("Wal.configurations StoredLog.snapshot RecordGroup.bytes RecordGroup.parts[]", any),
+    ...each("Wal.options DataDirectory.parts Consensus.parts", any),
+
+    // The simulator's observers.
+    "Changes.listeners": 2,
+    "ObservedEngine.onCommand": any,
+
+    // Totals since the start, settings, and sums that are reset before their next use.
+    ...each("Stats Histogram.count Rate.lastCount Pauses.longCount Snapshotter.saves Repair.count", any),
+    ...each(
+      "Wal.appendedBytes LagHistory.first Holder.lateCount MemoryLimit AccessControl.loadedChangeCount",
+      any,
+    ),
+    ...each("GrowthLimit PagePool.droppedBytes ReplyWriter.bulkBytes History.entryBytes", any),
+    ...each("Reservations.reservedBytes Growth EvictionQueue.unmarkedBytes", any),
+    ...each("TransactionBudget.cachedBytes TransactionBudget.compiledBytes", any),
+  };
+}
+
+function each(names: string, bound: number): Bounds {
+  return Object.fromEntries(names.split(" ").map((name) => [name, bound]));
+}

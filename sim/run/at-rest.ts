@@ -1,0 +1,155 @@
+import { Rows, tables } from "../../src/engine/state/tables/tables.ts";
+import { Arena } from "../../src/engine/storage/memory/arena.ts";
+import { Span } from "../../src/engine/storage/trees/item.ts";
+import { engineVersionMax } from "../../src/engine/version.ts";
+import type { Reply } from "../../src/protocol/reply.ts";
+import { type CallArgument, call } from "../../src/replica/caller.ts";
+import { type Census, takeCensus } from "../checkers/census.ts";
+import { type Violation, Violations } from "../checkers/checker.ts";
+import { boundsAtRest, excessOf } from "../checkers/resources.ts";
+import { SimDisk } from "../disk/disk.ts";
+import { SimFile } from "../disk/disk-file.ts";
+import { SimClock } from "../machine/clock.ts";
+import { MachineTime } from "../machine/machine-time.ts";
+import { SimProcess } from "../machine/process.ts";
+import { End, SimSockets } from "../network/sockets.ts";
+import { Prng } from "../prng.ts";
+import { SimWorld } from "../world/world.ts";
+import { ClientLink } from "./client-link.ts";
+import { ClusterObserver } from "./cluster-observer.ts";
+import { NodeProcess, SimNode } from "./node.ts";
+import { serverOf } from "./node-server.ts";
+import { Recorder } from "./recorder.ts";
+
+export interface AtRestParts {
+  readonly seed: number;
+  readonly world: SimWorld;
+  readonly nodes: readonly SimNode[];
+  /** The current members of the cluster. */
+  readonly members: () => readonly SimNode[];
+  /** Runs the simulation until this time. */
+  readonly advance: (untilMs: number) => Promise<unknown>;
+}
+
+/** The time that the members get before the first census. It doubles while one of them holds too much. */
+const firstWaitMs = 250;
+/** The last wait. All waits together outlast every timeout of a request. */
+const waitMsMax = 32_000;
+
+/**
+ * The last phase of a run, after all clients have closed their connections. It deletes all data, and checks that each
+ * member then holds no more than a new one, apart from the bounds in checkers/resources.ts.
+ */
+export async function checkAtRest(parts: AtRestParts): Promise<readonly Violation[]> {
+  const { seed, world, nodes, members, advance } = parts;
+  const ids = new Set(nodes.map(({ id }) => id));
+  const initial = censusOf(await startNewMember(nodes[0]!), ids);
+  const bounds = boundsAtRest(ids.size);
+  // Background work, such as a snapshot, holds memory for a moment. So only what is too large in every census counts.
+  const suspects = new Map<NodeProcess, ReadonlyMap<string, string> | undefined>(
+    members().map(({ nodeProcess }) => [nodeProcess!, undefined]),
+  );
+  for (let waitMs = firstWaitMs; waitMs <= waitMsMax && suspects.size > 0; waitMs *= 2) {
+    for (const nodeProcess of suspects.keys()) timeOutLostClients(nodeProcess);
+    const leader = members().find(({ member }) => member?.leads)?.alive;
+    leader?.reach(() => void deleteData(leader, seed % 2 === 0 ? "DEL" : "FLUSHALL"));
+    await advance(world.scheduler.nowMs + waitMs);
+    for (const [nodeProcess, before] of suspects) {
+      const excess = excessOf(censusOf(nodeProcess, ids), initial, bounds);
+      for (const name of excess.keys()) if (before?.has(name) === false) excess.delete(name);
+      if (excess.size === 0 || !nodeProcess.process.isAlive) suspects.delete(nodeProcess);
+      else suspects.set(nodeProcess, excess);
+    }
+  }
+  const violations = new Violations("resources");
+  for (const [{ id }, excess] of suspects)
+    for (const text of excess!.values()) violations.add(`At rest on ${id}, ${text}.`);
+  return violations.all;
+}
+
+/** Starts a node like this one as the only member in a separate world, and returns its process after a short idle time. */
+async function startNewMember({ id, options }: SimNode): Promise<NodeProcess> {
+  const world = new SimWorld(new Prng(1), options.knobs);
+  const { scheduler } = world;
+  const first = { members: [{ id, isVoter: true, about: "1" }] };
+  const recorder = new Recorder(scheduler, () => 0);
+  const observer = new ClusterObserver(world, [], () => recorder, { first, convergeWithinUs: 0 });
+  const sockets = new SimSockets(scheduler, world.fork());
+  const node = new SimNode(
+    id,
+    { ...options, first, opened: (opened) => serverOf(opened, sockets, () => {}) },
+    observer,
+  );
+  world.network.oldReleases = 0;
+  node.machine = world.add(id, (platform) => node.start(platform));
+  node.machine.start();
+  await scheduler.runUntil(() => node.nodeProcess!.engine?.version === engineVersionMax, waitMsMax);
+  await scheduler.run(scheduler.nowMs + firstWaitMs);
+  return node.nodeProcess!;
+}
+
+/**
+ * Breaks the connections whose clients have vanished without a FIN, as TCP keepalive eventually does. The FIN of a
+ * throttled client follows commands that may wait for minutes, so its connection is reset too.
+ */
+function timeOutLostClients({ server }: NodeProcess): void {
+  for (const { stream, hold } of server!.clients.values()) {
+    if (stream instanceof End && !stream.hasEnded) stream.breaksSoon("ETIMEDOUT");
+    else if (hold.isWaitingFor("throttle")) stream.destroy();
+  }
+}
+
+/** Deletes all keys, histories, scripts and sessions. Leases expire. Errors are ignored, because the next census shows what is left. */
+async function deleteData({ engine, durable }: NodeProcess, command: "DEL" | "FLUSHALL"): Promise<void> {
+  const { keyspaces, history, scripts, sessions, etcdDatabase } = engine!;
+  const send = (db: number, ...words: readonly CallArgument[]): Promise<Reply> =>
+    call(durable!.replica, words, { db });
+  const used = keyspaces.filter(({ records }) => records > 0).map(({ db }) => db);
+  if (command === "FLUSHALL" && used.length > 0) void send(0, "FLUSHALL");
+  // FLUSHALL leaves the database that is reserved for etcd clients.
+  for (const db of used.filter((db) => command === "DEL" || (db > 0 && db === etcdDatabase))) {
+    const keys = await send(db, "KEYS", "*");
+    if (Array.isArray(keys) && keys.length > 0) void send(db, "DEL", ...(keys as Buffer[]));
+  }
+  for (const { db } of keyspaces) if (history.isKept(db)) void send(db, "ETCD", "STOPHISTORY");
+  if (scripts.count > 0) void send(0, "SCRIPT", "FLUSH");
+  for (const { id } of [...sessions.all()]) void send(0, "SESSION", "CLOSE", id);
+}
+
+/** The classes through which a member references the simulator. */
+const simulated = new Set<unknown>([
+  SimClock,
+  SimProcess,
+  MachineTime,
+  SimDisk,
+  SimFile,
+  End,
+  ClientLink,
+  NodeProcess,
+]);
+
+/** Measures a member. Any container may have one entry for each node in `ids`. */
+function censusOf({ server, durable, engine, process }: NodeProcess, ids: ReadonlySet<unknown>): Census {
+  let arenaBytes = 0;
+  const census = takeCensus(
+    [server!, durable!],
+    (value) => {
+      if (value instanceof Arena) arenaBytes += value.residentBytes;
+      // The definitions of commands are constants.
+      return simulated.has(value.constructor) || "fullName" in value;
+    },
+    (item) => ids.has(typeof item === "object" ? (item as { id?: unknown } | null)?.id : item),
+  );
+  const add = (name: string, size: number): void =>
+    void census.set(name, { size, field: { name, parent: undefined } });
+  add("timers", process.timers.size);
+  add("arenaBytes", arenaBytes - engine!.tables.residentBytes);
+  add("tableBytes", engine!.tables.usedBytes);
+  const rows = new Rows(engine!.tables);
+  for (const [name, table] of Object.entries(tables)) {
+    let count = 0;
+    for (rows.seek(table, new Span()); rows.isAt(table); rows.next()) count++;
+    add(`tables.${name}`, count);
+  }
+  return census;
+}
