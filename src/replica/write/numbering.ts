@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import { reached } from "../../base/reached.ts";
 import type { ForwardReply } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
+import { sessionLost } from "../errors.ts";
 import type { Batch } from "./batch.ts";
 
 /** Time after which a message that the leader has not acknowledged is sent again. */
@@ -114,16 +115,23 @@ export class Numbering {
     batch.number(this.#session, this.#next);
   }
 
-  /** Records that the batch with the next number was sent or appended for the first time. */
+  /**
+   * Records that the batch with the next number was sent or appended for the first time. It fails if its session was
+   * dropped meanwhile: an append can apply an earlier batch, which may find that the session has expired.
+   */
   begin(batch: Batch): void {
+    if (this.#session === 0) {
+      batch.error ??= sessionLost;
+      return;
+    }
     this.#next++;
     this.#inFlight.push(batch);
     this.#begunMs = this.#clock.monotonicMs();
   }
 
-  /** Records that this node, as the leader, has appended the batch that `next` returned. */
+  /** Records that this node, as the leader, has appended the batch that `next` returned, unless that was dropped meanwhile. */
   delivered(): void {
-    this.#delivered++;
+    if (this.next !== undefined) this.#delivered++;
   }
 
   /** Records that a message was sent to a remote leader. */

@@ -529,3 +529,21 @@ test("a follower does not hold back a large batch, or wait for a slow commit", (
   node.resume();
   assert.deepEqual(node.numbers, [1, 2, 3]);
 });
+
+test("a leader opens a new session if it loses the old one while it appends a batch", () => {
+  const node = Node.withSession();
+  node.leads = true;
+  node.propose = () => {
+    node.numbering.drop();
+    return 1;
+  };
+  const lost = node.batch();
+  node.offer(lost);
+  assert.match(lost.error ?? "", /^UNKNOWN_OUTCOME this node's session has expired/);
+  node.leads = false;
+  node.numbering.opened(session + 1, "n1:i:3");
+  const next = node.batch();
+  assert.ok(node.offer(next));
+  assert.deepEqual([next.session, next.sequence], [session + 1, 1]);
+  assert.equal(node.numbering.next, next, "it is repeated until the leader acknowledges it");
+});
