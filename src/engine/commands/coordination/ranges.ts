@@ -91,6 +91,8 @@ function range(x: Execution): void {
     count++;
     return true;
   });
+  const isTooLarge = scratch.bulkBytes > x.state.limits.listingBytesMax;
+  if (isRefused || lacksValue || isTooLarge) scratch.truncate(0);
   if (isRefused) return;
   x.work += count * stepsPerWalkedKey + scratch.bulkBytes;
   if (lacksValue) {
@@ -99,7 +101,7 @@ function range(x: Execution): void {
     );
     return;
   }
-  if (scratch.bulkBytes > x.state.limits.listingBytesMax) {
+  if (isTooLarge) {
     out.error(
       `TOO_LARGE RANGE would answer more than ${x.state.limits.listingBytesMax} bytes, use LIMIT${orMoreMemory(x.state.limits, "listingBytesMax")}`,
     );

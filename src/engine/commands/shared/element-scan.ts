@@ -56,6 +56,7 @@ export function scanElements(
   countWork();
   x.extraWork += bulks * stepsPerScannedItem;
   if (glob?.gaveUp) {
+    scratch.truncate(0);
     out.error(patternTooCostly);
     return;
   }
