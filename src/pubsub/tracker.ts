@@ -15,10 +15,19 @@ export interface TrackedClient {
   pushInvalidation(message: PushMessage): void;
 }
 
+/**
+ * Stands for a client in the table of tracked keys, where it stays until the keys change. `tracker` is undefined while
+ * tracking is off, so that the table keeps no closed connection in memory.
+ */
+export interface Reader {
+  tracker: Tracker | undefined;
+}
+
 /** The CLIENT TRACKING settings and state of one client. */
 export class Tracker {
   readonly #client: TrackedClient;
   readonly #clientOf: (id: number) => TrackedClient | undefined;
+  readonly reader: Reader = { tracker: undefined };
   isOn = false;
   /** REDIRECT: ID of the client that receives the invalidations instead; 0 for no redirection. */
   redirect = 0;

@@ -10,7 +10,7 @@ import { NameMap } from "./name-map.ts";
 import { PendingFlushes } from "./pending-flushes.ts";
 import { Prefixes } from "./prefixes.ts";
 import { type TrackedRead, TrackedReads } from "./tracked-reads.ts";
-import type { Tracker } from "./tracker.ts";
+import type { Reader, Tracker } from "./tracker.ts";
 
 export interface TrackingParts {
   readonly limits: { readonly trackedBytesMax: number };
@@ -56,7 +56,7 @@ export class Tracking {
    * Maps each tracked key (as latin1) to the clients that may have cached it. Most keys have only one client,
    * which is stored without a Set.
    */
-  readonly #readers: NameMap<Tracker | Set<Tracker>> = new NameMap();
+  readonly #readers: NameMap<Reader | Set<Reader>> = new NameMap();
   #readersBytes = 0;
   /** Number of tracked (key, client) pairs. */
   copies = 0;
@@ -94,6 +94,7 @@ export class Tracking {
   /** Registers a client that has turned tracking on. */
   add(tracker: Tracker): void {
     this.trackers.add(tracker);
+    tracker.reader.tracker = tracker;
     if (this.#stop !== undefined) return;
     this.#hadLeader = this.#parts.hasLeader();
     this.#stop = this.#parts.events.listen(this.#committed.bind(this));
@@ -101,6 +102,7 @@ export class Tracking {
 
   /** Unregisters a client that has turned tracking off or disconnected. */
   remove(tracker: Tracker): void {
+    tracker.reader.tracker = undefined;
     this.prefixes.leave(tracker);
     for (const read of tracker.forwardedReads) this.#forwarded.remove(read);
     if (!this.trackers.delete(tracker) || this.trackers.size > 0) return;
@@ -199,13 +201,14 @@ export class Tracking {
     for (let i = 0; i < Math.min(count, evictionBatchSize); i++) {
       const { done, value: key } = keys.next();
       if (done) return;
-      if ([...this.#readersOf(key)].some((reader) => trackers.has(reader))) this.#invalidate(key, undefined);
+      if ([...this.#readersOf(key)].some(({ tracker }) => tracker !== undefined && trackers.has(tracker)))
+        this.#invalidate(key, undefined);
     }
     if (count > evictionBatchSize)
       this.#parts.clock.nextTurn(() => this.#evictKeysOf(trackers, keys, count - evictionBatchSize));
   }
 
-  #readersOf(key: string): Iterable<Tracker> {
+  #readersOf(key: string): Iterable<Reader> {
     const found = this.#readers.get(key)!;
     return found instanceof Set ? found : [found];
   }
@@ -286,16 +289,17 @@ export class Tracking {
   #track(key: string, tracker: Tracker): void {
     tracker.flushedShards = undefined;
     const readers = this.#readers.get(key);
-    if (readers === tracker || (readers instanceof Set && readers.has(tracker))) return;
+    const { reader } = tracker;
+    if (readers === reader || (readers instanceof Set && readers.has(reader))) return;
     this.copies++;
     if (readers === undefined) {
-      this.#readers.set(key, tracker);
+      this.#readers.set(key, reader);
       this.#readersBytes += key.length + readerBytes;
     } else if (!(readers instanceof Set)) {
-      this.#readers.set(key, new Set([readers, tracker]));
+      this.#readers.set(key, new Set([readers, reader]));
       this.#readersBytes += readerBytes;
     } else {
-      readers.add(tracker);
+      readers.add(reader);
       this.#readersBytes += readerBytes;
     }
   }
@@ -335,9 +339,9 @@ export class Tracking {
     this.copies -= copies;
     this.#readersBytes -= key.length + readerBytes * copies;
     const message = new Invalidation([key]);
-    for (const reader of readers)
-      if (reader.isOn && !reader.isBroadcast && !(reader.noLoop && reader.out === by))
-        reader.sendInvalidation(message);
+    for (const { tracker } of readers)
+      if (tracker?.isOn && !tracker.isBroadcast && !(tracker.noLoop && tracker.out === by))
+        tracker.sendInvalidation(message);
   }
 
   /** Evicts one key from the table, invalidating it as if it had changed. */
@@ -379,9 +383,10 @@ export class Tracking {
     }
     if (named.size === 0) return;
     for (const key of this.#readers.keys())
-      for (const reader of this.#readersOf(key)) {
-        const keys = named.get(reader);
-        if (keys?.push(key) === keysPerMessage) reader.sendInvalidation(new Invalidation(keys.splice(0)));
+      for (const { tracker } of this.#readersOf(key)) {
+        if (tracker === undefined) continue;
+        const keys = named.get(tracker);
+        if (keys?.push(key) === keysPerMessage) tracker.sendInvalidation(new Invalidation(keys.splice(0)));
       }
     for (const [tracker, keys] of named)
       if (keys.length > 0) tracker.sendInvalidation(new Invalidation(keys));
