@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import type { Clock } from "../platform/clock.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
 import { execCommand } from "../protocol/commands/table.ts";
 import type { Replica, Request, Store } from "../replica/contract.ts";
 import { type HeldClient, WaitList } from "../replica/hold.ts";
@@ -53,6 +53,8 @@ export class Throttle {
   readonly #replica: () => Target;
   readonly #offenders = new Map<string, Offender>();
   readonly #held: WaitList;
+  /** The timer that releases each held client. */
+  readonly #timers = new Map<Client, Timer>();
   /** When the last delay ends; 0 if none is running. */
   #untilMs = 0;
 
@@ -93,6 +95,12 @@ export class Throttle {
     return this.#untilMs > 0 && this.#holds(client, request);
   }
 
+  /** Cancels the timer of a client, which would keep a closed connection in memory until its delay ends. */
+  forget(client: Client): void {
+    this.#timers.get(client)?.cancel();
+    this.#timers.delete(client);
+  }
+
   /** Ends all delays, because the node stops. */
   end(): void {
     this.#offenders.clear();
@@ -125,7 +133,12 @@ export class Throttle {
 
   #hold(client: Client, forMs: number): true {
     this.#held.add(client);
-    this.#clock.after(Math.ceil(forMs) + 1, () => this.#held.release(client));
+    this.forget(client);
+    const timer = this.#clock.after(Math.ceil(forMs) + 1, () => {
+      this.#timers.delete(client);
+      this.#held.release(client);
+    });
+    this.#timers.set(client, timer);
     return true;
   }
 }
