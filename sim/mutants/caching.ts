@@ -22,4 +22,14 @@ export const caching: readonly Mutant[] = [
     right: "this.#track(reads[next].key, reads[next].tracker);",
     wrong: ";",
   },
+  {
+    name: "invalidation-lost-with-reply",
+    bug: "An invalidation is written into the reply buffer after its command, and is dropped if an error replaces the reply.",
+    rule,
+    foundBy: ["simulator"],
+    file: "server/connection/replies.js",
+    right: "pushInvalidation(invalidation) {",
+    wrong:
+      "pushInvalidation(invalidation) { if (!this.observer.isReplying) return super.pushMessage(invalidation);",
+  },
 ];
