@@ -177,6 +177,11 @@ const replayRules = {
   lastExistingEntry: 11,
   /** The keys of an expired lease, and a hash whose fields have all expired, are missing even before their removal. */
   immediateExpiry: 11,
+  /**
+   * Elements that are put back for a disconnected client keep their order and TTL whichever member returns them, and are
+   * dropped if their key was overwritten, renamed, evicted or swapped.
+   */
+  guardedReturns: 11,
 } as const;
 
 /**

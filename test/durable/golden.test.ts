@@ -270,6 +270,17 @@ async function writeOffers(run: DurableRun, key: string): Promise<void> {
   assert.match(await client.call("XPENDING", stream, "g"), /kvorum:undelivered/);
 }
 
+/** Puts an element back. The first call gets a ticket, and the second needs that and the record of the first element. */
+async function writeReturn(run: DurableRun, earlierTicket: string | undefined): Promise<string> {
+  const client = run.client();
+  const ticket = earlierTicket ?? (await client.call("KVORUM", "TRACK", "returning", "0")).slice(1, -2);
+  const pop = earlierTicket === undefined ? "1" : "2";
+  assert.equal(await client.call("KVORUM", "RETURN", "returning", ticket, "LEFT", `${pop}-0`, pop), ":1\r\n");
+  // Records that are left would make the node log an entry as soon as it is opened.
+  if (earlierTicket !== undefined) await client.call("KVORUM", "ADVANCE", String(2 * limits.returnRecordMs));
+  return ticket;
+}
+
 /** Logs a script that is within its growth limit, and one that is not. */
 async function writeLimitedScripts(run: DurableRun): Promise<void> {
   const grow = (softBytes: number): Promise<string> => {
@@ -286,6 +297,7 @@ async function writeGolden(folder: string): Promise<void> {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 4_096 });
   const client = run.client();
+  let ticket: string | undefined;
   for (const [commands, isSaved] of [
     [inSnapshot, true],
     [inLog, false],
@@ -301,6 +313,7 @@ async function writeGolden(folder: string): Promise<void> {
       () => client.call("DBSIZE"),
     );
     await writeOffers(run, `offered ${isSaved}`);
+    ticket = await writeReturn(run, ticket);
     await writeLimitedScripts(run);
     if (isSaved) await run.durable.save(true);
   }

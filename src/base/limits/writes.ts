@@ -46,6 +46,13 @@ export const writeLimits = {
    */
   movedElementDepthMax: 100_000,
   /**
+   * For one to two times this duration, the engine remembers a list element that was put back, so that other members can
+   * insert theirs in order. It exceeds the write timeout and an election. A change needs a new engine version.
+   */
+  returnRecordMs: 30_000,
+  /** The most elements that it remembers. Each takes 60 to 1,000 bytes. A change needs a new engine version. */
+  returnedElementsMax: 20_000,
+  /**
    * The newest blocked commands are kept as JavaScript objects, and only later written as rows to the
    * internal tables. These limit their total number of keys and the size of each command. Writing all their
    * rows at once takes a few milliseconds. The limits do not affect any reply.

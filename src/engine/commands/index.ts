@@ -29,6 +29,7 @@ import { advanceCommands } from "./internal/advance.ts";
 import { extendCommands } from "./internal/extend.ts";
 import { linkSessionCommands } from "./internal/link-sessions.ts";
 import { longArgumentCommands } from "./internal/long-arguments.ts";
+import { returnCommands } from "./internal/returns.ts";
 import { sessionCommands } from "./internal/sessions.ts";
 import { settingCommands } from "./internal/settings.ts";
 import { userCommands } from "./internal/users.ts";
@@ -153,6 +154,7 @@ const engineCommands: EngineCommands = {
   ...functionCommands,
   ...scriptUserCommands,
   ...waitCommands,
+  ...returnCommands,
   ...extendCommands,
   ...advanceCommands,
   ...listWaitCommands,

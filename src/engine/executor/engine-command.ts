@@ -73,14 +73,14 @@ export interface Blocking {
   /** Reverts `serve` for a client that was not confirmed. Returns false, and changes nothing, if there is nothing to revert. */
   readonly undo: (x: Execution, held: HeldCommand) => boolean;
   /**
-   * Returns the command that restores the elements of a client that disconnected after it was confirmed. `key` and
-   * `taken` come from the RESP2 reply that it would have received. Use "nothing" if no data is lost, as with
-   * BLMOVE.
+   * Where the elements belong if the client disconnects while its reply is in flight. Use "nothing" if no data is lost, as
+   * with BLMOVE.
    */
-  readonly giveBack:
-    | ((key: Buffer, taken: readonly unknown[], args: Arguments) => readonly (string | Buffer)[])
-    | "nothing";
+  readonly returnsTo: ((args: Arguments) => ReturnTarget) | "nothing";
 }
+
+/** An end of a list, or a sorted set. */
+export type ReturnTarget = "left" | "right" | "scores";
 
 /**
  * A keyspace event and its `notify-keyspace-events` class. Events of class "silent" are delivered only to

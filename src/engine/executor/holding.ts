@@ -56,43 +56,48 @@ export function confirmHeld(x: Execution, waiter: Waiter<Served>): void {
  * Undoes the held commands among waiters that are about to be removed. One that cannot be undone, for example because
  * its key was deleted, gets its reply, since its client may be connected after all. Returns the other waiters.
  */
-export function undoHeld({ state, executor }: Execution, waiters: readonly Waiter[]): readonly Waiter[] {
+export function undoHeld(x: Execution, waiters: readonly Waiter[]): readonly Waiter[] {
   const held = waiters.filter(isServed);
-  const followers = laterListPops(state, held);
+  const firstPops = new Map<string, number>();
+  for (const waiter of held.filter(isHeldListPop)) {
+    const list = poppedList(waiter);
+    firstPops.set(list, Math.min(waiter.state.revision, firstPops.get(list) ?? Number.POSITIVE_INFINITY));
+  }
+  const answered = undoWithLaterPops(x, held, firstPops);
+  return waiters.filter((waiter) => !answered.has(waiter));
+}
+
+/** Undoes the held pops after a revision from the list in argument `key`, before an earlier element is put back. */
+export function undoLaterPops(x: Execution, key: number, revision: number): void {
+  if (x.state.waiters.held.bytes > 0) undoWithLaterPops(x, [], new Map([[listName(x, key), revision]]));
+}
+
+/**
+ * Undoes `held`, and returns those that got their replies instead. It also undoes the other held pops from each list of
+ * `firstPops` after that revision. They are served again, so that the list keeps its order if their clients are gone too.
+ */
+function undoWithLaterPops(
+  { state, executor }: Execution,
+  held: readonly Waiter<Served>[],
+  firstPops: ReadonlyMap<string, number>,
+): ReadonlySet<Waiter> {
+  const ids = new Set(held.map(({ id }) => id));
+  const isLater = (waiter: Waiter<Served>): boolean =>
+    !ids.has(waiter.id) &&
+    waiter.state.revision > (firstPops.get(poppedList(waiter)) ?? Number.POSITIVE_INFINITY);
+  const later = firstPops.size === 0 ? [] : state.waiters.all().filter(isHeldListPop).filter(isLater);
   const answered = new Set<Waiter>();
   // Starting with the last pop restores the order of a list.
-  for (const waiter of [...held, ...followers].sort((a, b) => b.state.revision - a.state.revision)) {
+  for (const waiter of [...held, ...later].sort((a, b) => b.state.revision - a.state.revision)) {
     const isUndone = executor.undo(waiter);
-    if (followers.has(waiter)) {
+    if (!ids.has(waiter.id)) {
       if (isUndone) state.waiters.withdraw(waiter);
     } else if (!isUndone) {
       sendHeld(state, waiter);
       answered.add(waiter);
     }
   }
-  return waiters.filter((waiter) => !answered.has(waiter));
-}
-
-/**
- * Returns the other held commands that have popped from a list after one of `undone` did. They are undone too and
- * then served again, so that the list keeps its order if their clients turn out to be gone as well.
- */
-function laterListPops({ waiters }: State, undone: readonly Waiter<Served>[]): ReadonlySet<Waiter<Served>> {
-  const firstPops = new Map<string, number>();
-  for (const waiter of undone.filter(isHeldListPop)) {
-    const list = poppedList(waiter);
-    firstPops.set(list, Math.min(waiter.state.revision, firstPops.get(list) ?? Number.POSITIVE_INFINITY));
-  }
-  if (firstPops.size === 0) return new Set();
-  const ids = new Set(undone.map(({ id }) => id));
-  const isLater = (waiter: Waiter<Served>): boolean =>
-    waiter.state.revision > (firstPops.get(poppedList(waiter)) ?? Number.POSITIVE_INFINITY);
-  return new Set(
-    waiters
-      .all()
-      .filter(isHeldListPop)
-      .filter((each) => !ids.has(each.id) && isLater(each)),
-  );
+  return answered;
 }
 
 function isHeldListPop(waiter: Waiter): waiter is Waiter<Served> {
@@ -100,8 +105,12 @@ function isHeldListPop(waiter: Waiter): waiter is Waiter<Served> {
 }
 
 /** Identifies the list that has served a held pop. */
-function poppedList({ db, args, state }: Waiter<Served>): string {
-  return `${db} ${args.text(state.keys[0]!)}`;
+function poppedList(waiter: Waiter<Served>): string {
+  return listName(waiter, waiter.state.keys[0]!);
+}
+
+function listName({ db, args }: Waiter | Execution, key: number): string {
+  return `${db} ${args.text(key)}`;
 }
 
 /** Ends the blocked command with this session and sequence number, if any, because it was resent on another connection. */

@@ -35,6 +35,14 @@ export function slotRefusal(state: State, command: Command, args: Arguments, db:
   return refusal === "" || isAnsweredBySession(state, command, args, refusal) ? "" : refusal;
 }
 
+/** Like `slotRefusal`, for the key in argument `key` of an internal command. It may be called without shards. */
+export function keyRefusal({ shard }: State, args: Arguments, key: number, db: number): string {
+  if (!shard.isActive) return "";
+  if (db !== 0) return shard.ownership.shard === homeShard ? "" : moved(shard, 0);
+  const slot = keySlot(args.bytes, args.start[key]!, args.end[key]!);
+  return refusalOfSlots(shard, slot, slot);
+}
+
 /**
  * Returns the error for a script's command that would silently miss the keys of other shards, or "". With
  * `coversOneShard` or `redirect moved`, a command on all keys concerns one shard, as in Redis Cluster.

@@ -52,9 +52,9 @@ export class Databases {
    * a long-running read or an uncommitted transaction needs the old keys, the database gets a new keyspace.
    */
   clear(db: number): boolean {
-    const { history, leases, changes, waiters, shard } = this.#parts;
+    const { history, leases, changes, waiters, returns, shard } = this.#parts;
     const keyspace = this.keyspaces[db]!;
-    waiters.sources?.flushed(db);
+    if (returns.isTracking) returns.flushed(db);
     if (keyspace.records === 0) return false;
     if (db === 0) shard.updateImport({ status: "invalid", keys: 0 });
     if (history.isKept(db)) history.clears(keyspace);
@@ -69,7 +69,8 @@ export class Databases {
 
   /** Swaps the keys of two databases. Returns false if that changes nothing. */
   swap(first: number, second: number): boolean {
-    const { history, leases, changes, waiters } = this.#parts;
+    const { history, leases, changes, waiters, returns } = this.#parts;
+    if (returns.isTracking) returns.swapped(first, second);
     const one = this.keyspaces[first]!;
     const other = this.keyspaces[second]!;
     if (one === other || one.records + other.records === 0) return false;

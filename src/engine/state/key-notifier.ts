@@ -7,6 +7,7 @@ import { Span } from "../storage/trees/item.ts";
 import type { Changes } from "./changes.ts";
 import type { History } from "./history/history.ts";
 import type { Leases } from "./leases.ts";
+import type { Returns } from "./returns/returns.ts";
 import type { ShardState } from "./shard/shard-state.ts";
 import type { Waiters } from "./waiters/waiters.ts";
 
@@ -16,6 +17,7 @@ export interface KeyDependents {
   readonly history: History;
   readonly leases: Leases;
   readonly waiters: Waiters;
+  readonly returns: Returns;
   readonly shard: ShardState;
 }
 
@@ -26,14 +28,16 @@ export class KeyNotifier implements KeyObserver {
   readonly #history: History;
   readonly #leases: Leases;
   readonly #waiters: Waiters;
+  readonly #returns: Returns;
   readonly #shard: ShardState;
 
-  constructor(keyspace: Keyspace, { changes, history, leases, waiters, shard }: KeyDependents) {
+  constructor(keyspace: Keyspace, { changes, history, leases, waiters, returns, shard }: KeyDependents) {
     this.#keyspace = keyspace;
     this.#changes = changes;
     this.#history = history;
     this.#leases = leases;
     this.#waiters = waiters;
+    this.#returns = returns;
     this.#shard = shard;
   }
 
@@ -71,6 +75,15 @@ export class KeyNotifier implements KeyObserver {
   /** If the key holds a stream, wakes its blocked readers so that they learn of its deletion. */
   droppingCollection(handle: number): void {
     if (this.#waiters.count > 0 && kindOf(this.#keyspace.arena, handle) === kinds.stream) this.ready(handle);
+  }
+
+  overwriting(bytes: Buffer, from: number, to: number): void {
+    if (this.#returns.isTracking) this.#returns.discarded(this.#keyspace.db, key.set(bytes, from, to));
+  }
+
+  discarding(handle: number): void {
+    const { db, arena } = this.#keyspace;
+    if (this.#returns.isTracking) this.#returns.discarded(db, readKeyOf(arena, handle, key));
   }
 
   removing(handle: number, isExpired: boolean): void {

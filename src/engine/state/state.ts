@@ -19,6 +19,7 @@ import { History } from "./history/history.ts";
 import { RangeCountCache } from "./history/range-count-cache.ts";
 import { Leases } from "./leases.ts";
 import { type LongArgument, LongArguments } from "./long-arguments/long-arguments.ts";
+import { Returns } from "./returns/returns.ts";
 import { Functions } from "./scripts/functions.ts";
 import { GrowthLimit } from "./scripts/growth-limit.ts";
 import { ScriptGrowth } from "./scripts/script-growth.ts";
@@ -88,6 +89,8 @@ export class State {
   readonly leases: Leases;
   /** Blocked commands. */
   readonly waiters: Waiters;
+  /** The popped elements that may be put back. */
+  readonly returns: Returns;
   /** The script cache, for EVALSHA. */
   readonly scripts: Scripts;
   /** The time limit of scripts and transactions. */
@@ -148,7 +151,8 @@ export class State {
     this.historyRows = new Tables(pages, context);
     this.history = new History(this);
     this.leases = new Leases(this.tables, context);
-    this.waiters = new Waiters(this.tables, context, pages);
+    this.returns = new Returns(this);
+    this.waiters = new Waiters(this.tables, context, pages, this.returns);
     this.scripts = new Scripts(this.tables, this);
     this.scriptTime = new ScriptTime(this.tables, this);
     this.budget = new TransactionBudget(this.scriptTime, this);
@@ -324,6 +328,7 @@ export class State {
       endWaiters(this, limit);
       this.waiters.flushIfShortOfPages();
     }
+    if (this.returns.earliest <= context.now) this.returns.expire(limit);
     return removed + this.sessions.expire(limit - removed);
   }
 
@@ -345,6 +350,7 @@ export class State {
     this.databases.commit();
     this.tables.commit();
     this.waiters.commit();
+    this.returns.commit();
     this.history.commit();
   }
 
@@ -353,6 +359,7 @@ export class State {
     this.growthLimit.undo();
     this.databases.undo();
     this.history.undo();
+    this.returns.undo();
     if (this.tables.undo()) this.reloadTables();
     if (this.waiters.hasReady) this.waiters.takeReady();
     this.changes.drop();
@@ -497,6 +504,7 @@ export class State {
     this.history.reload();
     this.leases.reload();
     this.waiters.reload();
+    this.returns.reload();
     this.scripts.reload();
     this.scriptTime.reload();
     this.growthLimit.reload();
@@ -516,6 +524,7 @@ export class State {
     this.tables.clear();
     this.subscribers.reset();
     this.waiters.clear();
+    this.returns.clear();
     this.historyRows.clear();
     this.history.clear();
     this.reloadTables();

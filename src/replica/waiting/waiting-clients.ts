@@ -6,14 +6,15 @@ import type { Reserved, Served } from "../../engine/state/waiters/waiter-state.t
 import type { Arguments } from "../../protocol/arguments.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { Call, type CallTarget } from "../caller.ts";
+import { Call, type CallTarget, encodeCall } from "../caller.ts";
 import { LATER, type Origin, type WaitingCommands } from "../contract.ts";
 import { unknownWait } from "../errors.ts";
 import type { Batch } from "../write/batch.ts";
 import { Confirmations } from "./confirmations.ts";
 import { Departures, type DeparturesParts } from "./departures.ts";
-import { canGiveBack, giveBack } from "./give-back.ts";
+import { GiveBacks } from "./give-backs.ts";
 import { type KeptReplies, reportRefusal } from "./kept-replies.ts";
+import { canGiveBack } from "./popped.ts";
 import { Probes } from "./probes.ts";
 import { WaitPrefix } from "./wait-prefix.ts";
 
@@ -32,6 +33,8 @@ interface Client {
   readonly batch: Batch | undefined;
   /** The refusal that the client gets once its waiter is removed. */
   dismissal?: string;
+  /** If the client has left, the expiry times of the keys just before the reply. */
+  deadlines?: ReadonlyMap<string, number>;
 }
 
 /** A blocking command to resubmit, because it was removed while its member seemed to be down. */
@@ -57,6 +60,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #parts: WaitingClientsParts;
   readonly #prefix: WaitPrefix;
   readonly #probes: Probes;
+  readonly #giveBacks: GiveBacks;
   readonly #clients = new Map<number, Client>();
   readonly #ids = new Map<Origin, number>();
   /** The clients for which `leave` was called, and whether each would still read a reply. */
@@ -78,6 +82,9 @@ export class WaitingClients implements Callers, WaitingCommands {
     this.#parts = parts;
     this.#prefix = new WaitPrefix(parts.id);
     this.#probes = new Probes(parts.clock);
+    this.#giveBacks = new GiveBacks(parts.engine, (words, db, done) =>
+      this.#write(encodeCall(words), db, done),
+    );
     this.departures = new Departures(parts);
     this.confirmations = new Confirmations({
       ...parts,
@@ -147,7 +154,8 @@ export class WaitingClients implements Callers, WaitingCommands {
     if (client === undefined) return out;
     const { origin } = client;
     const hasLeft = this.#hasLeft(origin, waiter);
-    // `giveBack` parses the reply as RESP2.
+    if (hasLeft) client.deadlines = this.#giveBacks.deadlinesOf(waiter);
+    // `GiveBacks` parses the reply as RESP2.
     out.protocol = hasLeft ? 2 : origin.out.protocol;
     return !hasLeft && this.#mayAnswer(client) ? origin.out : out;
   }
@@ -159,30 +167,10 @@ export class WaitingClients implements Callers, WaitingCommands {
     if (client === undefined) return;
     const { origin, batch } = client;
     if (this.#hasLeft(origin, waiter)) {
-      this.#giveBack(waiter, this.#out.cut(0));
+      this.#giveBacks.add(waiter, this.#out.cut(0), client.deadlines ?? new Map());
       if (!origin.isGone) origin.answered();
     } else if (this.#mayAnswer(client)) origin.answered();
     else this.#parts.kept!.keep(origin, batch!, this.#out.cut(0), this.#parts.clock.monotonicMs());
-  }
-
-  /** Puts back the elements of a client that has left. A client's own session keeps them until it reconnects. */
-  #giveBack({ db, args, session, sequence, state }: Waiter, reply: Buffer): void {
-    // The engine sends an unconfirmed reply only if its elements cannot be put back.
-    if (state.name === "served" && state.confirmation === "pending") return;
-    if (session !== 0 && this.#parts.engine.sessions.find(session)?.link === undefined) return;
-    const writes = giveBack(args, reply);
-    const writeAll = (): void => {
-      for (const write of writes) this.#write(write, db);
-    };
-    if (session === 0 || writes.length === 0) {
-      writeAll();
-      return;
-    }
-    // The sender of a link may still ask for the reply. This write drops it, or fails because the sender has it.
-    const first = command(["SESSION", "ID", session, sequence + 2, sequence + 2], writes.shift());
-    this.#write(first, db, (outcome) => {
-      if (!(outcome instanceof ReplyError)) writeAll();
-    });
   }
 
   /** Whether a client gets no reply. One that has closed only its own side gets those that cannot be undone. */

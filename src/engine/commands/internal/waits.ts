@@ -7,11 +7,11 @@ import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { confirmHeld, undoHeld } from "../../executor/holding.ts";
 import { crossSlot, slotRefusal, streamsMoving } from "../../executor/slot-check.ts";
+import type { HeldCommand } from "../../state/waiters/held-replies.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
-import type { ReplyCursor } from "../../state/waiters/reply-cursor.ts";
-import { awaitedKey, isServed, type Waiter } from "../../state/waiters/waiter.ts";
+import { awaitedKey, isServed, spanOf, type Waiter } from "../../state/waiters/waiter.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
-import { createdOf, modifiedOf } from "../../storage/memory/record.ts";
+import { createdOf, deadlineOf, modifiedOf } from "../../storage/memory/record.ts";
 import { countOf, kindOf } from "../../storage/trees/head.ts";
 import { readCount } from "../shared/arguments.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
@@ -89,7 +89,7 @@ function doubt({ state, args, out }: Execution): void {
 }
 
 /** Reads a revision or term that a member has written; 0 if it is invalid. */
-function numberAt(args: Arguments, index: number): number {
+export function numberAt(args: Arguments, index: number): number {
   const value = args.integer(index);
   return typeof value === "number" && value > 0 && value < u48Max ? value : 0;
 }
@@ -186,24 +186,29 @@ export function popShare(kind: number, most: (x: Execution) => number = () => 1)
   };
 }
 
-/**
- * Returns `Blocking.undo` for a pop. Unless the key was deleted or has expired meanwhile, it calls `restore` to add the
- * elements of the reply, and gives a recreated key its TTL.
- */
+/** Returns `Blocking.undo` for a pop. `restore` adds the elements of the reply, unless the key has another type. */
 export function popUndo(
-  restore: (x: Execution, key: number, reply: ReplyCursor) => boolean,
+  restore: (x: Execution, key: number, held: HeldCommand) => boolean,
 ): Blocking["undo"] {
-  return (x, { keys, revision, reply }) => {
-    const key = keys[0]!;
-    const deadline = x.state.waiters.sources?.deadlineOf(x, key, revision);
-    const exists = findKey(x, key) !== 0;
-    if (deadline === undefined || !restore(x, key, reply)) return false;
-    if (!exists && deadline !== 0) {
-      setEvent(x, "expire");
-      x.keyspace.expire(findKey(x, key), deadline);
-    }
-    return true;
-  };
+  return (x, held) => putBack(x, held.keys[0]!, held.revision, () => restore(x, held.keys[0]!, held));
+}
+
+/**
+ * Puts popped elements back by calling `restore`, and gives the key its TTL. Returns false, and changes nothing, if the
+ * key was deleted or has expired since the pop with this revision.
+ */
+export function putBack(x: Execution, key: number, revision: number, restore: () => boolean): boolean {
+  const { returns, rules } = x.state;
+  const deadline = returns.sources.deadlineOf(x.db, spanOf(x, key), revision);
+  const before = findKey(x, key);
+  // A later push may have created the key again, without the TTL.
+  const lacksTtl = before === 0 || (rules.guardedReturns && deadlineOf(x.keyspace.arena, before) === 0);
+  if (deadline === undefined || !restore()) return false;
+  if (lacksTtl && deadline !== 0) {
+    setEvent(x, "expire");
+    x.keyspace.expire(findKey(x, key), deadline);
+  }
+  return true;
 }
 
 /**

@@ -68,6 +68,7 @@ function copyValue(x: Execution, handle: number, target: Keyspace, key: number):
   const length = valueLength(arena, handle);
   x.work += length;
   x.changed = true;
+  target.observer.overwriting(args.bytes, args.start[key]!, args.end[key]!);
   const copy = target.put(
     args.bytes,
     args.start[key]!,

@@ -1,5 +1,6 @@
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { spanOf } from "../../state/waiters/waiter.ts";
 import { isLater, wallTimeOf } from "../../storage/keys/deadline.ts";
 import { deadlineOf } from "../../storage/memory/record.ts";
 import { readInteger } from "../shared/arguments.ts";
@@ -32,13 +33,18 @@ function expire(x: Execution, unitMs: number, isAbsolute: boolean): void {
   if (conditions < 0) return;
   const deadline = readExpiryTime(x, unitMs, isAbsolute);
   if (deadline === 0) return;
-  const { sources } = x.state.waiters;
-  if (sources !== undefined && isAllowed(x, conditions, sources.deadlineOf(x, 1) ?? 0, deadline))
-    sources.setDeadline(x, 1, deadline);
+  if (x.state.returns.isTracking) expirePopped(x, conditions, deadline);
   const handle = findKey(x, 1);
   const allowed = handle !== 0 && isAllowed(x, conditions, deadlineOf(x.keyspace.arena, handle), deadline);
   if (allowed) setDeadline(x, handle, deadline);
   x.out.integer(allowed ? 1 : 0);
+}
+
+/** Changes the expiry time of the elements that were popped from the key and may be put back. */
+function expirePopped(x: Execution, conditions: number, deadline: number): void {
+  x.state.returns.changeDeadline(x.db, spanOf(x, 1), (old) =>
+    isAllowed(x, conditions, old, deadline) ? deadline : old,
+  );
 }
 
 /** Returns the flag for NX, XX, GT or LT in argument `index`, or 0 if the argument is none of them. */
@@ -117,7 +123,7 @@ function replyTime(x: Execution, sinceMs: number, unitMs: number): void {
 }
 
 function persist(x: Execution): void {
-  x.state.waiters.sources?.setDeadline(x, 1, 0);
+  if (x.state.returns.isTracking) expirePopped(x, 0, 0);
   const handle = findKey(x, 1);
   x.out.integer(handle !== 0 && clearDeadline(x, handle) ? 1 : 0);
 }

@@ -1,5 +1,6 @@
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { spanOf } from "../../state/waiters/waiter.ts";
 import { valueTypeOf } from "../../types/index.ts";
 import { sameArguments } from "../shared/arguments.ts";
 import { noSuchKey } from "../shared/errors.ts";
@@ -31,10 +32,10 @@ function del(x: Execution): void {
   const { deadlines } = x.keyspace;
   const isBulk = count > bulkKeysMin;
   if (isBulk) deadlines.beginRemovals(count - 1);
-  const { sources } = x.state.waiters;
+  const { returns } = x.state;
   let removed = 0;
   for (let i = 1; i < count; i++) {
-    sources?.deleted(x, i);
+    if (returns.isTracking) returns.deleted(x.db, spanOf(x, i));
     const handle = findKey(x, i);
     if (handle === 0) continue;
     removeRecord(x, handle);

@@ -207,7 +207,7 @@ function openNewOrDelete(
   x.work += count * stepsPerChange;
   const old = count === 0 ? findKey(x, key) : 0;
   if (old !== 0) removeRecord(x, old);
-  if (count > 0) elements.openNew(x, key, deadline);
+  elements.openNew(x, key, deadline);
   return count > 0;
 }
 

@@ -3,6 +3,7 @@ import { stepsPerHashedByte } from "../../costs.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
+import type { HeldCommand } from "../../state/waiters/held-replies.ts";
 import type { ReplyCursor } from "../../state/waiters/reply-cursor.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -22,13 +23,8 @@ export const sortedSetWaitCommands: EngineCommands = {
     run: bzmpop,
     serve: (x, key, shares) => popMembers(x, forKey(readMultiPop(x, 2, scoreEnds)!, key, shares)),
     share: popShare(kinds.zset, (x) => readMultiPop(x, 2, scoreEnds)!.most),
-    undo: popUndo(addBack),
-    giveBack: (key, [pairs]) => [
-      "ZADD",
-      key,
-      "NX",
-      ...(pairs as [Buffer, Buffer][]).flatMap(([member, score]) => [score, member]),
-    ],
+    undo: popUndo(addHeld),
+    returnsTo: () => "scores",
     since: 7,
     allocates: "result",
     event: ["zset", "zpopmin"],
@@ -52,8 +48,8 @@ function popping(isMax: boolean): Blocking & { run: Handler } {
     },
     serve: (x, key) => popOne(x, key, isMax),
     share: popShare(kinds.zset),
-    undo: popUndo(addBack),
-    giveBack: (key, [member, score]) => ["ZADD", key, "NX", score as Buffer, member as Buffer],
+    undo: popUndo(addHeld),
+    returnsTo: () => "scores",
   };
 }
 
@@ -86,15 +82,20 @@ function bzmpop(x: Execution): void {
   if (!waitsForOffer(x, wanted) && !popMembers(x, pop)) waitFor(x, wanted);
 }
 
-/** Adds the members that follow the key in a reply. One that was added again meanwhile keeps its newer score. */
-function addBack(x: Execution, key: number, reply: ReplyCursor): boolean {
+function addHeld(x: Execution, key: number, { reply }: HeldCommand): boolean {
+  return addBack(x, key, membersOf(reply));
+}
+
+/** The members and scores that follow the key in a reply. */
+function* membersOf(reply: ReplyCursor): Iterable<[Span, number]> {
+  reply.bulk();
+  while (!reply.isAtEnd) yield [reply.bulk(), reply.score()];
+}
+
+/** Puts popped members back. One that was added again meanwhile keeps its newer score. */
+export function addBack(x: Execution, key: number, members: Iterable<[Span, number]>): boolean {
   if (!zset.open(x, key)) return false;
   setEvent(x, "zadd");
-  reply.bulk();
-  while (!reply.isAtEnd) {
-    const popped = reply.bulk();
-    const score = reply.score();
-    if (!zset.find(popped)) zset.set(popped, score);
-  }
+  for (const [popped, score] of members) if (!zset.find(popped)) zset.set(popped, score);
   return true;
 }

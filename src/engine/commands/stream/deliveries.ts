@@ -47,7 +47,7 @@ export const streamDeliveryCommands: EngineCommands = {
     share,
     checkpoint: groupPositions,
     undo: undoDelivery,
-    giveBack: "nothing",
+    returnsTo: "nothing",
     since: 7,
     newArguments: { since: 8, areIn: hasClaimOption },
     allocates: "result",

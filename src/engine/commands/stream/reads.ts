@@ -24,7 +24,7 @@ export const streamReadCommands: EngineCommands = {
     serve,
     share: () => 0,
     undo: () => false,
-    giveBack: "nothing",
+    returnsTo: "nothing",
     since: 7,
     allocates: "none",
     event: "none",

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
-import { Item, type Shape, type Span } from "../../storage/trees/item.ts";
+import { Item, type Shape, Span } from "../../storage/trees/item.ts";
 import { Pack } from "../../storage/trees/pack.ts";
 import { SideTree, type TreeView } from "../../storage/trees/side-tree.ts";
 import { Tree } from "../../storage/trees/tree.ts";
@@ -67,8 +67,12 @@ export const tables = {
   subscribers: 29,
   /** The replies of blocked commands whose clients are not confirmed yet: ../waiters/held-replies.ts. */
   heldReplies: 30,
-  /** The keys from which those commands have popped elements: ../waiters/source-keys.ts. */
+  /** The keys from which those commands have popped elements: ../returns/source-keys.ts. */
   sourceKeys: 31,
+  /** The keys into which members are about to put elements back: ../returns/returns.ts. */
+  returnTickets: 32,
+  /** The elements that were recently put back into lists: ../returns/returned-elements.ts. */
+  returnedElements: 33,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 
@@ -202,6 +206,7 @@ export function areRows(bytes: Buffer): boolean {
 }
 
 const loaded: Pack = new Pack();
+const noKey: Span = new Span();
 
 /**
  * A cursor over the rows of the system tables. Call order:
@@ -234,6 +239,14 @@ export class Rows {
   /** The number of rows before the cursor. */
   get rank(): number {
     return this.#tree.count === 0 ? 0 : this.#tree.rank;
+  }
+
+  /** Returns the number of rows of a table, and moves the cursor past them. */
+  countOf(table: Table): number {
+    this.seek(table, noKey);
+    const before = this.rank;
+    this.seek((table + 1) as Table, noKey);
+    return this.rank - before;
   }
 
   /** Whether the cursor is on a row of this table. */

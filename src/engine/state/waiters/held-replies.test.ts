@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
+import { limits } from "../../../base/limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { engineVersionMax, introducedIn } from "../../version.ts";
 import { hasOffer, isServed } from "./waiter.ts";
@@ -94,6 +95,7 @@ for (const { waits, push, next, reads } of queues)
       assert.equal(stateHash(copy.engine), stateHash(late.engine));
       early.run(push);
       assert.deepEqual(reads.map(late.run), reads.map(early.run));
+      late.engine.advance(late.engine.now + 2 * limits.returnRecordMs, 10);
       assert.equal(late.engine.tables.count, early.engine.tables.count);
     });
   }

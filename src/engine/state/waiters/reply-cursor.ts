@@ -8,6 +8,11 @@ const PERCENT = 37;
 const STAR = 42;
 const MINUS = 45;
 
+/** Parses a score as replies format it. */
+export function scoreOf(text: string): number {
+  return Number(text.replace("inf", "Infinity"));
+}
+
 /** Reads the RESP3 reply of a served blocking command in place, since it can have millions of elements. */
 export class ReplyCursor {
   readonly #bytes: Buffer;
@@ -34,7 +39,7 @@ export class ReplyCursor {
 
   /** Reads a double. */
   score(): number {
-    return Number(this.#line().replace("inf", "Infinity"));
+    return scoreOf(this.#line());
   }
 
   /** Reads the next bulk string, and enters any arrays before it. The result is valid until the next call. */

@@ -195,11 +195,7 @@ export class StoredWaiters {
   /** Rebuilds the public fields from the rows. */
   reload(): void {
     this.#lastFound = undefined;
-    const rows = this.#rows;
-    rows.seek(tables.waiters, row.clear());
-    const before = rows.rank;
-    rows.seek(tables.awaited, row.clear());
-    this.count = rows.rank - before;
+    this.count = this.#rows.countOf(tables.waiters);
     this.#readEarliest();
     this.#readHasReservations();
   }

@@ -1,4 +1,5 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
+import { Span } from "../../storage/trees/item.ts";
 import type { Reserved, Served, WaiterState } from "./waiter-state.ts";
 
 /**
@@ -85,4 +86,9 @@ export function awaitedKey(db: number, name: string): AwaitedKey {
 /** The key at an argument index of a waiter. */
 export function keyOf({ db, args }: Waiter, key: number): AwaitedKey {
   return awaitedKey(db, args.text(key));
+}
+
+/** The argument at an index of a blocked or running command. */
+export function spanOf({ args }: { readonly args: Arguments }, index: number): Span {
+  return new Span().set(args.bytes, args.start[index]!, args.end[index]!);
 }

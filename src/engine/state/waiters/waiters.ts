@@ -8,13 +8,13 @@ import { pagesAmple } from "../../storage/memory/demand.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
+import type { Returns } from "../returns/returns.ts";
 import type { Tables } from "../tables/tables.ts";
 import { BlockingCall } from "./blocking-call.ts";
 import { type Callers, noCallers } from "./callers.ts";
 import { HeldReplies } from "./held-replies.ts";
 import { Presence } from "./presence.ts";
 import { RecentWaiters } from "./recent-waiters.ts";
-import { SourceKeys } from "./source-keys.ts";
 import { StoredWaiters } from "./stored-waiters.ts";
 import {
   type AwaitedKey,
@@ -23,6 +23,7 @@ import {
   groupOf,
   isServed,
   type QueuedWaiter,
+  spanOf,
   type Waiter,
 } from "./waiter.ts";
 import {
@@ -97,7 +98,7 @@ export class Waiters {
   readonly presence: Presence = new Presence();
   readonly held: HeldReplies;
 
-  readonly #sources: SourceKeys;
+  readonly #returns: Returns;
   readonly #context: ApplyContext;
   readonly #pages: PagePool;
   readonly #stored: StoredWaiters;
@@ -110,17 +111,17 @@ export class Waiters {
   #flushedInTransaction: readonly Waiter[] | undefined;
   #ready: ReadyKey[] = [];
 
-  constructor(store: Tables, context: ApplyContext, pages: PagePool) {
+  constructor(store: Tables, context: ApplyContext, pages: PagePool, returns: Returns) {
     this.#pages = pages;
     this.#context = context;
     this.#stored = new StoredWaiters(store);
     this.held = new HeldReplies(store);
-    this.#sources = new SourceKeys(store, context);
+    this.#returns = returns;
   }
 
-  /** Cluster time at which the next waiter times out or is retried; Infinity if there is none. */
+  /** Cluster time at which the next waiter times out or is retried, or a record of `Returns` expires; Infinity for never. */
   get earliest(): number {
-    return Math.min(this.#stored.earliest, this.#recent.earliest);
+    return Math.min(this.#stored.earliest, this.#recent.earliest, this.#returns.earliest);
   }
 
   /**
@@ -239,22 +240,17 @@ export class Waiters {
 
   // Held replies
 
-  /** The keys from which held replies have popped elements; undefined if no reply is held. */
-  get sources(): SourceKeys | undefined {
-    return this.held.bytes > 0 ? this.#sources : undefined;
-  }
-
   /** Stores the reply of a waiter, and asks its member to confirm the client. */
   hold(waiter: Waiter, { revision, keys, reply, checkpoint, deadline }: HeldResult): void {
     this.held.add(waiter.id, reply, checkpoint);
-    if (isPop(waiter)) this.#sources.add(waiter, keys[0]!, revision, deadline);
+    if (isPop(waiter)) this.#returns.addHeld(waiter.db, spanOf(waiter, keys[0]!), revision, deadline);
     this.#offer(waiter, served(revision, keys));
   }
 
   #dropReply(waiter: Waiter<Served>): void {
     const { keys, revision } = waiter.state;
     this.held.remove(waiter.id);
-    if (isPop(waiter)) for (const key of keys) this.#sources.remove(waiter, key, revision);
+    if (isPop(waiter)) this.#returns.sources.remove(waiter.db, spanOf(waiter, keys[0]!), revision);
   }
 
   // Offers

@@ -395,8 +395,19 @@ export class Keyspace {
     this.removeRecord(handle, isExpired);
   }
 
+  /** Removes a collection because it has lost its last element. */
+  removeEmptied(handle: number): void {
+    dropNodes(this, handle);
+    this.#unlink(handle, false);
+  }
+
   /** Removes a key but not its tree nodes, which now belong to another key. */
   removeRecord(handle: number, isExpired: boolean = false): void {
+    this.observer.discarding(handle);
+    this.#unlink(handle, isExpired);
+  }
+
+  #unlink(handle: number, isExpired: boolean): void {
     this.observer.removing(handle, isExpired || hasExpired(this.context, deadlineOf(this.arena, handle)));
     this.#saveBeforeRelease(handle);
     const hash = this.#finder.hashOf(handle);

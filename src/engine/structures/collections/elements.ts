@@ -137,7 +137,9 @@ export class Elements {
    * key in argument `key` and sets its `deadline` (0 for none). If nothing is inserted, the key is unchanged.
    */
   openNew(x: CommandContext, key: number, deadline: number = 0): void {
-    this.openAt(x, x.keyspace, 0, key);
+    const { args, keyspace } = x;
+    keyspace.observer.overwriting(args.bytes, args.start[key]!, args.end[key]!);
+    this.openAt(x, keyspace, 0, key);
     this.#deadline = deadline;
   }
 
@@ -419,7 +421,7 @@ export class Elements {
   /** Removes the key with all its elements. */
   clear(): void {
     this.#x.changed = true;
-    this.keyspace.remove(this.#handle);
+    this.keyspace.removeEmptied(this.#handle);
     this.#handle = 0;
     this.count = 0;
     this.isTree = false;

@@ -41,6 +41,7 @@ export class NewCollection {
     const { arena } = keyspace;
     const bytes = treeHeadBytes(this.#kind);
     this.end();
+    keyspace.observer.overwriting(args.bytes, args.start[key]!, args.end[key]!);
     const handle = keyspace.putCollection(
       args.bytes,
       args.start[key]!,

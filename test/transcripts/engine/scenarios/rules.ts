@@ -182,5 +182,14 @@ export const ruleScenarios: readonly Scenario[] = [
     multi LEASE KEYS 1 ; LEASE LIST ; LOCK HOLDER lock ; ETCD LEASES ''
     multi APPEND k v ; HSET h g v ; ETCD LEASEGRANT ${etcdRequest("LeaseGrantRequest", { ID: 1n, TTL: 1n })}`,
   ),
+  scenario(
+    "guardedReturns",
+    10,
+    `entry KVORUM WAIT n1 0 BLPOP list 0
+    entry RPUSH list a b
+    alone RENAME list other
+    entry KVORUM UNBLOCK GONE 1
+    alone LRANGE list 0 -1`,
+  ),
   scenario("lastExistingEntry", 10, "multi XADD s 1 f v ; XADD s 2 f v ; XDEL s 2 ; XREAD STREAMS s +"),
 ];

@@ -1,0 +1,81 @@
+import { u48Max } from "../../../base/numbers.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { undoLaterPops } from "../../executor/holding.ts";
+import { keyRefusal } from "../../executor/slot-check.ts";
+import { scoreOf } from "../../state/waiters/reply-cursor.ts";
+import { spanOf } from "../../state/waiters/waiter.ts";
+import type { Span } from "../../storage/trees/item.ts";
+import { insertReturned, type PoppedElement } from "../list/put-back.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { addBack } from "../sorted-set/blocking.ts";
+import { numberAt, putBack } from "./waits.ts";
+
+/**
+ * Internal commands with which a member puts back elements whose reply it could not send (../../state/returns/README.md):
+ *
+ *     KVORUM TRACK key deadline                                      replies with a ticket for the key
+ *     KVORUM RETURN key ticket LEFT | RIGHT revision-index element …   puts list elements back, given in the order of their pops
+ *     KVORUM RETURN key ticket SCORES score member …                 puts members of a sorted set back
+ *
+ * RETURN replies with 1 if it has put them back, 0 if their key is gone, and null if the ticket has expired.
+ */
+export const returnCommands: EngineCommands = {
+  "kvorum|track": { run: track, since: 11, allocates: "request", event: "none" },
+  "kvorum|return": { run: returnElements, since: 11, allocates: "elements", event: ["list", "lpush"] },
+};
+
+const keyAt = 2;
+
+function track(x: Execution): void {
+  const { state, args, out } = x;
+  const deadline = Number(args.text(3));
+  if (!Number.isFinite(deadline)) {
+    out.error(syntaxError);
+    return;
+  }
+  const ticket = state.context.revision;
+  state.returns.addTicket(x.db, spanOf(x, keyAt), ticket, deadline);
+  // The ticket is the revision of this write.
+  x.changed = true;
+  out.integer(ticket);
+}
+
+function returnElements(x: Execution): void {
+  const { state, args, out } = x;
+  const ticket = numberAt(args, 3);
+  const restore = args.count % 2 === 0 ? undefined : args.is(4, "scores") ? readMembers(x) : readElements(x);
+  const refusal = restore === undefined ? syntaxError : keyRefusal(state, args, keyAt, x.db);
+  if (refusal !== "") out.error(refusal);
+  else if (!state.returns.hasTicket(ticket)) out.null();
+  else if (!putBack(x, keyAt, ticket, restore!)) out.integer(0);
+  else {
+    state.waiters.presence.restored(state.revision + 1, state.waiters.hasReady);
+    out.integer(1);
+  }
+}
+
+/** Returns the function that inserts the list elements of KVORUM RETURN, or undefined if they are invalid. */
+function readElements(x: Execution): (() => boolean) | undefined {
+  const { args } = x;
+  const isLeft = args.is(4, "left");
+  const elements: PoppedElement[] = [];
+  for (let i = 5; i < args.count; i += 2) {
+    const [revision = 0, index = 0] =
+      /^(\d{1,15})-(\d{1,10})$/.exec(args.text(i))?.slice(1).map(Number) ?? [];
+    if (revision === 0 || revision > u48Max) return undefined;
+    elements.push({ pop: { isLeft, revision, index }, value: spanOf(x, i + 1) });
+  }
+  return () => {
+    undoLaterPops(x, keyAt, elements[0]!.pop.revision);
+    return insertReturned(x, keyAt, elements);
+  };
+}
+
+/** Like `readElements`, for the members of a sorted set. */
+function readMembers(x: Execution): (() => boolean) | undefined {
+  const { args } = x;
+  const members: [Span, number][] = [];
+  for (let i = 5; i < args.count; i += 2) members.push([spanOf(x, i + 1), scoreOf(args.text(i))]);
+  return members.some(([, score]) => Number.isNaN(score)) ? undefined : () => addBack(x, keyAt, members);
+}

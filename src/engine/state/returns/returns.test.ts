@@ -1,0 +1,110 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Prng } from "../../../../sim/prng.ts";
+import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
+import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
+import { firstSeed } from "../../../../test/support/seed.ts";
+import { testSize } from "../../../../test/support/test-size.ts";
+import { stateHash } from "../../snapshot/state-hash.ts";
+import { engineVersionMax } from "../../version.ts";
+
+function start() {
+  const clients = new WaitingClients();
+  const { engine } = clients.engine;
+  engine.raiseVersion(engineVersionMax);
+  engine.waiters.presence.beginEntry(1);
+  const run = (line: string) => clients.engine.run(...line.split(" "));
+  /** Blocks a client whose reply will be held, and returns the function that disconnects it. */
+  const block = (line: string): (() => void) => {
+    const name = String(engine.revision);
+    assert.equal(clients.call(name, line.split(" ")), "waits");
+    const id = clients.idOf(name);
+    return () => void run(`KVORUM UNBLOCK GONE ${id}`);
+  };
+  return { engine, run, block };
+}
+
+for (const [lines, left] of [
+  [["RENAME q r"], "[]"],
+  [["MOVE q 1"], "[]"],
+  [["SWAPDB 0 1"], "[]"],
+  [["SET q text", "GETDEL q"], "[]"],
+  [["RENAME other q"], '["o"]'],
+  [["LPOP q", "RENAME other q"], '["o"]'],
+  [["LPOP q", "COPY other q"], '["o"]'],
+  [["LPOP q", "SORT other ALPHA STORE q"], '["o"]'],
+  [["LPOP q", "ZUNIONSTORE q 1 missing"], "[]"],
+  [["LPOP q", "EVAL redis.call('restore','q',0,redis.call('dump','other')) 0"], '["o"]'],
+  [["LPOP q", "SWAPDB 0 0", "COPY q r"], '["a"]'],
+] as const)
+  test(`after ${lines.join(", ")}, putting an element back leaves ${left}`, () => {
+    const { run, block } = start();
+    const leave = block("BLPOP q 0");
+    for (const line of ["RPUSH other o", "RPUSH q a b", ...lines]) assert.doesNotMatch(run(line), /ERR/);
+    leave();
+    assert.equal(run("LRANGE q 0 -1"), left);
+  });
+
+test("an element does not revive an evicted key", () => {
+  const { engine, run, block } = start();
+  const leave = block("BLPOP q 0");
+  run("RPUSH q a b");
+  run("KVORUM EVICT ALLKEYS q");
+  assert.equal(engine.evictedKeys, 1);
+  leave();
+  assert.equal(run("EXISTS q"), "0");
+});
+
+test("an element does not expire with an earlier one that its client has received", () => {
+  const { engine, run, block } = start();
+  const [, leave] = [block("BLPOP q 0"), block("BLPOP q 0")];
+  for (const line of ["RPUSH q a", "PEXPIRE q 5", "RPUSH q b"]) run(line);
+  engine.advance(engine.now + 10, 10);
+  leave();
+  assert.deepEqual([run("LRANGE q 0 -1"), run("TTL q")], ['["b"]', "-1"]);
+});
+
+test("a list keeps its order, however its elements are popped and put back", () => {
+  // The records of each round are still there in the next ones, which use the same values.
+  const { engine, run, block } = start();
+  for (let seed = firstSeed; seed < firstSeed + testSize(300, 10_000); seed++) {
+    const random = new Prng(seed);
+    const sides = random.pick([["LEFT"], ["RIGHT"], ["LEFT", "RIGHT"]]);
+    const values = [..."abcdefghabcdefgh"].slice(random.below(8)).slice(0, 2 + random.below(7));
+    for (const line of ["DEL q", `RPUSH q ${values.join(" ")}`]) run(line);
+    const returns: (() => void)[] = [];
+    const returnOne = () => returns.splice(random.below(returns.length), 1)[0]?.();
+    for (let step = 0; step < 14; step++) {
+      const side = random.pick(sides);
+      const pop = `1 q ${side} COUNT ${random.pick([1, 1, 2])}`;
+      if (random.chance(0.45)) returnOne();
+      else if (random.chance(0.4)) returns.push(block(`BLMPOP 0 ${pop}`));
+      else if (run("EXISTS q") === "1") {
+        const [, popped] = JSON.parse(run(`LMPOP ${pop}`)) as [string, string[]];
+        const elements = popped.map((element, i) => `${engine.revision}-${i} ${element}`).join(" ");
+        returns.push(() =>
+          assert.equal(run(`KVORUM RETURN q ${run("KVORUM TRACK q 0")} ${side} ${elements}`), "1"),
+        );
+      }
+    }
+    while (returns.length > 0) returnOne();
+    assert.deepEqual(JSON.parse(run("LRANGE q 0 -1")), values, `seed ${seed}`);
+    engine.advance(engine.now + 1_000, 100);
+  }
+});
+
+test("a ticket and the order of returned elements are part of a snapshot", () => {
+  const { engine, run } = start();
+  run("RPUSH q a b");
+  const [first, second] = [run("LPOP q"), run("LPOP q")].map((_, i) => `${engine.revision - 1 + i}-0`);
+  const ticket = run("KVORUM TRACK q 0");
+  run(`KVORUM RETURN q ${ticket} LEFT ${first} a`);
+  const copy = new WaitingClients(loadedCopy(engine)).engine;
+  const last = `KVORUM RETURN q ${ticket} LEFT ${second} b`;
+  assert.deepEqual([run(last), copy.run(...last.split(" "))], ["1", "1"]);
+  assert.equal(copy.run("LRANGE", "q", 0, -1), '["a", "b"]');
+  assert.deepEqual(
+    [stateHash(copy.engine), copy.engine.waiters.earliest],
+    [stateHash(engine), engine.waiters.earliest],
+  );
+});

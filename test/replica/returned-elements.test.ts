@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { engineVersionMax, introducedIn } from "../../src/engine/version.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import type { DurableRun } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
+
+const ids = ["n1", "n2", "n3"];
+
+/** Starts a cluster, and returns its members with the leader first. */
+async function start(
+  cluster: ClusterRun,
+  members: readonly string[],
+  version: number,
+): Promise<DurableRun[]> {
+  for (const id of members) cluster.engineVersions.set(id, version);
+  for (const id of members) await cluster.startNode(id);
+  await until(() => [...cluster.nodes.values()].every(({ engine }) => engine.version === version));
+  const leader = await cluster.leader();
+  cluster.delays = () => [3];
+  return [leader, ...members.filter((id) => id !== leader)].map((id) => cluster.nodes.get(id)!);
+}
+
+/** Blocks a worker at each of `workers`, and disconnects them while the writes of `pusher` are being committed. */
+async function leaveDuring(
+  cluster: ClusterRun,
+  workers: readonly DurableRun[],
+  wait: string,
+  pusher: DurableRun,
+  writes: readonly string[],
+): Promise<void> {
+  const nodes = [...cluster.nodes.values()];
+  const producer = pusher.client();
+  await producer.call("FLUSHALL");
+  const clients = workers.map((node) => node.client());
+  for (const [i, client] of clients.entries()) {
+    void client.call(...wait.split(" "));
+    await until(() => nodes.every(({ engine }) => engine.waiters.count > i));
+  }
+  const written = Promise.all(writes.map((line) => producer.call(...line.split(" "))));
+  // A member logs a disconnect after the writes that it has already accepted.
+  const leader = cluster.nodes.get(await cluster.leader())!.durable.member;
+  const { lastIndex } = leader.status;
+  if (nodes.length > 1) await until(() => leader.status.lastIndex > lastIndex, 1);
+  for (const [i, client] of clients.entries()) {
+    client.isGone = true;
+    workers[i]!.durable.member.waiting.leave(client);
+  }
+  await written;
+  await until(() => cluster.isAtRest && nodes.every(({ engine }) => engine.waiters.count === 0));
+  await cluster.settled();
+  assert.equal(new Set(nodes.map(({ engine }) => stateHash(engine))).size, 1);
+}
+
+const queues = [
+  ["BLPOP q 0", "RPUSH q a b c", "LRANGE q 0 -1"],
+  ["BRPOP other q 0", "RPUSH q a b c", "LRANGE q 0 -1"],
+  ["BLMPOP 0 1 q RIGHT COUNT 2", "RPUSH q a b a c d", "LRANGE q 0 -1"],
+  ["BZPOPMAX q 0", "ZADD q -inf a 0.1 b 3 c", "ZRANGE q 0 -1 WITHSCORES"],
+  ["BZMPOP 0 1 q MIN COUNT 2", "ZADD q 1 a 2 b 3 c", "ZRANGE q 0 -1 WITHSCORES"],
+] as const;
+
+/** The members of the workers and of the pusher, where 0 is the leader. */
+const placements = [
+  { members: ["n1"], workers: [0, 0, 0], pusher: 0 },
+  { members: ids, workers: [0, 0, 0], pusher: 0 },
+  { members: ids, workers: [1, 1, 1], pusher: 1 },
+  { members: ids, workers: [1, 0, 1], pusher: 1 },
+  { members: ids, workers: [2, 0, 1], pusher: 1 },
+  { members: ids, workers: [0, 2, 0, 1], pusher: 0 },
+];
+
+for (const { members, workers, pusher } of placements) {
+  const where = `workers at ${workers} and a pusher at ${pusher} of ${members.length}`;
+
+  test(`elements return in order and with their TTL, for ${where}`, async () => {
+    await using cluster = new ClusterRun(members);
+    const nodes = await start(cluster, members, engineVersionMax);
+    const call = (line: string) => nodes[0]!.client().call(...line.split(" "));
+    for (const [wait, push, read] of queues) {
+      await leaveDuring(
+        cluster,
+        workers.map((i) => nodes[i]!),
+        wait,
+        nodes[pusher]!,
+        [push, "EXPIREAT q 4000000000"],
+      );
+      await call(push.replace("q", "copy"));
+      assert.equal(await call(read), await call(read.replace("q", "copy")), wait);
+      assert.equal(await call("EXPIRETIME q"), ":4000000000\r\n", wait);
+    }
+  });
+
+  test(`elements do not revive their key, for ${where}`, async () => {
+    await using cluster = new ClusterRun(members);
+    const nodes = await start(cluster, members, engineVersionMax);
+    for (const [i, next] of ["DEL q", "FLUSHDB", "PEXPIRE q 1", "SWAPDB 0 1", "SET q text PX 1"].entries()) {
+      const [wait, push] = queues[i]!;
+      await leaveDuring(
+        cluster,
+        workers.map((at) => nodes[at]!),
+        wait,
+        nodes[pusher]!,
+        [push, next],
+      );
+      await new Promise<void>((resolve) => cluster.time.after(5, resolve));
+      assert.equal(await nodes[0]!.client().call("EXISTS", "q"), ":0\r\n", next);
+    }
+  });
+}
+
+test("no element is lost before all members are upgraded", async () => {
+  await using cluster = new ClusterRun(ids);
+  const nodes = await start(cluster, ids, introducedIn.heldReplies);
+  for (const [wait, push, read] of queues) {
+    await leaveDuring(cluster, nodes, wait, nodes[1]!, [push]);
+    const client = nodes[0]!.client();
+    await client.call(...push.replace("q", "copy").split(" "));
+    const [left, all] = await Promise.all(
+      [read, read.replace("q", "copy")].map((line) => client.call(...line.split(" "))),
+    );
+    assert.deepEqual(left!.split("\r\n").sort(), all!.split("\r\n").sort(), wait);
+  }
+});
