@@ -54,6 +54,15 @@ export const applications: readonly Mutant[] = [
     wrong: "isUndone = true",
   },
   {
+    name: "returned-after-deletion",
+    bug: "A member does not notice that a key was deleted after a pop for a client that has disconnected.",
+    rule: "An element that is put back never revives its key (src/engine/state/returns/README.md).",
+    foundBy: ["simulator"],
+    file: "engine/state/returns/returns.js",
+    right: "this.#local.set(db, key, []);",
+    wrong: "",
+  },
+  {
     name: "disconnect-logged-late",
     bug: "A member does not log that a client disconnected while its blocking command was in flight.",
     rule: "A disconnect is logged ahead of the member's later writes (src/replica/README.md).",

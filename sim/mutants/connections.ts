@@ -18,7 +18,7 @@ export const connections: readonly Mutant[] = [
     bug: "EXEC succeeds although a watched key was created, read and deleted again.",
     rule: watchRule,
     foundBy: ["simulator"],
-    file: "server/connection/missing-keys.js",
+    file: "server/missing-keys.js",
     right: "watched.revision = Number.MAX_SAFE_INTEGER;",
     wrong: "",
   },

@@ -1,4 +1,5 @@
 import { applications } from "./applications.ts";
+import { caching } from "./caching.ts";
 import { collections } from "./collections.ts";
 import { connections } from "./connections.ts";
 import { coordination } from "./coordination.ts";
@@ -40,6 +41,7 @@ export const mutants: readonly Mutant[] = [
   ...collections,
   ...coordination,
   ...applications,
+  ...caching,
   ...etcd,
   ...stateCheck,
   ...shards,

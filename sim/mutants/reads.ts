@@ -201,6 +201,15 @@ export const reads: readonly Mutant[] = [
     wrong: "return false && engine.now < timeMs",
   },
   {
+    name: "read-sees-expired-hash-or-lease",
+    bug: "A read sees a key whose lease or last field has expired, until a log entry has that time.",
+    rule: "No client sees an expired key (src/replica/README.md, Reads).",
+    foundBy: ["simulator"],
+    file: "engine/storage/keys/keyspace.js",
+    right: "!mayExpireIndirectly(this, context.estimate)",
+    wrong: "!mayExpireIndirectly(this, context.now)",
+  },
+  {
     name: "read-sees-half-a-write",
     bug: "A queued read is executed between two slices of a write to its keys.",
     rule: "A write is atomic, even if it is applied in slices (docs/concepts/long-commands.md).",

@@ -1,6 +1,7 @@
 import { defaultConfig } from "../../src/raft/index.ts";
 import type { SplitParameters } from "../shards/plan.ts";
 import type { Knobs } from "../world/knobs.ts";
+import type { Feature } from "./feature-clients.ts";
 import type { Limits } from "./low-limits.ts";
 import type { WorkloadOptions } from "./workload.ts";
 
@@ -15,6 +16,8 @@ export interface RunParameters {
   readonly splits: SplitParameters;
   /** The limits that a run of a single Raft group lowers. */
   readonly limits: Limits;
+  /** The features that have a client in such a run. Without `parameters`, all have one. */
+  readonly features: readonly Feature[];
   /** Whether a client fills the session table. */
   readonly leaksSessions: boolean;
   /** The size limit of the change history, in runs with programs. */

@@ -22,6 +22,7 @@ import { SimClient } from "./client.ts";
 import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
 import { sliceEtcdRequests } from "./etcd/slicing.ts";
+import { clientOf, type FeatureClient, features } from "./feature-clients.ts";
 import { GreedyClient, sendOverLink } from "./greedy-client.ts";
 import { drawLimits, type Limits } from "./low-limits.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
@@ -104,6 +105,7 @@ export class SimRun {
   readonly #nodes: SimNode[] = [];
   readonly #sockets: SimSockets;
   readonly #clients: SimClient[] = [];
+  readonly #featureClients: readonly FeatureClient[];
   readonly #watch: ClusterObserver;
   readonly recorder: Recorder;
   readonly #workload: WorkloadOptions;
@@ -158,6 +160,10 @@ export class SimRun {
       this.world.network.oldReleases = 0;
     this.#addNodes(first);
     this.#addClients();
+    const shared = { world: this.world, sockets: this.#sockets, nodes: this.#nodes, reached: this.#reached };
+    this.#featureClients = (parameters?.features ?? features).map((feature) =>
+      clientOf(feature, { ...shared, usesLeases: workload.usesLeases === true }),
+    );
     this.#operator = new ClusterOperator(this.world, this.#nodes);
   }
 
@@ -226,7 +232,7 @@ export class SimRun {
   async #safety(): Promise<void> {
     const { machines } = this.world;
     for (const machine of machines) machine.start();
-    for (const client of this.#clients) client.begin();
+    for (const client of [...this.#clients, ...this.#featureClients]) client.begin();
     this.#programs?.begin();
     const storm = new Storm(this.world, this.#operator);
     storm.begin();
@@ -255,6 +261,7 @@ export class SimRun {
     this.#sockets.isCalm = true;
     // Programs repeat their last writes until they succeed, which they never would in a full store.
     if (this.#programs !== undefined) for (const node of this.#nodes) node.hasMemoryLimit = false;
+    for (const client of this.#featureClients) client.leave();
     this.#programs?.leave();
     const limitMs = scheduler.nowMs + convergeMsMax;
     if (!(await this.#until(() => convergence.isReached(scheduler.nowMs * 1000), limitMs))) {
@@ -263,7 +270,8 @@ export class SimRun {
       return;
     }
     if (greedy !== undefined) await this.#checkWrites(greedy);
-    if (!(await this.#until(() => this.#clients.every((client) => client.isAtRest), limitMs + restMsMax)))
+    const clients = [...this.#clients, ...this.#featureClients];
+    if (!(await this.#until(() => clients.every((client) => client.isAtRest), limitMs + restMsMax)))
       this.#violations.add("Clients still wait for replies, long after everything was healed.");
     const haveEnded = (): boolean => this.#programs?.waitsFor === undefined;
     if (!(await this.#until(haveEnded, scheduler.nowMs + restMsMax)))
@@ -404,6 +412,7 @@ export class SimRun {
       seed: this.#seed,
       violations: [
         ...[...this.#crashes.all, ...this.#violations.all, ...this.#ofLists],
+        ...this.#featureClients.flatMap((client) => client.finish()),
         ...(this.#programs?.finish() ?? []),
         ...this.#watch.finish(),
         ...judgements.flatMap(({ violations }) => violations),

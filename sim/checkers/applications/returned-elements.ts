@@ -64,7 +64,7 @@ export class ReturnedElementsClient {
     this.#parts = parts;
   }
 
-  get violations(): readonly Violation[] {
+  finish(): readonly Violation[] {
     return this.#violations.all;
   }
 

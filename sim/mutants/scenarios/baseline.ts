@@ -74,12 +74,16 @@ export const baseline: RunParameters = {
     writesToAll: false,
   },
   limits: {},
+  features: [],
   leaksSessions: false,
   historyBytesMax: 268_435_456,
   initialShards: 1,
 };
 
-type Changes = { readonly [Name in keyof RunParameters]?: Partial<RunParameters[Name]> };
+type Nested = "knobs" | "raft" | "workload" | "splits";
+type Changes = Partial<Omit<RunParameters, Nested>> & {
+  readonly [Name in Nested]?: Partial<RunParameters[Name]>;
+};
 
 /** Returns the options of a run whose parameters differ from the baseline by `changes`. */
 export function scenario(

@@ -40,6 +40,10 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
     { seconds: 3, voters: 2, applications: 5 },
     { knobs: { cache: { bytes: 2_000, policy: "allkeys-random" } } },
   ),
+  "client-caches": scenario(
+    { seconds: 30, clients: 0, faults: ["partition"] },
+    { knobs: { ...longFaults, writeTimeoutMs: 300 }, features: ["caching"] },
+  ),
   "clock-jumps": scenario({ seconds: 8, faults: ["clock jump"] }, { knobs: longFaults }),
   "close-elections": scenario(
     { seconds: 10, voters: 5, clients: 0, faults: ["machine off"] },
@@ -106,6 +110,10 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
       knobs: { ...longFaults, snapshotEntries: 7, cache: { bytes: 10_000, policy: "allkeys-random" } },
       workload: writers,
     },
+  ),
+  "expired-reads": scenario(
+    { seconds: 5, clients: 0 },
+    { knobs: slowDisk, raft: slowElections, features: ["expiry"] },
   ),
   "failed-snapshots": scenario(
     { seconds: 6, voters: 1, learners: 2, clients: 1, faults: ["passing error", "partition"] },
@@ -252,6 +260,10 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
   "resumed-watches": scenario(
     { seconds: 8, voters: 1, clients: 1, programs: 5, faults: ["crash"] },
     { knobs: { faultFor: { minMs: 1, meanMs: 30 } }, workload: writers },
+  ),
+  "returned-elements": scenario(
+    { seconds: 10, clients: 0 },
+    { knobs: slowDisk, raft: slowElections, features: ["returns"] },
   ),
   "single-node": scenario({ seconds: 3, voters: 1 }, { knobs: slowDisk, workload: busy }),
   sleep: scenario(

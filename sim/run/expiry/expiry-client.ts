@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
-import { Violations } from "../../checkers/checker.ts";
+import { type Violation, Violations } from "../../checkers/checker.ts";
 import { SimProcess } from "../../machine/process.ts";
 import type { SimSockets } from "../../network/sockets.ts";
 import { Prng } from "../../prng.ts";
@@ -11,7 +11,7 @@ import { clientPort } from "../node-server.ts";
 import { causes, type ExpiringData, expiringData, readOf, stableReads, varyingReads } from "./examples.ts";
 
 export interface ExpiryClientParts {
-  readonly seed: number;
+  readonly random: Prng;
   readonly scheduler: Scheduler;
   readonly sockets: SimSockets;
   /** The hosts of all nodes. */
@@ -52,9 +52,9 @@ const listings = examples.filter((example) => !example.includes("@"));
  * data, and reads it at several nodes just after its end. A reply must equal the reply after the removal.
  */
 export class ExpiryClient {
-  readonly violations: Violations = new Violations("expiry");
   /** Whether the client has left and closed its connections. */
   isAtRest = false;
+  readonly #violations = new Violations("expired-reads");
   readonly #parts: ExpiryClientParts;
   readonly #random: Prng;
   readonly #process: SimProcess;
@@ -63,7 +63,7 @@ export class ExpiryClient {
 
   constructor(parts: ExpiryClientParts) {
     this.#parts = parts;
-    this.#random = new Prng(parts.seed ^ 0x65787069);
+    this.#random = parts.random;
     this.#process = new SimProcess("expiry", parts.scheduler, new Prng(this.#random.uint32()));
   }
 
@@ -74,6 +74,10 @@ export class ExpiryClient {
   /** Lets the client finish its round. */
   leave(): void {
     this.#isLeaving = true;
+  }
+
+  finish(): readonly Violation[] {
+    return this.#violations.all;
   }
 
   async #run(): Promise<void> {
@@ -144,7 +148,7 @@ export class ExpiryClient {
     if (!isResult(late) || !isIntact || round.extensions !== this.#extensions) return;
     if (stableReads.includes(example) ? isDeepStrictEqual(early, late) : !show(early).includes("gone"))
       return;
-    this.violations.add(
+    this.#violations.add(
       `${read.join(" ")} at ${connection.address} gave ${show(early)} ${clockMs - before} ms after its data had ` +
         `expired, and ${show(late)} after the removal.`,
     );

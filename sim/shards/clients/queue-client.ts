@@ -1,4 +1,5 @@
 import { AbsentWorker } from "../../checkers/applications/absent-worker.ts";
+import { ReturnedElementsClient } from "../../checkers/applications/returned-elements.ts";
 import { type Commands, outcomeOfAnswer } from "../../history/wire.ts";
 import { Client } from "./client.ts";
 import { RedisClient } from "./redis-client.ts";
@@ -25,7 +26,7 @@ export class QueueClient extends RedisClient {
   }
 }
 
-/** Runs the rounds of an `AbsentWorker`, whose blocking commands are often forwarded to another shard. */
+/** Runs the rounds of an `AbsentWorker` and a `ReturnedElementsClient`, whose blocking commands are often forwarded to another shard. */
 export class LeavingClient extends Client {
   readonly #worker = new AbsentWorker({
     ...this.parts,
@@ -36,7 +37,14 @@ export class LeavingClient extends Client {
     isCutOff: (node) => this.parts.nodes.every(({ id }) => id === node || this.parts.sockets.isCut(id, node)),
   });
 
+  readonly #returns = new ReturnedElementsClient({
+    ...{ process: this.process, random: this.random, sockets: this.parts.sockets, database: 0 },
+    pickAddress: () => this.pickNode().client,
+    isUpgraded: () => true,
+  });
+
   protected async work(): Promise<void> {
-    await Promise.all(Array.from({ length: 6 }, () => this.#worker.round()));
+    await Promise.all([this.#returns.round(), ...Array.from({ length: 6 }, () => this.#worker.round())]);
+    for (const { text } of this.#returns.finish()) this.parts.failed(text);
   }
 }

@@ -2,7 +2,7 @@ import { emptied } from "../../base/emptied.ts";
 import { limits } from "../../base/limits.ts";
 import type { Watched } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import { type MissingKeys, nameOf, type WatchedKey } from "./missing-keys.ts";
+import { type MissingKeys, nameOf, type WatchedKey } from "../missing-keys.ts";
 
 /**
  * The keys that a connection watches, each once, with its revision at the time of WATCH. WATCH is a read, so it can

@@ -1,6 +1,6 @@
-import type { Change } from "../../engine/state/changes.ts";
-import { NameMap } from "../../pubsub/name-map.ts";
-import type { Store } from "../../replica/contract.ts";
+import type { Change } from "../engine/state/changes.ts";
+import { NameMap } from "../pubsub/name-map.ts";
+import type { Store } from "../replica/contract.ts";
 
 /** A key that a connection watches, and the revision that EXEC requires it to have. */
 export interface WatchedKey {
