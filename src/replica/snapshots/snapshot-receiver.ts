@@ -109,6 +109,19 @@ export class SnapshotReceiver {
     this.#isHeld = false;
   }
 
+  /** Deletes the file of a transfer that is incomplete or was not needed. Does nothing while the file is in use. */
+  discard(): void {
+    const arrival = this.#arrival;
+    if (arrival === undefined || this.#isBusy || this.#isHeld || this.#isClosed) return;
+    this.#arrival = undefined;
+    if (arrival.file === undefined) return;
+    // The next transfer uses the same file name.
+    this.#isBusy = true;
+    void arrival.file.drop().then(() => {
+      this.#isBusy = false;
+    });
+  }
+
   close(): void {
     this.#isClosed = true;
   }

@@ -332,6 +332,24 @@ test("a file that cannot be read ends the transfer; so does the end of leadershi
   ]);
 });
 
+test("an abandoned transfer is deleted, unless it is about to be installed, and can begin again", async () => {
+  const pair = await Pair.open();
+  const hasFileAfterDiscard = async (): Promise<boolean> => {
+    pair.receiver.discard();
+    await quiet();
+    return [...pair.memberDisk.snapshotFiles().keys()].some((path) => path.includes("received"));
+  };
+  pair.sender.send(pair.install(7));
+  for (let i = 0; i < 4; i++) await pair.deliver(await pair.next());
+  assert.equal(await hasFileAfterDiscard(), false);
+  pair.messages.length = 0;
+  pair.sender.send(pair.install(7));
+  pair.clock.move(500);
+  await pair.run();
+  pair.receiver.hold();
+  assert.equal(await hasFileAfterDiscard(), true);
+});
+
 test("a full disk is reported to the leader, and the received data is removed", async () => {
   const pair = await Pair.open();
   pair.memberDisk.inject({ call: "write", path: "received", nth: 3, code: "EIO" });
