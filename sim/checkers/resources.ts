@@ -71,7 +71,7 @@ export function boundsAtRest(nodes: number): Bounds {
     // Recent observations.
     ...each("WriteTimes.revisions WriteTimes.times", limits.writeTimesMax),
     ...each("LeaseHolders.recent LeaseHolders.older", limits.leaseHoldersKept),
-    "LagHistory.marks": limits.lagMarks,
+    "LagHistory.marks": defaults.lagMarks,
     "Pauses.periods": limits.pausesMax,
     ...each("PendingWork.msBySignature ScriptGrowth.bytesBySignature", limits.signaturesMax + 1),
     "CommitTimes.samples": limits.commitTimesMax,
@@ -94,7 +94,7 @@ export function boundsAtRest(nodes: number): Bounds {
     // Deleting keys removes neither log entries nor snapshots. These describe the files, which retention limits.
     "EntryCache.bytes": limits.logCacheBytesMax,
     ...each("EntryCache.entries Runs Segment SegmentChain.segments Retention SnapshotStore.kept", any),
-    ...each("Wal.configurations StoredLog.snapshot RecordGroup.bytes RecordGroup.parts[]", any),
+    ...each("Wal.configurations StoredLog.snapshot RecordGroup.bytes RecordGroup.parts", any),
     ...each("Wal.options DataDirectory.parts Consensus.parts", any),
 
     // The simulator's observers.
@@ -109,6 +109,7 @@ export function boundsAtRest(nodes: number): Bounds {
     ),
     ...each("GrowthLimit PagePool.droppedBytes ReplyWriter.bulkBytes History.entryBytes", any),
     ...each("Reservations.reservedBytes Growth EvictionQueue.unmarkedBytes", any),
+    ...each("Evictor.creditBytes WriteMemory UsageReport", any),
     ...each("TransactionBudget.cachedBytes TransactionBudget.compiledBytes", any),
   };
 }

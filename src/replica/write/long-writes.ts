@@ -37,7 +37,7 @@ export class LongWrites {
   readonly #parts: LongWritesParts;
   /** The unfinished writes in order of arrival. The first `limits.longWritesMax` are being replicated. */
   readonly #writes = new Map<Origin, LongWrite>();
-  #count = 0;
+  #lastNumber = 0;
   #isStarting = false;
 
   constructor(parts: LongWritesParts) {
@@ -61,7 +61,7 @@ export class LongWrites {
     // Disconnected clients no longer count towards `maxmemory-clients`, so release their writes now.
     for (const [other, write] of this.#writes)
       if (other.isGone && !write.isStarted) this.#writes.delete(other);
-    const id = `${this.#parts.label}:${++this.#count}`;
+    const id = `${this.#parts.label}:${++this.#lastNumber}`;
     const onEnd = (): void => {
       this.#writes.delete(origin);
       this.#parts.queue.held.release(origin);
