@@ -111,7 +111,7 @@ export class ReturnedElementsClient {
 
   async #check(producer: Connection, workers: readonly Connection[]): Promise<void> {
     const { process, random, database } = this.#parts;
-    const key = `{${process.id}.${++this.#rounds}}`;
+    const key = `{${process.id}.queue.${++this.#rounds}}`;
     const wordsOf = (line: string): string[] => line.split(" ").map((word) => word.replace(/^Q/, key));
     const { waits, push, read } = random.pick(queues);
     for (const worker of workers) void worker.send(wordsOf(random.pick(waits)));
