@@ -67,10 +67,11 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
   ),
   crashes: scenario({ seconds: 6, faults: ["crash", "machine off", "transfer"] }),
   "delayed-writes": scenario(
-    { seconds: 10, clients: 1, applications: 1, faults: ["slow link", "partition"] },
+    { seconds: 10, applications: 4, faults: ["slow link", "partition"] },
     {
-      knobs: { ...slowNetwork, writeTimeoutMs: 5_000, cache: { bytes: 10_000, policy: "allkeys-lfu" } },
+      knobs: { ...slowNetwork, ...longFaults, writeTimeoutMs: 5_000 },
       raft: slowElections,
+      workload: { ...crowd, writeQuorums: [0, 3] },
     },
   ),
   "deposed-leaders": scenario(
