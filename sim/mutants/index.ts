@@ -16,6 +16,7 @@ import { readLeases } from "./read-leases.ts";
 import { reads } from "./reads.ts";
 import { replication } from "./replication.ts";
 import { replies } from "./replies.ts";
+import { resources } from "./resources.ts";
 import { sessions } from "./sessions.ts";
 import { shards } from "./shards.ts";
 import { stateCheck } from "./state-check.ts";
@@ -33,6 +34,7 @@ export const mutants: readonly Mutant[] = [
   ...reads,
   ...replies,
   ...connections,
+  ...resources,
   ...pairs,
   ...readLeases,
   ...sessions,

@@ -51,7 +51,6 @@ const capacities: Limits<readonly number[]> = {
   bulkBlockBytes: [512],
   lagMarks: [4],
   // Engine
-  expiredPerEntry: [1, 4],
   expiredPerTurn: [1],
   expiredPerTick: [4],
   migratedPerWrite: [4],
@@ -84,8 +83,9 @@ const capacities: Limits<readonly number[]> = {
   stateHashHeldBytes: [1_024],
 };
 
-/** Limits at which commands get an error. Programs expect no such errors. */
+/** Limits at which commands get an error, or leases end in a later entry. Programs expect neither. */
 const quotas: Limits<readonly number[]> = {
+  expiredPerEntry: [1, 4],
   watchedKeysMax: [0],
   transactionCommandsMax: [4],
   transactionBytesMax: [300, 2_000],

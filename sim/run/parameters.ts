@@ -18,6 +18,8 @@ export interface RunParameters {
   readonly limits: Limits;
   /** The features that have a client in such a run. Without `parameters`, all have one. */
   readonly features: readonly Feature[];
+  /** Whether such a run ends with the check of resources at rest. Without `parameters`, it does. */
+  readonly checksResources: boolean;
   /** Whether a client fills the session table. */
   readonly leaksSessions: boolean;
   /** The size limit of the change history, in runs with programs. */

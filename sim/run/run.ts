@@ -18,6 +18,7 @@ import { beginOutage } from "../world/outage.ts";
 import { Storm } from "../world/storm.ts";
 import { SimWorld } from "../world/world.ts";
 import { entriesOf } from "./ask-engine.ts";
+import { checkAtRest } from "./at-rest.ts";
 import { SimClient } from "./client.ts";
 import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
@@ -101,6 +102,7 @@ export class SimRun {
   readonly #seed: number;
   readonly #seconds: number;
   readonly #leaksSessions: boolean;
+  readonly #checksResources: boolean;
   readonly #limits: Limits;
   readonly #nodes: SimNode[] = [];
   readonly #sockets: SimSockets;
@@ -114,6 +116,7 @@ export class SimRun {
   readonly #violations = new Violations("run");
   readonly #crashes = new Violations("crash");
   #ofLists: readonly Violation[] = [];
+  #ofResources: readonly Violation[] = [];
   readonly #reached = new FaultCounts();
   readonly #progress: Progress;
 
@@ -123,6 +126,7 @@ export class SimRun {
     const random = new Prng(seed);
     const { parameters } = options;
     this.#leaksSessions = GreedyClient.isIn(seed, options);
+    this.#checksResources = parameters?.checksResources ?? true;
     const knobs = parameters === undefined ? drawKnobs(random) : knobsOf(parameters);
     const drawn = {
       knobs,
@@ -288,6 +292,12 @@ export class SimRun {
       for (const { nodeProcess } of this.#members) this.#watch.hash(nodeProcess!);
       this.#judgeState();
       await this.#rest();
+      if (!this.#checksResources) return;
+      this.#programs?.close();
+      this.#ofResources = await checkAtRest({
+        ...{ seed: this.#seed, world: this.world, nodes: this.#nodes, members: () => this.#members },
+        advance: (untilMs) => this.#advance(untilMs),
+      });
     }
   }
 
@@ -411,7 +421,7 @@ export class SimRun {
     return {
       seed: this.#seed,
       violations: [
-        ...[...this.#crashes.all, ...this.#violations.all, ...this.#ofLists],
+        ...[...this.#crashes.all, ...this.#violations.all, ...this.#ofResources, ...this.#ofLists],
         ...this.#featureClients.flatMap((client) => client.finish()),
         ...(this.#programs?.finish() ?? []),
         ...this.#watch.finish(),

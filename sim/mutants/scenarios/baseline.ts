@@ -75,6 +75,7 @@ export const baseline: RunParameters = {
   },
   limits: {},
   features: [],
+  checksResources: false,
   leaksSessions: false,
   historyBytesMax: 268_435_456,
   initialShards: 1,

@@ -258,6 +258,7 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
     { seconds: 4, voters: 4, faults: ["transfer", "slow link"] },
     { knobs: lossyNetwork, raft: slowElections, workload: readers },
   ),
+  resources: scenario({ seconds: 3 }, { workload: { ...crowd, hangUpChance: 0.1 }, checksResources: true }),
   "resumed-watches": scenario(
     { seconds: 8, voters: 1, clients: 1, programs: 5, faults: ["crash"] },
     { knobs: { faultFor: { minMs: 1, meanMs: 30 } }, workload: writers },

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { takeCensus } from "../../../sim/checkers/census.ts";
 import type { PeerMessage } from "../../peers/message.ts";
 import { Batch, Slab } from "../write/batch.ts";
 import { type OwnState, QuorumRounds } from "./quorum-rounds.ts";
@@ -106,4 +107,11 @@ test("responses to a round that began under another membership are ignored", () 
   scene.rounds.begin(false);
   assert.equal(scene.rounds.answered(answer("n3", 12, 13, 2)), true);
   assert.equal(scene.group.readIndex, 13);
+});
+
+test("the reads of the last round are released when they have timed out", () => {
+  const { rounds, group } = asked(usual);
+  group.timeOut();
+  rounds.begin(false);
+  assert.equal(takeCensus([rounds]).get("QuorumRounds.roundReads"), undefined);
 });

@@ -59,13 +59,13 @@ export class QuorumRounds {
    */
   begin(isWriteWaiting: boolean): void {
     for (const group of this.#reads) if (!group.needsIndex) this.#reads.delete(group);
+    this.#roundReads = [];
     if (this.#reads.size === 0 && !isWriteWaiting) return;
     const { id, boot, voters, lastIndex, heldIndex, configurationIndex, knownConfigurationIndex } =
       this.#own();
     this.#round++;
     this.#configurationIndex = configurationIndex;
     this.#replies = new Map();
-    this.#roundReads = [];
     if (knownConfigurationIndex !== configurationIndex) {
       reached("round-waits-for-members");
       return;

@@ -3,7 +3,7 @@ import type { Clock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { Call, type CallArgument, type CallTarget, encodeCall } from "../caller.ts";
-import type { Batch } from "../write/batch.ts";
+import { Batch } from "../write/batch.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
 
 export interface DeparturesParts {
@@ -31,7 +31,7 @@ export class Departures {
   /** The calls of `doubt`: all of them, those that `#batch` reports, and those whose report is applied. */
   readonly #doubts = { raised: 0, reported: 0, applied: 0 };
   /** The last batch with a report, the waiters that it lacks, and how many more it may remove. */
-  #batch: Batch | undefined;
+  #batch: Pick<Batch, "isProposed" | "isDone"> | undefined;
   #unreported: number[] = [];
   #capacity = 0;
 
@@ -91,6 +91,9 @@ export class Departures {
 
   /** Repeats a removal that has failed or was incomplete. A doubt only matters to later writes, which repeat it. */
   tick(): void {
+    // A batch references all its clients with their buffers, so only its outcome is kept.
+    if (this.#batch instanceof Batch && this.#batch.isDone)
+      this.#batch = { isProposed: this.#batch.isProposed, isDone: true };
     if (this.#ids.size > 0 && this.#batch?.isDone !== false) this.report();
   }
 
