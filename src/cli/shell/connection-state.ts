@@ -7,8 +7,8 @@ export class ConnectionState {
   target: Target;
   /** Whether MULTI has begun a transaction. */
   isInTransaction = false;
-  /** Whether WATCH is in effect. */
-  isWatching = false;
+  /** Whether WATCH has been sent for the next transaction. It is "lost" if its connection has closed since. */
+  watch: "none" | "sent" | "lost" = "none";
 
   constructor(target: Target) {
     this.target = target;
@@ -17,20 +17,27 @@ export class ConnectionState {
   /** Updates the state after a command has received its reply. */
   track(words: readonly Buffer[], reply: Reply): void {
     const name = upper(words[0]);
-    if ((name === "EXEC" || name === "DISCARD") && this.isInTransaction) this.isWatching = false;
+    if ((name === "EXEC" || name === "DISCARD") && this.isInTransaction) this.watch = "none";
     if (name === "EXEC" || name === "DISCARD") this.isInTransaction = false;
     if (name === "RESET" && reply === "RESET") this.#reset();
+    this.trackWatch(words);
     if (reply instanceof ReplyError || reply === "QUEUED") return;
     this.target = { ...this.target, ...credentialsOf(words) };
     if (reply !== "OK") return;
     if (name === "MULTI") this.isInTransaction = true;
-    if (name === "WATCH" || name === "UNWATCH") this.isWatching = name === "WATCH";
+    if (name === "UNWATCH") this.watch = "none";
     if (name === "SELECT") this.target = { ...this.target, db: Number(words[1]) };
+  }
+
+  /** Records a WATCH, whatever its outcome: the next transaction must not be executed without it. */
+  trackWatch(words: readonly Buffer[]): void {
+    if (upper(words[0]) === "WATCH" && words.length > 1 && !this.isInTransaction && this.watch === "none")
+      this.watch = "sent";
   }
 
   #reset(): void {
     this.isInTransaction = false;
-    this.isWatching = false;
+    this.watch = "none";
     this.target = { ...this.target, db: 0, username: undefined, password: undefined };
   }
 }

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadServer } from "../../../test/support/clients/bad-server.ts";
 import type { MockReply } from "../../../test/support/clients/replies.ts";
+import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { until } from "../../../test/support/until.ts";
 import { parseAddress } from "../../base/address.ts";
+import { ReplyError } from "../../protocol/reply.ts";
 import type { Target } from "../../remote/target.ts";
 import { ShellConnection } from "./connection.ts";
 
@@ -12,7 +14,7 @@ import { ShellConnection } from "./connection.ts";
 const nothing: Promise<MockReply> = new Promise(() => {});
 const words = (text: string): Buffer[] => text.split(" ").map((word) => Buffer.from(word));
 
-function targetOf(...servers: readonly BadServer[]): Target {
+function targetOf(...servers: readonly { readonly address: string }[]): Target {
   const addresses = servers.map(({ address }) => parseAddress(address)!);
   return { addresses, username: undefined, password: undefined, db: 0 };
 }
@@ -87,4 +89,54 @@ test("a reconnect uses the credentials of HELLO … AUTH, and none after RESET",
   } finally {
     await connection.close();
   }
+});
+
+test("after a WATCH is lost with the connection, the next transaction is not executed", async (t) => {
+  await using node = await LiveServer.start();
+  const notices: string[] = [];
+  const connection = new ShellConnection(targetOf(node.server), {
+    notice: (text) => void notices.push(text),
+  });
+  t.after(() => connection.close());
+  /** Runs commands that are separated by semicolons, and returns the last reply or error code. */
+  const run = async (commands: string): Promise<string> => {
+    let reply: unknown;
+    for (const command of commands.split("; ")) reply = await connection.run(words(command));
+    return reply instanceof ReplyError ? reply.code : String(reply);
+  };
+  const increment = "MULTI; INCR n; EXEC";
+  await run("ACL SETUSER default resetkeys ~n");
+  for (const [before, after, expected] of [
+    ["WATCH n", "PING", "EXECABORT"],
+    ["WATCH denied", "PING", "EXECABORT"],
+    ["WATCH n", "WATCH n; EXEC; DISCARD", "EXECABORT"],
+    ["WATCH n", "UNWATCH", "1"],
+    ["WATCH n", "RESET", "2"],
+    ["WATCH n", "MULTI; DISCARD", "3"],
+    ["WATCH n", increment, "4"],
+    ["WATCH", "PING", "5"],
+  ] as const) {
+    await run(before);
+    notices.length = 0;
+    for (const { stream } of node.server.clients.values()) stream.destroy();
+    await until(() => connection.prompt === "not connected> ", 0);
+    assert.equal(/WATCH is lost/.test(notices.join()), before !== "WATCH");
+    assert.equal(await run(`${after}; ${increment}`), expected, `${before}; ${after}`);
+  }
+});
+
+test("a WATCH that is interrupted aborts the next transaction", async () => {
+  await using server = await BadServer.start(([name]) =>
+    name === "WATCH" ? nothing : name === "HELLO" ? undefined : "+OK",
+  );
+  const connection = new ShellConnection(targetOf(server), { notice: () => {} });
+  const hangs = connection.run(words("WATCH n"));
+  await came(server, "WATCH");
+  connection.interrupt();
+  await assert.rejects(hangs, { message: "interrupted" });
+  await connection.run(words("MULTI"));
+  const reply = await connection.run(words("EXEC"));
+  await connection.close();
+  assert.equal((reply as ReplyError).code, "EXECABORT");
+  assert.ok(!server.commands.some(([name]) => name === "EXEC"));
 });

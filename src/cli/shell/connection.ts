@@ -90,17 +90,27 @@ export class ShellConnection {
    * Reconnects first if the connection was lost.
    */
   async run(words: readonly Buffer[]): Promise<Reply | undefined> {
-    const { isInTransaction } = this.#state;
+    const { isInTransaction, watch } = this.#state;
     refuseUnsupported(words, isInTransaction);
     this.#isInterrupted = false;
     if (isStreamCommand(words)) return this.#streams.send(await this.#reconnect(), this.#state.target, words);
     if (upper(words[0]) === "RESET") this.#streams.close();
-    try {
-      return await this.#send(words);
-    } catch (error) {
-      if (isInTransaction || this.#isInterrupted || !isHarmlessLoss(error, words)) throw error;
+    if (isInTransaction && watch === "lost" && upper(words[0]) === "EXEC") {
+      await this.#send([Buffer.from("DISCARD")]);
+      return new ReplyError(
+        "EXECABORT Transaction discarded because of: WATCH was lost with the connection, so begin again with WATCH",
+      );
     }
-    return this.#send(words);
+    try {
+      return await this.#send(words).catch((error: unknown) => {
+        if (isInTransaction || this.#isInterrupted || !isHarmlessLoss(error, words)) throw error;
+        return this.#send(words);
+      });
+    } catch (error) {
+      if (!isInTransaction) this.#state.trackWatch(words);
+      if (this.#line === undefined) this.#loseWatch();
+      throw error;
+    }
   }
 
   /** Ends subscriptions and MONITOR. Abandons the command that is waiting for a reply by closing the connection. */
@@ -155,7 +165,7 @@ export class ShellConnection {
   async #follows(reply: Reply): Promise<boolean> {
     const outcome = reply instanceof ReplyError && reply.code === "MOVED" ? outcomeOf(reply) : undefined;
     const address = outcome?.type === "elsewhere" ? outcome.leader : undefined;
-    if (address === undefined || this.#state.isInTransaction || this.#state.isWatching) return false;
+    if (address === undefined || this.#state.isInTransaction || this.#state.watch !== "none") return false;
     const previous = this.#line!;
     const status = await previous.call(["KVORUM", "STATUS"]);
     if (!(status instanceof Map) || ![...status.keys()].some((name) => String(name) === "shards"))
@@ -175,9 +185,20 @@ export class ShellConnection {
     this.#members = this.#line?.client.nodes ?? this.#members;
     this.#line?.destroy(reason);
     this.#line = undefined;
-    if (this.#state.isInTransaction) this.#events.notice("the transaction is lost with the connection");
-    this.#state.isInTransaction = false;
-    this.#state.isWatching = false;
+    if (this.#state.isInTransaction) {
+      this.#events.notice("the transaction is lost with the connection");
+      this.#state.isInTransaction = false;
+      this.#state.watch = "none";
+    }
+    this.#loseWatch();
+  }
+
+  #loseWatch(): void {
+    if (this.#state.watch !== "sent") return;
+    this.#state.watch = "lost";
+    this.#events.notice(
+      "WATCH is lost with the connection: the next EXEC fails, unless you send UNWATCH first",
+    );
   }
 
   #streamLost({ message }: Error): void {
