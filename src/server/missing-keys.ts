@@ -40,16 +40,22 @@ export class MissingKeys {
   }
 
   #changed(changes: readonly Change[]): void {
-    for (const { db, key } of changes) {
-      if (key !== undefined) this.#invalidate(this.#byName.get(nameOf(db, key)) ?? []);
-      else for (const watches of this.#byName.values()) this.#invalidateIfCreated(db, watches);
+    let swapped: Set<number> | undefined;
+    for (const { db, key, event, isNew } of changes) {
+      if (isNew) this.#invalidate(this.#byName.get(nameOf(db, key!)) ?? []);
+      // A snapshot skips changes, so any key may have existed.
+      else if (event === "replaced") for (const watches of this.#byName.values()) this.#invalidate(watches);
+      else if (event === "swapdb") swapped = (swapped ?? new Set<number>()).add(db);
     }
+    if (swapped !== undefined) this.#invalidateExisting(swapped);
   }
 
-  /** SWAPDB and a snapshot can create keys without naming them. */
-  #invalidateIfCreated(changedDb: number, watches: ReadonlySet<WatchedKey>): void {
-    const [first] = watches;
-    if (first!.db === changedDb && this.#store.hasKey(changedDb, first!.key)) this.#invalidate(watches);
+  /** SWAPDB creates keys without naming them. */
+  #invalidateExisting(databases: ReadonlySet<number>): void {
+    for (const watches of this.#byName.values()) {
+      const [first] = watches;
+      if (databases.has(first!.db) && this.#store.hasKey(first!.db, first!.key)) this.#invalidate(watches);
+    }
   }
 
   #invalidate(watches: Iterable<WatchedKey>): void {
