@@ -1,3 +1,6 @@
+import type { Arguments } from "../protocol/arguments.ts";
+import type { Command } from "../protocol/commands/definition.ts";
+import { keyPositions, keySpecsOf } from "../protocol/commands/keys.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import { NameMap } from "./name-map.ts";
 import type { Tracker } from "./tracker.ts";
@@ -40,4 +43,11 @@ export class TrackedReads {
   changedAll(): void {
     for (const key of this.#byKey.keys()) this.changed(key);
   }
+}
+
+/** Appends the keys of a read-only command, or the declared keys of a script. */
+export function addReadKeys(keys: string[], command: Command, args: Arguments): void {
+  if (!command.flags.includes("readonly") && command.script === undefined) return;
+  for (const spec of keySpecsOf(command))
+    for (const at of keyPositions(spec, args, 0) ?? []) if (at < args.count) keys.push(args.text(at));
 }

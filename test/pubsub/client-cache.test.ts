@@ -136,3 +136,18 @@ test("invalidations continue after a snapshot has interrupted the client's long 
   await until(() => client.cache.keys.length === 0);
   assert.deepEqual(client.received, ["old", "UNKNOWN_OUTCOME", "invalidate,k"]);
 });
+
+for (const [name, commands] of [
+  ["transaction", ["MULTI", "GET k", "SET j 1", "SESSION ID $ 1 1 EXEC"]],
+  ["script", ["SESSION ID $ 1 1 EVAL return(redis.call('GET',KEYS[1])) 1 k"]],
+] as const)
+  test(`the keys that a numbered ${name} has read are invalidated after its reply, also to a retry`, async () => {
+    await using scene = await start();
+    const { client, writer } = scene;
+    const id = String(await client.send("SESSION OPEN 60000"));
+    for (const value of ["new", "newer"]) {
+      await client.pipeline(...commands.map((command) => command.replace("$", id)));
+      assert.match(client.received.slice(-2).join(" "), /^old(,OK)? invalidate,k$/);
+      await writer.call("SET", "k", value);
+    }
+  });

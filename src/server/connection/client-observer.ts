@@ -1,10 +1,13 @@
 import { limits } from "../../base/limits.ts";
 import { isQuick } from "../../engine/commands/index.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
+import { forEachWithin } from "../../engine/executor/within.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { CommandObserver, type Slice } from "../../protocol/command-observer.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { execCommand } from "../../protocol/commands/table.ts";
+import { Invalidation } from "../../pubsub/invalidation.ts";
+import { addReadKeys } from "../../pubsub/tracked-reads.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
 import type { Monitors } from "../monitors.ts";
 import type { Server } from "../server.ts";
@@ -183,13 +186,24 @@ export class ClientObserver extends CommandObserver {
 
   /** Tracks the keys of a read-only command for CLIENT TRACKING, also if a script calls it. */
   #trackKeys(tracker: Tracker, command: Command, args: Arguments): void {
-    if (command.script !== undefined) this.#script = command;
+    if (command.numbered !== undefined) this.#invalidateReads(tracker, command, args);
+    else if (command.script !== undefined) this.#script = command;
     else if (command.flags.includes("readonly")) {
       this.#out.hasCacheableReply = true;
       if (!tracker.tracksReads) return;
       const isInWrite = this.isInTransaction || this.#script?.isLogged === true;
       this.#server.tracking.reads(tracker, command, args, isInWrite);
     }
+  }
+
+  /** Invalidates the keys that SESSION ID reads. Its reply must not be cached, because a retry gets a stored one. */
+  #invalidateReads(tracker: Tracker, command: Command, args: Arguments): void {
+    if (!tracker.tracksReads && !tracker.isBroadcast) return;
+    const keys: string[] = [];
+    forEachWithin(command, args, (inner, innerArgs) => addReadKeys(keys, inner, innerArgs));
+    if (keys.length === 0) return;
+    this.#out.hasCacheableReply = true;
+    tracker.sendInvalidation(new Invalidation(keys));
   }
 
   override onScriptRejection(command: Command | undefined, error: string): void {

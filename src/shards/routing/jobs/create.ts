@@ -1,10 +1,9 @@
 import { allocatePooled } from "../../../base/memory/allocations.ts";
 import { nameAt } from "../../../engine/scripts/programs.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Command } from "../../../protocol/commands/definition.ts";
-import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { argumentsAfterKeys, maySpread } from "../../../protocol/commands/sharding.ts";
 import { asRead, mayWait } from "../../../protocol/commands/table.ts";
+import { addReadKeys } from "../../../pubsub/tracked-reads.ts";
 import type { Connection } from "../../../server/connection/connection.ts";
 import type { ShardParts } from "../../parts.ts";
 import { settingsOf } from "../link-protocol.ts";
@@ -98,10 +97,4 @@ export function bytesOf({ bytes, from, to }: Arguments): Buffer {
   const copy = allocatePooled(to - from);
   bytes.copy(copy, 0, from, to);
   return copy;
-}
-
-function addReadKeys(keys: string[], command: Command, args: Arguments): void {
-  if (!command.flags.includes("readonly") && command.script === undefined) return;
-  for (const spec of keySpecsOf(command))
-    for (const at of keyPositions(spec, args, 0) ?? []) if (at < args.count) keys.push(args.text(at));
 }
