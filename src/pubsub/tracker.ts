@@ -16,7 +16,7 @@ export interface TrackedClient {
 }
 
 /**
- * Stands for a client in the table of tracked keys, where it stays until the keys change. `tracker` is undefined while
+ * Represents a client in the table of tracked keys, where it stays until the keys change. `tracker` is undefined while
  * tracking is off, so that the table keeps no closed connection in memory.
  */
 export interface Reader {
@@ -104,10 +104,11 @@ export class Tracker {
    * but one report is enough if the client reads nothing in between. With BCAST, its reads are unknown.
    */
   recordFlush(shard: number): boolean {
-    const isNews = this.flushedShards === undefined || this.flushedShards.has(shard) || this.isBroadcast;
-    if (isNews) this.flushedShards = new Set();
+    const isUnreported =
+      this.flushedShards === undefined || this.flushedShards.has(shard) || this.isBroadcast;
+    if (isUnreported) this.flushedShards = new Set();
     this.flushedShards!.add(shard);
-    return isNews;
+    return isUnreported;
   }
 
   /** Called when all shards have reported a flush or, if `isComplete` is false, the wait for some has timed out. */
