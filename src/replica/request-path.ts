@@ -160,7 +160,8 @@ export class RequestPath implements ConsensusHost, ProposerHost, ReadQueueHost, 
       urgent: {
         submit: ({ args, origin }) => queue.addWrite(args, 0, origin, quorums.wanted(0), pagesPerWait),
       },
-      offer: (args, db, origin) => queue.offer(args, db, origin, quorums.wanted(0), pagesPerWait),
+      offer: (args, db, origin, quorum = 0) =>
+        queue.offer(args, db, origin, quorums.wanted(quorum), pagesPerWait),
     });
     const outages = new Outages({ engine, time, consensus, progress, log });
     const ownEntries = new OwnEntries({

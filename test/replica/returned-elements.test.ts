@@ -7,6 +7,7 @@ import type { DurableRun } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
+const listOfAB = "*2\r\n$1\r\na\r\n$1\r\nb\r\n";
 
 /** Starts a cluster, and returns its members with the leader first. */
 async function start(
@@ -22,13 +23,17 @@ async function start(
   return [leader, ...members.filter((id) => id !== leader)].map((id) => cluster.nodes.get(id)!);
 }
 
-/** Blocks a worker at each of `workers`, and disconnects them while the writes of `pusher` are being committed. */
+/**
+ * Blocks a worker at each of `workers`, and disconnects them while the writes of `pusher` are being committed. Calls
+ * `onLeft` at that moment.
+ */
 async function leaveDuring(
   cluster: ClusterRun,
   workers: readonly DurableRun[],
   wait: string,
   pusher: DurableRun,
   writes: readonly string[],
+  onLeft?: () => Promise<unknown>,
 ): Promise<void> {
   const nodes = [...cluster.nodes.values()];
   const producer = pusher.client();
@@ -47,10 +52,11 @@ async function leaveDuring(
     client.isGone = true;
     workers[i]!.durable.member.waiting.leave(client);
   }
-  await written;
-  await until(() => cluster.isAtRest && nodes.every(({ engine }) => engine.waiters.count === 0));
+  await Promise.all([written, onLeft?.()]);
+  const running = [...cluster.nodes.values()];
+  await until(() => cluster.isAtRest && running.every(({ engine }) => engine.waiters.count === 0));
   await cluster.settled();
-  assert.equal(new Set(nodes.map(({ engine }) => stateHash(engine))).size, 1);
+  assert.equal(new Set(running.map(({ engine }) => stateHash(engine))).size, 1);
 }
 
 const queues = [
@@ -122,4 +128,44 @@ test("no element is lost before all members are upgraded", async () => {
     );
     assert.deepEqual(left!.split("\r\n").sort(), all!.split("\r\n").sort(), wait);
   }
+});
+
+for (const [members, at, role] of [
+  [["n1"], 0, "single node"],
+  [ids, 0, "leader"],
+  [ids, 1, "follower"],
+] as const) {
+  test(`a ${role} that shuts down returns the elements of its workers first`, async () => {
+    await using cluster = new ClusterRun(members);
+    const node = (await start(cluster, members, engineVersionMax))[at]!;
+    const { id } = node.durable.member.status;
+    await leaveDuring(cluster, [node, node], "BLPOP q 0", node, ["RPUSH q a b"], async () => {
+      await node.close();
+      node.die();
+      await cluster.startNode(id);
+      await cluster.leader();
+    });
+    assert.equal(await cluster.nodes.get(id)!.client().call("LRANGE", "q", "0", "-1"), listOfAB);
+  });
+}
+
+test("the elements of a worker at another shard return with a single ticket", async (t) => {
+  await using cluster = new ClusterRun(ids);
+  const leader = (await start(cluster, ids, engineVersionMax))[0]!;
+  const client = leader.client();
+  const session = (await client.call("KVORUM", "LINK", "OPEN", "60000")).slice(1, -2);
+  const wait = `SESSION ID ${session} 2 2 BLMPOP 0 1 q LEFT COUNT 2`;
+  const addTicket = t.mock.method(leader.engine.returns, "addTicket");
+  await leaveDuring(cluster, [leader], wait, leader, ["RPUSH q a b"]);
+  assert.equal(await client.call("LRANGE", "q", "0", "-1"), listOfAB);
+  assert.equal(addTicket.mock.callCount(), 1);
+});
+
+test("elements return while too few voters are running for the configured write quorum", async () => {
+  await using cluster = new ClusterRun(ids, { writeQuorum: 3, writeTimeoutMs: 1_000 });
+  const [leader, follower] = await start(cluster, ids, engineVersionMax);
+  await leaveDuring(cluster, [leader!], "BLMPOP 0 1 q LEFT COUNT 2", leader!, ["RPUSH q a b"], async () =>
+    cluster.kill(follower!.durable.member.status.id),
+  );
+  assert.equal(await leader!.client().call("LRANGE", "q", "0", "-1"), listOfAB);
 });

@@ -72,18 +72,19 @@ export class GiveBacks {
     if (popped === undefined || deadline === undefined) return;
     if (!engine.rules.guardedReturns) {
       const [first, ...others] = legacyPushes(popped);
-      this.#writeFirst(waiter, first!, (isApplied) => {
-        if (isApplied || session === 0) for (const words of others) this.#write(words, db, () => {});
+      this.#writeFirst(waiter, first!, (outcome) => {
+        if (session !== 0 && outcome instanceof ReplyError) return;
+        for (const words of others) this.#write(words, db, () => {});
       });
       return;
     }
     const pop = { number: ++this.#lastNumber, revision, elements: popped.elements };
     const key = spanOfKey(popped);
     engine.returns.localSources.add(db, key, pop.number, deadline);
-    if (session === 0) this.#enqueue(db, popped, pop);
+    if (session === 0) this.#enqueue(db, popped, pop, []);
     else
-      this.#writeFirst(waiter, ["KVORUM", "TRACK", popped.key, deadline], (isApplied) => {
-        if (isApplied) this.#enqueue(db, popped, pop);
+      this.#writeFirst(waiter, ["KVORUM", "TRACK", popped.key, deadline], (ticket) => {
+        if (typeof ticket === "number") this.#enqueue(db, popped, pop, [ticket]);
         else engine.returns.localSources.remove(db, key, pop.number);
       });
   }
@@ -92,17 +93,18 @@ export class GiveBacks {
   #writeFirst(
     { db, session, sequence }: Waiter,
     words: readonly CallArgument[],
-    done: (isApplied: boolean) => void,
+    done: (reply: Reply) => void,
   ): void {
     const prefix = session === 0 ? [] : ["SESSION", "ID", session, sequence + 2, sequence + 2];
-    this.#write([...prefix, ...words], db, (reply) => done(!(reply instanceof ReplyError)));
+    this.#write([...prefix, ...words], db, done);
   }
 
-  #enqueue(db: number, { key, target }: Popped, pop: LocalPop): void {
+  #enqueue(db: number, { key, target }: Popped, pop: LocalPop, tickets: number[]): void {
     const name = `${db} ${target} ${key.toString("latin1")}`;
     const queue = this.#queues.get(name);
-    if (queue !== undefined) queue.pops.push(pop);
-    else this.#continue({ db, name, key, target, pops: [pop], tickets: [] });
+    queue?.pops.push(pop);
+    queue?.tickets.push(...tickets);
+    if (queue === undefined) this.#continue({ db, name, key, target, pops: [pop], tickets });
   }
 
   /** Submits the next write of a queue, or ends it. */

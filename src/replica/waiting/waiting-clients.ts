@@ -22,7 +22,7 @@ export interface WaitingClientsParts extends DeparturesParts {
   /** Absent on a node without a log. */
   readonly consensus?: { readonly leads: boolean; readonly term: number };
   /** Submits a command to the log, bypassing the checks of `Replica.submit`. Returns false under backpressure. */
-  readonly offer: (args: Arguments, db: number, origin: Origin) => boolean;
+  readonly offer: (args: Arguments, db: number, origin: Origin, writeQuorum?: number) => boolean;
   /** Buffers replies that cannot be sent yet. Absent if every reply may be written immediately. */
   readonly kept?: KeptReplies;
 }
@@ -65,11 +65,11 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #ids = new Map<Origin, number>();
   /** The clients for which `leave` was called, and whether each would still read a reply. */
   readonly #leaving = new WeakMap<Origin, boolean>();
-  /** Internal writes rejected with CLUSTERDOWN or NOREPLICAS. The next tick resubmits them. */
+  /** Internal writes rejected with CLUSTERDOWN. The next tick resubmits them. */
   readonly #retries: Call[] = [];
   readonly #log: CallTarget = {
-    submit: ({ args, db, origin }) =>
-      this.#parts.offer(args, db, origin) ? LATER : this.#parts.queue!.held.add(origin),
+    submit: ({ args, db, origin, writeQuorum }) =>
+      this.#parts.offer(args, db, origin, writeQuorum) ? LATER : this.#parts.queue!.held.add(origin),
   };
   readonly #resubmissions = new Map<Origin, Resubmission>();
   /** Receives a reply that cannot be written to its client now. */
@@ -243,7 +243,8 @@ export class WaitingClients implements Callers, WaitingCommands {
         else then(reply === 1);
       };
       // A client waits for the outcome, so a rejected write is not retried.
-      this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, done, false);
+      const args = command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]);
+      new Call(this.#log, args, {}, done).submit();
     };
     // A blocking command gets its waiter ID only when it is applied. If it has none yet, submit a no-op
     // UNBLOCK, which is applied after it, and then try again.
@@ -359,13 +360,12 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   /**
-   * Submits an internal write, and calls `done` once it is applied or may have been. CLUSTERDOWN and
-   * NOREPLICAS errors are retried if `retriesOnError`, and passed to `done` otherwise.
+   * Submits a write of `GiveBacks`, and calls `done` once it is applied or may have been. It needs only a majority,
+   * because no client waits for it, and UNDER_REPLICATED would replace its reply.
    */
-  #write(args: Arguments, db: number, done: (reply: Reply) => void = () => {}, retriesOnError = true): void {
-    const write: Call = new Call(this.#log, args, { db }, (reply) => {
-      const code = reply instanceof ReplyError ? reply.code : "";
-      if (retriesOnError && (code === "CLUSTERDOWN" || code === "NOREPLICAS")) this.#retries.push(write);
+  #write(args: Arguments, db: number, done: (reply: Reply) => void): void {
+    const write: Call = new Call(this.#log, args, { db, writeQuorum: 1 }, (reply) => {
+      if (reply instanceof ReplyError && reply.code === "CLUSTERDOWN") this.#retries.push(write);
       else done(reply);
     });
     write.submit();
