@@ -64,7 +64,7 @@ function withStreamIds(refusal: string, args: Arguments): string {
   let at = 1;
   while (at < args.count && !args.is(at, "streams")) at++;
   const ids = args.copiesOf().slice(Math.ceil((at + 1 + args.count) / 2));
-  const isId = (id: Buffer): boolean => id.length <= streamIdBytesMax && /^\d+-\d+$/.test(String(id));
+  const isId = (id: Buffer): boolean => id.length <= streamIdBytesMax && /^(\d+-\d+|\+)$/.test(String(id));
   return ids.length > 0 && ids.every(isId) ? streamsMoving + ids.join(" ") : refusal;
 }
 

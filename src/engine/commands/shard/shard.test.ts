@@ -16,6 +16,7 @@ import { commandOf } from "../../../protocol/commands/table.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { applyTransaction } from "../../executor/apply-transaction.ts";
+import { streamsMoving } from "../../executor/slot-check.ts";
 import { encodeTransaction } from "../../executor/transaction.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
@@ -319,6 +320,18 @@ test("FREEZE ends only the commands that are blocked on moved keys", () => {
   freeze(parent);
   assert.equal(clients.replies.get("stays"), "waits");
   assert.match(clients.replies.get("moves")!, /^-TRYAGAIN/);
+});
+
+test("the refusal of an XREAD that blocks again has its IDs, also if one of them is +", () => {
+  const parent = newestClient();
+  freeze(parent);
+  for (const ids of ["5-0 6-1", "5-0 +"]) {
+    parent.replies(...`KVORUM WAIT n1 0 XREAD BLOCK 0 STREAMS {a}s {a}t ${ids}`.split(" "));
+    assert.deepEqual(parent.engine.waiters.call.takeOutcome(), {
+      name: "refused",
+      error: streamsMoving + ids,
+    });
+  }
 });
 
 test("FREEZE undoes the held commands that use moved keys", () => {
