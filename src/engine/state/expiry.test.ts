@@ -87,3 +87,22 @@ test("a new lease does not revive the keys of an expired one with its ID", () =>
   assert.doesNotMatch(removeExpired(client).run(...grant), /^-/);
   assert.equal(client.run("EXISTS", "leased"), "0");
 });
+
+test("LEASE LIST examines the expired keys or the keys of its leases, whichever are fewer", (t) => {
+  for (const [leased, others] of [
+    [2, 500],
+    [500, 2],
+  ] as const) {
+    const client = etcdEngine(engineVersionMax);
+    const id = client.run("LEASE", "GRANT", 60_000);
+    for (let i = 0; i < leased; i++) client.run("LEASE", "SET", id, `leased${i}`, 1);
+    for (let i = 0; i < others; i++) client.run("SET", `other${i}`, 1, "PX", 10);
+    client.run("PEXPIRE", "leased0", 10);
+    client.now += 10;
+    const keyspace = client.engine.keyspaces[0]!;
+    const lookups = [t.mock.method(keyspace, "isLive"), t.mock.method(client.engine.leases, "ownerOf")];
+    const reply = client.run("LEASE", "LIST");
+    assert.ok(lookups.every(({ mock }) => mock.callCount() < 20));
+    assert.equal(reply, removeExpired(client).run("LEASE", "LIST"));
+  }
+});

@@ -150,7 +150,10 @@ function list(x: Execution): void {
     return times === undefined ? [] : [{ id, ...times }];
   });
   x.work += 4 * ids.length * stepsPerWalkedKey;
-  const expiredKeys = countExpiredLeasedKeys(x);
+  const expiredKeys = countExpiredLeasedKeys(
+    x,
+    page.map(({ id }) => id),
+  );
   out.array(2);
   if (next === undefined) out.null();
   else out.bulkText(String(viewOf(next).getBigInt64(0)));

@@ -1,6 +1,6 @@
-import { stepsPerElement, stepsPerLookup } from "../../costs.ts";
+import { stepsPerLookup } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import type { LeasedKey } from "../../state/leases.ts";
+import type { LeasedKey, LeaseId } from "../../state/leases.ts";
 import type { State } from "../../state/state.ts";
 import { mayExpireIndirectly } from "../../storage/keys/expired-keys.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
@@ -17,20 +17,34 @@ export function liveKeysAmong({ keyspaces, context }: State, keys: LeasedKey[]):
   });
 }
 
-/** Counts the keys of each lease whose own TTL has ended and that are not removed yet. The IDs are Latin-1 strings. */
-export function countExpiredLeasedKeys(x: Execution): Map<string, number> {
-  const { keyspaces, leases, context } = x.state;
+/**
+ * Counts the keys of these leases whose own TTL has ended and that are not removed yet, by ID as a Latin-1 string. Either
+ * can be millions, so it examines the expired keys or the keys of the leases, whichever are fewer.
+ */
+export function countExpiredLeasedKeys(x: Execution, ids: readonly LeaseId[]): Map<string, number> {
+  const { leases, context } = x.state;
   const counts = new Map<string, number>();
   if (!context.hidesAllExpired) return counts;
-  for (const keyspace of keyspaces) {
-    if (!leases.hasKeysIn(keyspace.db)) continue;
-    keyspace.deadlines.countUpTo(context.estimate, Number.POSITIVE_INFINITY, (handle) => {
+  const keyspaces = x.state.keyspaces.filter(({ db }) => leases.hasKeysIn(db));
+  const leased = ids.reduce((sum, id) => sum + leases.countKeysOf(id), 0);
+  const due = keyspaces.reduce(
+    (sum, { deadlines }) => sum + deadlines.countUpTo(context.estimate, leased),
+    0,
+  );
+  x.work += Math.min(due, leased) * stepsPerLookup;
+  if (due >= leased) {
+    for (const id of ids) {
+      const keys = leases.keysOf(id, leased);
+      counts.set(id.toString("latin1"), keys.length - liveKeysAmong(x.state, keys).length);
+    }
+    return counts;
+  }
+  for (const keyspace of keyspaces)
+    keyspace.deadlines.countUpTo(context.estimate, due, (handle) => {
       const { bytes, from, to } = readKeyOf(keyspace.arena, handle, name);
       const id = leases.ownerOf(keyspace.db, bytes, from, to)?.toString("latin1");
-      x.work += id === undefined ? stepsPerElement : stepsPerLookup;
       if (id !== undefined && !keyspace.isLive(handle)) counts.set(id, (counts.get(id) ?? 0) + 1);
     });
-  }
   return counts;
 }
 
