@@ -36,6 +36,8 @@ export class StoredPopRanges implements PopRanges {
   }
 
   set(db: number, key: Span, ranges: readonly PopRange[]): void {
+    // Only one member may get here, if it tracks a key locally. It must not touch the tables.
+    if (ranges.length === 0 && this.isEmpty) return;
     const before = this.#tables.count;
     if (ranges.length === 0) this.#tables.delete(tables.sourceKeys, rowOf(db, key));
     else this.#tables.set(tables.sourceKeys, rowOf(db, key), encode(ranges));

@@ -6,6 +6,7 @@ import { WaitingClients } from "../../../../test/support/engine/waiting-clients.
 import { firstSeed } from "../../../../test/support/seed.ts";
 import { testSize } from "../../../../test/support/test-size.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
+import { Span } from "../../storage/trees/item.ts";
 import { engineVersionMax } from "../../version.ts";
 
 function start() {
@@ -107,4 +108,13 @@ test("a ticket and the order of returned elements are part of a snapshot", () =>
     [stateHash(copy.engine), copy.engine.waiters.earliest],
     [stateHash(engine), engine.waiters.earliest],
   );
+});
+
+test("a pop that only this member tracks causes no write to the replicated tables", () => {
+  const { engine } = start();
+  const key = new Span().set(Buffer.from("q"), 0, 1);
+  engine.returns.localSources.add(0, key, 1, 0);
+  engine.context.isUndoable = true;
+  engine.returns.deleted(0, key);
+  assert.deepEqual([engine.returns.isTracking, engine.tables.undo()], [false, false]);
 });
