@@ -12,10 +12,10 @@ export function datasetDigest({ keyspaces }: State): string {
   const all = new Digest();
   const one = new Digest();
   for (const [db, keyspace] of keyspaces.entries()) {
-    if (keyspace.count() === 0) continue;
-    all.mixNumber(db);
+    let keys = 0;
     keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
       if (!keyspace.isLive(handle)) return;
+      if (keys++ === 0) all.mixNumber(db);
       one.clear();
       const start = keyStart(keyspace.arena, handle);
       one.mix(bytesOf(keyspace.arena, handle), start, start + keyLength(keyspace.arena, handle));

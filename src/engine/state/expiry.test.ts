@@ -45,6 +45,12 @@ test("a write has the same result before and after the removal of an expired lea
     }
 });
 
+test("DEBUG DIGEST omits a database in which everything has expired", () => {
+  const client = withBacklog();
+  client.run("DEL", "other");
+  assert.match(datasetDigest(client.engine), /^0+$/);
+});
+
 test("a write reports the expiry of the key that it replaces", () => {
   const client = withBacklog();
   const events: string[] = [];
