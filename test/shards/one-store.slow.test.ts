@@ -219,6 +219,15 @@ test("tracking covers the keys of another shard in every mode", async () => {
   await callAt(cluster, "n1.2", "CLIENT", "UNPAUSE");
   assert.deepEqual([...(await replies), await racing.reply()], ["OK", "3", ["invalidate", [high]]]);
 
+  using retrying = await track("ON");
+  const session = String(await retrying.call("SESSION", "OPEN", 60_000));
+  await retrying.call("SESSION", "ID", session, 1, 1, "EVAL", "return redis.call('GET', KEYS[1])", 1, high);
+  assert.deepEqual(
+    await retrying.call("PING"),
+    ["invalidate", [high]],
+    "a numbered reply may be a stored one",
+  );
+
   await cluster.kill("n1.1");
   assert.deepEqual(await racing.reply(), ["invalidate", [last]]);
 });

@@ -303,9 +303,14 @@ export class ClientRouter implements Routing {
     const { tracking, clock } = this.#parts.server;
     const connection = this.#connection;
     const opening = tracking.feeds!.open();
-    if (opening === undefined) job.trackedRead = tracking.beginForwarded(connection.state.tracker!, keys);
-    else holdUntil(clock, connection, "tracking", opening);
-    return opening === undefined;
+    if (opening !== undefined) {
+      holdUntil(clock, connection, "tracking", opening);
+      return false;
+    }
+    job.trackedRead = tracking.beginForwarded(connection.state.tracker!, keys);
+    // A retry of SESSION ID gets a stored reply, which may be outdated.
+    if (placement.isNumbered) for (const key of keys) job.trackedRead.changed.add(key);
+    return true;
   }
 
   /** As in Redis, a missing permission is reported before a redirection. */
