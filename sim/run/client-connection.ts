@@ -133,8 +133,7 @@ export class ClientConnection {
       },
       leaves: (answer) => {
         operation.hasLeft = true;
-        if (isWriting(action) && outcomeOfAnswer(action, answer).outcome === "known")
-          watch.acknowledged(this.nodeProcess, pending.index, this.#writeQuorum);
+        this.#checkReply(pending, answer);
       },
       answered: (answer) => this.#end(operation, outcomeOfAnswer(action, answer)),
     });
@@ -175,6 +174,18 @@ export class ClientConnection {
     const reply = result?.outcome === "known" ? result.reply : null;
     this.#parts.recorder.end(operation.pending, result?.outcome ?? "unknown", reply);
     operation.done(result);
+  }
+
+  /** Checks a reply at the moment when it leaves the node. */
+  #checkReply({ action, number, index, wire }: Pending, answer: Answer): void {
+    const { watch } = this.#parts;
+    // The server itself can abort a transaction, with an error or with nil.
+    const isAborted = index === 0 && (answer === null || answer instanceof ReplyError);
+    if (isAborted || outcomeOfAnswer(action, answer).outcome !== "known") return;
+    if (isWriting(action)) watch.acknowledged(this.nodeProcess, index, this.#writeQuorum);
+    // A retry gets a stored reply, and a long command is executed with other bytes than it was sent with.
+    if (index === 0 && number === undefined && action.type !== "commands")
+      watch.violations.add(`${this.#name} got a reply to ${JSON.stringify(wire)}, which was not executed.`);
   }
 
   /** Records that the node has executed a command of this connection. */
