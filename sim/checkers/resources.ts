@@ -109,7 +109,7 @@ export function boundsAtRest(nodes: number): Bounds {
     ),
     ...each("GrowthLimit PagePool.droppedBytes ReplyWriter.bulkBytes History.entryBytes", any),
     ...each("Reservations.reservedBytes Growth EvictionQueue.unmarkedBytes", any),
-    ...each("Evictor.creditBytes WriteMemory UsageReport", any),
+    ...each("Evictor.creditBytes Slab.expectedBytes WriteMemory UsageReport", any),
     ...each("TransactionBudget.cachedBytes TransactionBudget.compiledBytes", any),
   };
 }

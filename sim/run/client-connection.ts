@@ -39,7 +39,6 @@ export interface Consistency {
 interface InFlight {
   readonly pending: Pending;
   readonly done: (result: ReplyOutcome | undefined) => void;
-  hasLeft: boolean;
 }
 
 /** The slowest rate of a monotonic clock. It stretches the lag that a node believes to be within MAXLAG. */
@@ -53,6 +52,8 @@ export class ClientConnection {
   readonly #parts: ConnectionParts;
   readonly #link: ClientLink;
   readonly #inFlight: Set<InFlight> = new Set();
+  /** The operations whose replies have not left the node, which continues with them after a disconnect. */
+  readonly #atNode: Set<Pending> = new Set();
   #packet: Call[] = [];
   /** The send times of the commands without a reply. */
   readonly #sentMs: number[] = [];
@@ -121,7 +122,8 @@ export class ClientConnection {
       ...{ process: this.#name, position: this.#position++, action, node: this.nodeProcess.id },
       ...{ mode, number, wire, maxLag: checksLag ? Math.ceil((lagMs * 1000) / clockRateMin) : undefined },
     });
-    const operation = { pending, done, hasLeft: false };
+    const operation = { pending, done };
+    this.#atNode.add(pending);
     this.#inFlight.add(operation);
     for (const earlier of commands.slice(0, -1)) this.#add({ wire: earlier });
     this.#add({
@@ -132,7 +134,7 @@ export class ClientConnection {
         if (member?.leads) pending.arrival = { term: member.consensus.term, timeMs: member.timeMs };
       },
       leaves: (answer) => {
-        operation.hasLeft = true;
+        this.#atNode.delete(pending);
         this.#checkReply(pending, answer);
       },
       answered: (answer) => this.#end(operation, outcomeOfAnswer(action, answer)),
@@ -190,8 +192,8 @@ export class ClientConnection {
 
   /** Records that the node has executed a command of this connection. */
   #executed({ wire, revision, hasChanged, time }: Execution): void {
-    for (const { pending, hasLeft } of this.#inFlight) {
-      if (hasLeft || pending.index > 0 || !wire.endsWith(pending.wire)) continue;
+    for (const pending of this.#atNode) {
+      if (pending.index > 0 || !wire.endsWith(pending.wire)) continue;
       pending.index = this.nodeProcess.member!.appliedIndex + 1;
       if (pending.mode === "linearizable" && !isWriting(pending.action)) this.#checkReadPoint(pending, time);
       if (pending.number === undefined) {
