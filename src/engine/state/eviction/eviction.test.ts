@@ -32,6 +32,18 @@ function reloaded({ engine }: EngineClient): EngineClient {
   return new EngineClient(copy);
 }
 
+test("an empty database releases its eviction candidates", () => {
+  const c = etcdEngine(introducedIn.markedEtcdKeys);
+  const keyspace = c.engine.keyspaces[0]!;
+  etcdPut(c, "exempt");
+  evictAll(c, "allkeys-lru");
+  c.run("SET", "cached", "v");
+  assert.equal(keyspace.candidates?.size, 1);
+  c.run("DEL", "exempt", "cached");
+  keyspace.maintain();
+  assert.equal(keyspace.candidates, undefined);
+});
+
 for (const policy of policyNames.filter((name) => name !== noEviction))
   test(`${policy} evicts no key of an etcd client, also after Redis commands and a snapshot`, () => {
     const c = etcdEngine(introducedIn.markedEtcdKeys);

@@ -491,6 +491,8 @@ export class Keyspace {
    * false if there is no work.
    */
   maintain(): boolean {
+    // Only sampling removes the hashes of deleted keys, and an empty database is not sampled.
+    if (this.records === 0) this.candidates = undefined;
     if (this.order?.isComplete === false) this.order.build(keysOrderedPerStep);
     else if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerTick);
     else if (this.store.defragmenter.isBusy) this.store.defragmenter.tick();
