@@ -19,7 +19,15 @@ if (!(minutes > 0)) {
 const randomized = testNames(dist).filter((name) =>
   /support\/(?:seed|fast-check)\.ts"/.test(readFileSync(join(dist, "..", name), "utf8")),
 );
-const simulations = ["", "--voters 5", "--shards 4", "--operations 9", "--commands 30", "--failovers 6", "--stalls 10"];
+const simulations = [
+  "",
+  "--voters 5",
+  "--shards 4",
+  "--operations 9",
+  "--commands 30",
+  "--failovers 6",
+  "--stalls 10",
+];
 
 for (let step = 0; performance.now() < minutes * 60_000; step++) {
   const seed = String(randomInt(1e6, 1e9));
