@@ -24,8 +24,8 @@ export class MissingKeys {
     this.#store = store;
   }
 
-  add(watched: WatchedKey): void {
-    const name = nameOf(watched.db, watched.key);
+  /** `name` lets the caller share its string for the key. */
+  add(watched: WatchedKey, name: string = nameOf(watched.db, watched.key)): void {
     this.#byName.set(name, (this.#byName.get(name) ?? new Set()).add(watched));
     this.#stopListening ??= this.#store.events.listen((changes) => this.#changed(changes));
   }

@@ -19,9 +19,9 @@ export class Watches {
   /** Where the keys that did not exist are registered, if there are any. */
   #missingKeys: MissingKeys | undefined;
 
-  /** Estimated memory use: each key is stored twice, plus a few objects, and as much again if it is missing. */
+  /** Estimated memory use: each key is stored twice, plus a few objects. */
   get heldBytes(): number {
-    return (this.#missingKeys === undefined ? 1 : 2) * (2 * this.bytes + this.#keys.size * watchedBytes);
+    return 2 * this.bytes + this.#keys.size * (watchedBytes + (this.#missingKeys ? missingBytes : 0));
   }
 
   get size(): number {
@@ -76,7 +76,7 @@ export class Watches {
       const watched = { db, key, revision: revisionOf(db, key) };
       this.#keys.set(name, watched);
       if (watched.revision !== 0 || missingKeys === undefined) continue;
-      missingKeys.add(watched);
+      missingKeys.add(watched, name);
       this.#missingKeys = missingKeys;
     }
     this.bytes = bytes;
@@ -103,3 +103,5 @@ export class Watches {
 }
 
 const watchedBytes = 320;
+/** The entry of a key in `MissingKeys`. */
+const missingBytes = 220;
