@@ -42,7 +42,7 @@ test("a seed that runs in a circle fails, and says where it is", async () => {
     assert.match(text, /come to \d+\.\d{3} ms of simulated time, [1-9]\d* events/);
     assert.match(text, /\ncircle src\/raft\/raw-node\.js:\d+\ntick src\/raft\/raw-node\.js:\d+\n/);
     assert.ok(result.traceLines.some((line) => / n1 starts$/.test(line)));
-    assert.match(result.description, /voters; tick/);
+    assert.match(result.description, /voters; heartbeat/);
   });
 });
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { RunOptions } from "./options.ts";
+import { argumentsOf, type RunOptions } from "./options.ts";
 import { type RunResult, SimRun } from "./run.ts";
 
 /** Runs a seed in a test. On a violation, the test fails with the command that reproduces the run. */
@@ -7,7 +7,7 @@ export async function runChecked(seed: number, options: RunOptions = {}): Promis
   const result = await new SimRun(seed, options).run();
   const { violations, description, traceLines } = result;
   const again = `npm run sim -- --seed ${seed}`;
-  const command = options.seconds === undefined ? again : `${again} --seconds ${options.seconds}`;
+  const command = `${again} ${argumentsOf(options)}`.trimEnd();
   const found = violations.map(({ checker, text }) => `${checker}: ${text}`);
   assert.equal(violations.length, 0, [command, description, ...found, ...traceLines.slice(-40)].join("\n"));
   return result;
