@@ -52,7 +52,6 @@ const capacities: Limits<readonly number[]> = {
   lagMarks: [4],
   // Engine
   expiredPerTurn: [1],
-  expiredPerTick: [4],
   migratedPerWrite: [4],
   nodesFreedPerWrite: [1],
   nodesFreedPerTick: [4],
@@ -86,6 +85,7 @@ const capacities: Limits<readonly number[]> = {
 /** Limits at which commands get an error, or leases end in a later entry. Programs expect neither. */
 const quotas: Limits<readonly number[]> = {
   expiredPerEntry: [1, 4],
+  expiredPerTick: [4],
   watchedKeysMax: [0],
   transactionCommandsMax: [4],
   transactionBytesMax: [300, 2_000],
