@@ -97,7 +97,7 @@ export class ClientConnection {
     this.#consistency = wanted;
     if (mode !== before.mode || readQuorum !== before.readQuorum || lagMs !== before.lagMs) {
       this.call(["CONSISTENCY", "READ", mode, ...(lagMs > 0 ? ["MAXLAG", String(lagMs)] : [])]);
-      // This is rejected if it does not fit the present number of voters. The mode is selected even then.
+      // The node rejects a quorum that does not fit its number of voters, so the mode has a command of its own.
       if (readQuorum > 0) this.call(["CONSISTENCY", "READ", mode, "R", String(readQuorum)]);
     }
     if (writeQuorum === before.writeQuorum) return;

@@ -12,7 +12,7 @@ type HeldOutput = PushMessage | string | { readonly invalidation: PushMessage };
 /**
  * The reply buffer of a client, and the only path for its push messages and MONITOR lines.
  *
- * Whoever executes a command may remove its reply from the buffer, to postpone it or to replace it with an error.
+ * The engine and the replica may remove a reply from the buffer, to postpone it or to replace it with an error.
  * Messages therefore stay outside the buffer from the start of a command until the connection calls `releaseHeld`.
  */
 export class ClientReplies extends ReplyWriter {

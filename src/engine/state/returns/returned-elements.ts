@@ -8,7 +8,7 @@ import type { ExpiringRows } from "./expiring-rows.ts";
 export interface Pop {
   readonly isLeft: boolean;
   readonly revision: number;
-  /** Its position among the elements that the command has popped. */
+  /** The position of the element among those that the command has popped. */
   readonly index: number;
 }
 
