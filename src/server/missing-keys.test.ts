@@ -11,7 +11,7 @@ function start() {
     counts.lookups++;
     return engine.revisionOf(db, key) !== 0;
   };
-  const keys = new MissingKeys({ events: engine.changes, hasKey });
+  const keys = new MissingKeys({ events: engine.changes, hasKey, shard: engine.shard });
   const watch = (name: string): WatchedKey => {
     const key = Buffer.from(name);
     const watched = { db: 0, key, revision: engine.revisionOf(0, key) };

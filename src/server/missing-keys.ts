@@ -1,4 +1,5 @@
 import type { Change } from "../engine/state/changes.ts";
+import { keySlot } from "../protocol/key-slot.ts";
 import { NameMap } from "../pubsub/name-map.ts";
 import type { Store } from "../replica/contract.ts";
 
@@ -15,13 +16,16 @@ export interface WatchedKey {
  * therefore gets a revision that no key has.
  */
 export class MissingKeys {
-  readonly #store: Pick<Store, "events" | "hasKey">;
+  readonly #store: Pick<Store, "events" | "hasKey" | "shard">;
   readonly #byName = new NameMap<Set<WatchedKey>>();
   /** Defined only while there are keys, because a listener slows down every write. */
   #stopListening: (() => void) | undefined;
+  /** The slots that the shard served and was moving when it last reported a change. */
+  #slots = "";
 
-  constructor(store: Pick<Store, "events" | "hasKey">) {
+  constructor(store: Pick<Store, "events" | "hasKey" | "shard">) {
     this.#store = store;
+    store.shard.listen(() => this.#invalidateMoving());
   }
 
   /** `name` lets the caller share its string for the key. */
@@ -55,6 +59,19 @@ export class MissingKeys {
     for (const watches of this.#byName.values()) {
       const [first] = watches;
       if (databases.has(first!.db) && this.#store.hasKey(first!.db, first!.key)) this.#invalidate(watches);
+    }
+  }
+
+  /** This member will not see the changes of a key that moves to another shard. */
+  #invalidateMoving(): void {
+    const { shard } = this.#store;
+    const { first, last, split } = shard.ownership;
+    const slots = `${first} ${last} ${split?.first}`;
+    if (slots === this.#slots) return;
+    this.#slots = slots;
+    for (const watches of this.#byName.values()) {
+      const [watched] = watches;
+      if (!shard.isStable(watched!.db === 0 ? keySlot(watched!.key) : 0)) this.#invalidate(watches);
     }
   }
 

@@ -215,6 +215,30 @@ test("blocked commands, WATCH, SCAN, tracking and sessions outlast the first spl
   assert.deepEqual(await popped, [high, "x"]);
 });
 
+test("a split fails the WATCH of a missing key only if the key moves", async (t) => {
+  await using cluster = await ShardedCluster.start(1);
+  await cluster.split(0, 1);
+  const [staying, moving] = [keysInSlots(1, 4999)[0]!, keysInSlots(5000, 16_383)[0]!];
+  const watchers = [];
+  for (const id of ["n1", "n1.1"])
+    for (const key of [staying, moving]) {
+      const client = await cluster.client(id);
+      t.after(() => client[Symbol.dispose]());
+      assert.equal(await client.call("WATCH", key), "OK");
+      watchers.push({ client, key });
+    }
+  await cluster.split(1, 5000);
+  using other = await cluster.client("n1.2");
+  await run(other, [
+    ["SET", moving, 1],
+    ["DEL", moving],
+  ]);
+  for (const { client, key } of watchers) {
+    const replies = await run(client, [["MULTI"], ["EXISTS", key], ["EXEC"]]);
+    assert.deepEqual(replies.at(-1), key === moving ? null : [0]);
+  }
+});
+
 test("with redirect moved, a split causes no error but MOVED, and fails a WATCH of a moved key", async () => {
   await using cluster = await ShardedCluster.start(1, { redirect: "moved" });
   using client = await cluster.client("n1");

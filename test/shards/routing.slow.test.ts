@@ -231,6 +231,61 @@ test("transactions are forwarded with their watched keys", async () => {
   assert.deepEqual(await run(client, `MGET ${a} ${b}`), [[null, "3"]]);
 });
 
+test("EXEC fails if a watched key of any shard was created and deleted again", async () => {
+  using client = await cluster.client("n1");
+  using other = await cluster.client("n1.2");
+  for (const [key, unwatched] of [
+    [a, a2],
+    [b, b2],
+  ]) {
+    const exec = async () => (await run(client, "MULTI", `ZREM ${key} x`, "EXEC")).at(-1);
+    await run(client, `WATCH ${key}`);
+    await run(other, `ZADD ${key} 1 x`);
+    assert.deepEqual(await run(client, `ZRANGE ${key} 0 0`), [["x"]]);
+    await run(other, `ZREM ${key} x`);
+    await run(client, `WATCH ${key}`);
+    assert.equal(await exec(), null);
+
+    await run(client, `WATCH ${key}`);
+    await run(other, `SET ${unwatched} 1`, `DEL ${unwatched}`, `WATCH ${key}`, "UNWATCH");
+    assert.deepEqual(await exec(), [0]);
+
+    const attempt = [`WATCH ${key}`, "MULTI", `SET ${key} 1`, `DEL ${key}`, "EXEC"];
+    const replies = await run(client, ...attempt, ...attempt);
+    assert.deepEqual(
+      [replies[4], replies[9]],
+      [
+        ["OK", 1],
+        ["OK", 1],
+      ],
+    );
+  }
+});
+
+test("a shard watches a missing key until the client's watch ends", async () => {
+  const { events } = cluster.nodes.get("n1.1")!.replica.store;
+  for (const ending of [["UNWATCH"], ["MULTI", "EXEC"], ["MULTI", "DISCARD"], ["RESET"], ["QUIT"]]) {
+    using client = await cluster.client("n1");
+    await until(() => !events.isHeard);
+    await run(client, `WATCH ${b}`, `GET ${b}`);
+    assert.ok(events.isHeard);
+    await run(client, ...ending);
+    await until(() => !events.isHeard);
+  }
+});
+
+test("EXEC fails after the link that watched a missing key was lost, even if WATCH is repeated", async () => {
+  const { events } = cluster.nodes.get("n1.1")!.replica.store;
+  using client = await cluster.client("n1");
+  await run(client, `WATCH ${b}`);
+  for (const [, id] of (await ask("n1.1", "CLIENT LIST")).matchAll(/^id=(\d+) .* name=kvorum-link /gm))
+    await ask("n1.1", `CLIENT KILL ID ${id}`);
+  await until(() => !events.isHeard);
+  const attempt = [`WATCH ${b}`, "MULTI", `INCR ${b}`, "EXEC"];
+  assert.equal((await run(client, ...attempt)).at(-1), null);
+  assert.deepEqual((await run(client, ...attempt)).at(-1), [1]);
+});
+
 test("scripts are loaded in all shards and run where their keys are", async () => {
   using client = await cluster.client("n1");
   const sha = (await client.call("SCRIPT", "LOAD", "return redis.call('INCR', KEYS[1])")) as string;

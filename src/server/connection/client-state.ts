@@ -12,7 +12,7 @@ import type { Tracker } from "../../pubsub/tracker.ts";
 import type { EarlyLogin } from "../access/early-clients.ts";
 import type { KeyWatches } from "./key-watches.ts";
 import { slotOf } from "./redirect.ts";
-import type { Routing } from "./routing.ts";
+import type { LinkReceiver, Routing } from "./routing.ts";
 import { Watches } from "./watches.ts";
 
 /** How the connections of a port differ from those of ordinary Redis clients. */
@@ -24,8 +24,8 @@ export interface PortRules {
   /** Whether this is the port for Redis Cluster clients. */
   readonly isForClusterClients?: boolean;
   readonly ignoresIdleTimeout?: boolean;
-  /** Whether WATCH replies with the revisions of its keys, instead of storing them. */
-  readonly returnsWatchedRevisions?: boolean;
+  /** Set if the connection is a link, over which another member forwards commands. */
+  readonly link?: LinkReceiver;
 }
 
 /** The per-connection state (database, name, user, MULTI queue …), including what CLIENT LIST shows. */
@@ -146,7 +146,8 @@ export class ClientState {
     const names = this.name.length + this.libraryName.length + this.libraryVersion.length;
     const subscriptions = this.subscriptions?.heldBytes ?? 0;
     const commands = (this.transaction?.heldBytes ?? 0) + (this.routing?.forwarding?.heldBytes ?? 0);
-    return limits.clientBytes + names + subscriptions + commands + this.watched.heldBytes;
+    const watches = this.watched.heldBytes + (this.port.link?.watches.heldBytes ?? 0);
+    return limits.clientBytes + names + subscriptions + commands + watches;
   }
 }
 

@@ -2,6 +2,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { OriginLink } from "../../replica/contract.ts";
 import type { HOLD } from "../../replica/hold.ts";
+import type { ClientContext } from "../context.ts";
 
 /** The connection executes the command as it would without shards. */
 export const EXECUTE = 0;
@@ -53,6 +54,11 @@ export interface Forwarding {
 export interface LinkReceiver extends OriginLink {
   /** Whether PUBLISH and SPUBLISH are skipped with an error, because the member that forwarded them executes them. */
   readonly skipsMessages: boolean;
+  /** Executes the WATCH commands that the link forwards, and holds their state. */
+  readonly watches: {
+    readonly heldBytes: number;
+    watch(context: ClientContext, args: Arguments): void;
+  };
   /** Encodes the error of a command that was not executed. Returns undefined for an ordinary error reply. */
   encodeRefusal(error: string): Buffer | undefined;
   /** Whether a SESSION ID command was added by the link, rather than sent by the client. */

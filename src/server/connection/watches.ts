@@ -13,6 +13,8 @@ export class Watches {
   bytes = 0;
   /** Whether the last WATCH is not in force. */
   isLastMissing = false;
+  /** Called after `clear` has removed keys. */
+  onClear: (() => void) | undefined;
   #isEarlierMissing = false;
   /** The watched keys, indexed by the database number and the key, joined with a space. */
   #keys: Map<string, WatchedKey> = new Map();
@@ -37,6 +39,10 @@ export class Watches {
     return !this.isLastMissing && !this.#isEarlierMissing;
   }
 
+  get(db: number, key: Buffer): Watched | undefined {
+    return this.#keys.get(nameOf(db, key));
+  }
+
   /** Records that the client has sent WATCH. The previous one must have been answered. */
   begin(): void {
     this.#isEarlierMissing ||= this.isLastMissing;
@@ -51,7 +57,7 @@ export class Watches {
   /**
    * Watches all keys of a WATCH command, or none if they exceed a limit. Returns the error for that, "" if there is none.
    * Skips keys over the length limit: no such key can exist, so it cannot change either.
-   * `missingKeys` is absent if the keys belong to another shard.
+   * `missingKeys` is absent if WATCH was forwarded, because the receiver then watches the missing keys.
    */
   add(
     db: number,
@@ -99,6 +105,7 @@ export class Watches {
     this.#missingKeys = undefined;
     this.#keys = emptied(this.#keys);
     this.bytes = 0;
+    this.onClear?.();
   }
 }
 

@@ -284,8 +284,9 @@ export class ClientRouter implements Routing {
     if (job.trackedKeys !== undefined && !this.#track(job, job.trackedKeys)) return HOLD;
     const { tracker } = this.#connection.state;
     if (tracker?.awaitsAllFlushes && command.flushes !== undefined) job.beforeReply = tracker.beginFlush();
-    this.#connection.forwarded(command, job.mayBlock);
+    // EXEC must take the link with the client's watches before `forwarded` ends them.
     forwarder.add(job);
+    this.#connection.forwarded(command, job.mayBlock);
     if (job.isExclusive) this.#connection.waitForReplies();
     return TAKEN;
   }

@@ -4,6 +4,7 @@ import { slotsMoving } from "../../engine/executor/slot-check.ts";
 import { encodeCall } from "../../replica/caller.ts";
 import { Hold } from "../../replica/hold.ts";
 import type { Connection } from "../../server/connection/connection.ts";
+import { Watches } from "../../server/connection/watches.ts";
 import type { ShardParts } from "../parts.ts";
 import { Forwarder } from "./forwarder.ts";
 import { BlockingJob } from "./jobs/blocking.ts";
@@ -39,7 +40,11 @@ async function failureMsOf(line: string): Promise<number | undefined> {
     lease: (_shard, _startMs, take) => take(link),
     release: ignore,
   };
-  const connection = { isGone: true, hold: new Hold(ignore), state: {} } as unknown as Connection;
+  const connection = {
+    isGone: true,
+    hold: new Hold(ignore),
+    state: { watched: new Watches() },
+  } as unknown as Connection;
   const job = new BlockingJob({ min: 0, max: 0 }, encodeCall(line.split(" ")).copy(), clock);
   new Forwarder(parts, links as Links, {} as Sharing, connection).add(job);
   while (job.reply === undefined && nowMs < 60_000) {

@@ -11,6 +11,7 @@ import { BlockingJob } from "./jobs/blocking.ts";
 import type { Job, Part } from "./jobs/job.ts";
 import { SingleJob } from "./jobs/single.ts";
 import { type LaneOwner, ShardLane } from "./lane.ts";
+import type { ShardLink } from "./link.ts";
 import type { Links } from "./links.ts";
 import { movedForCluster } from "./redirection.ts";
 import { errorOf, isError } from "./reply-frames.ts";
@@ -42,6 +43,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
   readonly writtenShards: Set<number> = new Set();
   /** The number of outstanding commands whose messages this member has yet to publish. */
   publishing = 0;
+  watchLinks: Map<number, ShardLink> | undefined;
   readonly #parts: ShardParts;
   readonly #links: Links;
   readonly #sharing: Sharing;
@@ -77,6 +79,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
     this.#sharing = sharing;
     this.#connection = connection;
     this.#held = new WaitList(parts.server.clock, "forwarding");
+    connection.state.watched.onClear = () => this.#releaseWatchLinks();
   }
 
   get isBusy(): boolean {
@@ -267,6 +270,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
       job instanceof SingleJob &&
       job.isShareable &&
       job.shard !== own.number &&
+      !this.watchLinks?.has(job.shard) &&
       this.#connection.hold.errorOf("forwarding") === undefined &&
       this.#jobs.size <= limits.sharedCommandsMax &&
       server.coarseMs > this.#exclusiveUntilMs
@@ -288,6 +292,7 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
     const connection = this.#connection;
     for (let job = this.#jobs.peek(); job?.reply !== undefined; job = this.#jobs.peek()) {
       this.#jobs.shift();
+      this.#releaseWatchLinks();
       this.#requestBytes -= job.requestBytes;
       this.#replyBytes -= job.reply.length;
       this.#retries = 0;
@@ -297,6 +302,15 @@ export class Forwarder implements Forwarding, LaneOwner, ShareOwner {
       if (!connection.isGone) this.#answer(job, job.mayBlock ? this.#redirected(job, reply) : reply);
     }
     if (!this.isFull) this.#held.release();
+  }
+
+  /** Returns the reserved links to the pool once the client watches no key, and its EXEC has the reply. */
+  #releaseWatchLinks(): void {
+    const { watchLinks } = this;
+    if (watchLinks === undefined || this.isBusy) return;
+    if (this.#connection.state.watched.size > 0 && !this.#connection.isGone) return;
+    this.watchLinks = undefined;
+    for (const link of watchLinks.values()) this.#links.release(link);
   }
 
   #answer({ mayBlock, trackedRead, beforeReply }: Job, reply: Buffer): void {

@@ -30,6 +30,7 @@ import {
   scriptIsReadOnly,
   unknownSlots,
 } from "./link-protocol.ts";
+import { LinkWatches } from "./link-watches.ts";
 import type { Acceptor } from "./pipe.ts";
 import { Placement } from "./placement.ts";
 import { movedError } from "./redirection.ts";
@@ -75,7 +76,7 @@ class LinkPort implements Port, Routing, LinkReceiver {
   readonly isPreauthenticated = true;
   readonly neverRedirects = true;
   readonly ignoresIdleTimeout = true;
-  readonly returnsWatchedRevisions = true;
+  readonly watches: LinkWatches;
   readonly isActive = true;
   skipsMessages = false;
   probe: LinkReceiver["probe"] = undefined;
@@ -123,6 +124,7 @@ class LinkPort implements Port, Routing, LinkReceiver {
     this.#gate = gate;
     this.#guests = guests;
     this.#numbering = numbering;
+    this.watches = new LinkWatches(parts.random);
     this.connection = parts.server.acceptLink(this, stream);
     this.connection.state.routing = this;
     this.#prefix = numbering.register(this.connection);
@@ -168,6 +170,10 @@ class LinkPort implements Port, Routing, LinkReceiver {
     if (!connection.mayWait) return;
     if (next.length > 0) this.#probe(connection, next);
     for (const onConnected of answered) onConnected();
+  }
+
+  closed(): void {
+    this.watches.clear();
   }
 
   #probe(connection: Connection, callbacks: readonly (() => void)[]): void {
@@ -286,10 +292,12 @@ class LinkPort implements Port, Routing, LinkReceiver {
   #configure(connection: Connection, args: Arguments): boolean {
     if (args.is(1, "open")) {
       if (args.count > 3) this.probe = (onConnected) => this.#probe(connection, [onConnected]);
+      this.watches.isEnabled = args.count > 4;
       return this.#open(connection, Number(args.text(2)));
     }
     if (args.is(1, "as")) this.#actAs(connection, args);
     else if (args.is(1, "shared")) this.#isShared = args.is(2, "1");
+    else if (args.is(1, "unwatch")) this.watches.clear();
     else if (args.is(1, "resume")) {
       this.#freezes = this.#gate.freezes;
       this.#wasUnfit = false;
@@ -300,7 +308,7 @@ class LinkPort implements Port, Routing, LinkReceiver {
       refreshFastPath(connection);
     } else if (args.is(1, "watched")) {
       const [db, revision] = [Number(args.text(2)), Number(args.text(4))];
-      connection.state.watched.restore({ db, key: args.copyOf(3), revision });
+      connection.state.watched.restore(this.watches.resolve({ db, key: args.copyOf(3), revision }));
     } else if (!args.is(1, "slots")) connection.destroy(`LINK ${args.text(1)} is unknown`);
     else if (connection.isWaiting) return false;
     else connection.out.integer(this.#coveredSlot());

@@ -9,6 +9,7 @@ import {
   probeFrame,
   resumeRequest,
   sharedRequest,
+  unwatchRequest,
 } from "./link-protocol.ts";
 import type { LinkSession } from "./link-session.ts";
 import { ReplyFrames } from "./reply-frames.ts";
@@ -53,6 +54,8 @@ export class ShardLink implements StreamHandler {
   /** When the link last became idle. */
   idleSinceMs = 0;
   isOpen = true;
+  /** Whether the other end watches missing keys for a client. */
+  hasWatches = false;
   /** Undefined within the process, and for a member of release 0.2.0. */
   session: LinkSession | undefined;
   readonly #stream: Stream;
@@ -103,6 +106,12 @@ export class ShardLink implements StreamHandler {
   /** Tells the other end that all commands that it refused because of a freeze have been seen. */
   acknowledgeFreeze(): void {
     this.send(resumeRequest);
+  }
+
+  /** Ends the watches at the other end, if there are any. */
+  unwatch(): void {
+    if (this.hasWatches) this.send(unwatchRequest);
+    this.hasWatches = false;
   }
 
   /** Sends bytes, which must not change afterwards, with one write per event loop iteration. */

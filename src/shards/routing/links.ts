@@ -86,6 +86,7 @@ export class Links implements ShardTask {
   release(link: ShardLink): void {
     link.user = undefined;
     link.resume();
+    link.unwatch();
     const links = this.#linksTo(link.target.shard);
     const hasLeftShard = link.target.peer === "" && links.shard !== this.#parts.own.number;
     if (!link.isReusable || hasLeftShard || !this.#isOpen) link.destroy();

@@ -197,6 +197,6 @@ export class MemberLinks implements LinkTarget {
       wantsMore: () => true,
       broken: () => finish(false),
     };
-    link.send(encode(linkCommand, "open", this.shard, "probes"));
+    link.send(encode(linkCommand, "open", this.shard, "probes", "watches"));
   }
 }

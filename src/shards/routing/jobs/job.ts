@@ -61,6 +61,8 @@ export abstract class Job {
   share: { finished(job: Job, shard: number, isRefused: boolean): void } | undefined;
   /** Whether the command may change the client state of a link. */
   changesSettings = false;
+  /** Whether the reply has made the other end of the link watch missing keys. */
+  hasWatches = false;
   /** Whether `complete` may publish messages. */
   publishes = false;
   /** Whether the command is a script, or a transaction that contains one. */

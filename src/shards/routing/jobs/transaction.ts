@@ -15,7 +15,7 @@ import { BroadcastJob } from "./broadcast.ts";
 import type { Part } from "./job.ts";
 import { SingleJob, type Slots } from "./single.ts";
 
-/** WATCH. The shard replies with the revisions of the keys, and the client's connection keeps them. */
+/** WATCH. The shard replies with the revisions or tokens of the keys, and the client's connection keeps them. */
 export class WatchJob extends SingleJob {
   readonly #state: ClientState;
   readonly #args: Arguments;
@@ -32,6 +32,7 @@ export class WatchJob extends SingleJob {
     const args = this.#args;
     const { watched, db } = this.#state;
     const revisions = new Map(elementsOf(reply).map((revision, i) => [args.text(i + 1), numberOf(revision)]));
+    this.hasWatches = [...revisions.values()].some((revision) => revision < 0);
     const refusal = watched.add(db, args, (_, key) => revisions.get(key.toString("latin1"))!);
     super.accept(refusal === "" ? okReply : errorReply(refusal));
   }
