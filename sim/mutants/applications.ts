@@ -59,8 +59,8 @@ export const applications: readonly Mutant[] = [
     rule: "An element that is put back never revives its key (src/engine/state/returns/README.md).",
     foundBy: ["simulator"],
     file: "engine/state/returns/returns.js",
-    right: "this.#local.set(db, key, []);",
-    wrong: "",
+    right: "this.#both = [this.sources, this.localSources];",
+    wrong: "this.#both = [this.sources];",
   },
   {
     name: "disconnect-logged-late",

@@ -178,8 +178,8 @@ const replayRules = {
   /** The keys of an expired lease, and a hash whose fields have all expired, are missing even before their removal. */
   immediateExpiry: 11,
   /**
-   * Elements that are put back for a disconnected client keep their order and TTL whichever member returns them, and are
-   * dropped if their key was overwritten, renamed, evicted or swapped.
+   * Elements that are put back for a disconnected client keep their order and TTL whichever member returns them, and
+   * follow their key if it is renamed or moved. They are dropped if they were removed by value, or if their key was overwritten.
    */
   guardedReturns: 11,
 } as const;

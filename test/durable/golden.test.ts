@@ -270,12 +270,17 @@ async function writeOffers(run: DurableRun, key: string): Promise<void> {
   assert.match(await client.call("XPENDING", stream, "g"), /kvorum:undelivered/);
 }
 
-/** Puts an element back. The first call gets a ticket, and the second needs that and the record of the first element. */
+/** Puts an element back. The first call gets a ticket, and the second needs that and the records of the key and its element. */
 async function writeReturn(run: DurableRun, earlierTicket: string | undefined): Promise<string> {
   const client = run.client();
   const ticket = earlierTicket ?? (await client.call("KVORUM", "TRACK", "returning", "0")).slice(1, -2);
   const pop = earlierTicket === undefined ? "1" : "2";
   assert.equal(await client.call("KVORUM", "RETURN", "returning", ticket, "LEFT", `${pop}-0`, pop), ":1\r\n");
+  if (earlierTicket === undefined) {
+    await client.call("RENAME", "returning", "returned");
+    await client.call("LREM", "returned", "0", "3");
+  } else
+    assert.equal(await client.call("KVORUM", "RETURN", "returning", ticket, "LEFT", "3-0", "3"), ":0\r\n");
   // Records that are left would make the node log an entry as soon as it is opened.
   if (earlierTicket !== undefined) await client.call("KVORUM", "ADVANCE", String(2 * limits.returnRecordMs));
   return ticket;

@@ -16,22 +16,25 @@ export interface ReturnedElementsParts {
   readonly database: number;
 }
 
-/** The commands for one kind of queue, with `Q` in place of its key. `read` lists a, b, c and d in this order. */
+/** The commands for one kind of queue, with `Q` in place of its key. `read` lists a, b, c and d in this order, and `clear` removes them. */
 const queues = [
   {
     waits: ["BLPOP Q 0", "BLMPOP 0 1 Q LEFT COUNT 2", "BLMOVE Q Q:to LEFT LEFT 0"],
     push: "RPUSH Q a b c d",
     read: "LRANGE Q 0 -1",
+    clear: ["LTRIM Q 1 0"],
   },
   {
     waits: ["BRPOP Q 0", "BLMPOP 0 1 Q RIGHT COUNT 2", "BLPOP Q 0"],
     push: "LPUSH Q d c b a",
     read: "LRANGE Q 0 -1",
+    clear: [..."abcd"].map((element) => `LREM Q 1 ${element}`),
   },
   {
     waits: ["BZPOPMIN Q 0", "BZPOPMAX Q 0", "BZMPOP 0 1 Q MIN COUNT 2"],
     push: "ZADD Q 1 a 2 b 3 c 4 d",
     read: "ZRANGE Q 0 -1",
+    clear: ["ZREM Q a d", "ZREMRANGEBYSCORE Q (1 3"],
   },
 ];
 
@@ -113,7 +116,7 @@ export class ReturnedElementsClient {
     const { process, random, database } = this.#parts;
     const key = `{${process.id}.queue.${++this.#rounds}}`;
     const wordsOf = (line: string): string[] => line.split(" ").map((word) => word.replace(/^Q/, key));
-    const { waits, push, read } = random.pick(queues);
+    const { waits, push, read, clear } = random.pick(queues);
     for (const worker of workers) void worker.send(wordsOf(random.pick(waits)));
     await this.#pause(random.pick([0, 10, 50, 50]));
 
@@ -123,7 +126,7 @@ export class ReturnedElementsClient {
     if (random.chance(0.5)) await this.#pause(random.below(2 * spreadMs + 1));
     const isDeleted = random.chance(0.4);
     const writes = isDeleted
-      ? random.pick(database === 0 ? deletions : [...deletions, ["FLUSHDB"]])
+      ? random.pick([...deletions, clear, clear, ...(database === 0 ? [] : [["FLUSHDB"]])])
       : ["PEXPIRE Q 3600000"];
     const replies = await Promise.all([pushed, ...writes.map((line) => producer.send(wordsOf(line)))]);
     // After an error, a write may be applied later, or never.

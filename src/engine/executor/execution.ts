@@ -100,6 +100,8 @@ export interface NestedExecutor {
   sliceOfWrite(x: Execution, step: () => boolean): Slice;
   /** Calls `Blocking.undo` for a waiter with a held reply. Its changes get their own revision. */
   undo(waiter: Waiter<Served>): boolean;
+  /** Gives the running command other arguments and another database. It must restore its own before it ends. */
+  redirect(args: Arguments, db: number): void;
 }
 
 /** The commands that an Executor runs, in arrays indexed by command id. */

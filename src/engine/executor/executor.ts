@@ -234,6 +234,11 @@ export class Executor implements NestedExecutor {
     return isUndone;
   }
 
+  redirect(args: Arguments, db: number): void {
+    const x = this.#execution;
+    x.bind(x.command, args, db, x.out);
+  }
+
   /** Binds the execution to a blocked command, and returns its registration. */
   #prepareBlocked({ args, db }: Waiter, out: ReplyWriter = this.#discarded): EngineCommand {
     const command = commandOf(args);

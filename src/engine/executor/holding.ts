@@ -1,7 +1,8 @@
 import { KeptReplyWriter } from "../../protocol/kept-reply.ts";
+import type { Place } from "../state/returns/place.ts";
 import type { State } from "../state/state.ts";
 import { endWaiter, isAbandoned } from "../state/waiters/replies.ts";
-import { isServed, type QueuedWaiter, type Waiter } from "../state/waiters/waiter.ts";
+import { isServed, placeAt, type QueuedWaiter, type Waiter } from "../state/waiters/waiter.ts";
 import { confirmed, type Served, type Shares } from "../state/waiters/waiter-state.ts";
 import { deadlineOf } from "../storage/memory/record.ts";
 import { kinds } from "../storage/trees/head.ts";
@@ -58,9 +59,9 @@ export function confirmHeld(x: Execution, waiter: Waiter<Served>): void {
  */
 export function undoHeld(x: Execution, waiters: readonly Waiter[]): readonly Waiter[] {
   const held = waiters.filter(isServed);
-  const firstPops = new Map<string, number>();
+  const firstPops = new Map<Place, number>();
   for (const waiter of held.filter(isHeldListPop)) {
-    const list = poppedList(waiter);
+    const list = poppedList(x.state, waiter);
     firstPops.set(list, Math.min(waiter.state.revision, firstPops.get(list) ?? Number.POSITIVE_INFINITY));
   }
   const answered = undoWithLaterPops(x, held, firstPops);
@@ -69,7 +70,9 @@ export function undoHeld(x: Execution, waiters: readonly Waiter[]): readonly Wai
 
 /** Undoes the held pops after a revision from the list in argument `key`, before an earlier element is put back. */
 export function undoLaterPops(x: Execution, key: number, revision: number): void {
-  if (x.state.waiters.held.bytes > 0) undoWithLaterPops(x, [], new Map([[listName(x, key), revision]]));
+  const list = placeAt(x, key);
+  // One of the pops stands for the caller's ticket.
+  if (x.state.returns.sources.countAt(list) > 1) undoWithLaterPops(x, [], new Map([[list, revision]]));
 }
 
 /**
@@ -79,12 +82,12 @@ export function undoLaterPops(x: Execution, key: number, revision: number): void
 function undoWithLaterPops(
   { state, executor }: Execution,
   held: readonly Waiter<Served>[],
-  firstPops: ReadonlyMap<string, number>,
+  firstPops: ReadonlyMap<Place, number>,
 ): ReadonlySet<Waiter> {
   const ids = new Set(held.map(({ id }) => id));
   const isLater = (waiter: Waiter<Served>): boolean =>
     !ids.has(waiter.id) &&
-    waiter.state.revision > (firstPops.get(poppedList(waiter)) ?? Number.POSITIVE_INFINITY);
+    waiter.state.revision > (firstPops.get(poppedList(state, waiter)) ?? Number.POSITIVE_INFINITY);
   const later = firstPops.size === 0 ? [] : state.waiters.all().filter(isHeldListPop).filter(isLater);
   const answered = new Set<Waiter>();
   // Starting with the last pop restores the order of a list.
@@ -104,13 +107,10 @@ function isHeldListPop(waiter: Waiter): waiter is Waiter<Served> {
   return waiter.kind === kinds.list && isServed(waiter);
 }
 
-/** Identifies the list that has served a held pop. */
-function poppedList(waiter: Waiter<Served>): string {
-  return listName(waiter, waiter.state.keys[0]!);
-}
-
-function listName({ db, args }: Waiter | Execution, key: number): string {
-  return `${db} ${args.text(key)}`;
+/** The current place of the list that has served a held pop. */
+function poppedList({ returns }: State, waiter: Waiter<Served>): Place {
+  const origin = placeAt(waiter, waiter.state.keys[0]!);
+  return returns.sources.targetOf(origin, waiter.state.revision)?.place ?? origin;
 }
 
 /** Ends the blocked command with this session and sequence number, if any, because it was resent on another connection. */

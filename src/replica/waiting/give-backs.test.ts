@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Prng } from "../../../sim/prng.ts";
 import { WaitingClients } from "../../../test/support/engine/waiting-clients.ts";
+import { firstSeed } from "../../../test/support/seed.ts";
+import { testSize } from "../../../test/support/test-size.ts";
 import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
 import type { Waiter } from "../../engine/state/waiters/waiter.ts";
@@ -16,24 +19,30 @@ function start(waits: readonly string[], version: number = engineVersionMax) {
   engine.waiters.presence.beginEntry(1);
   const run = (line: string) => clients.engine.run(...line.split(" "));
   for (const wait of waits) clients.call(wait, `SEEN 0 1 ${wait}`.split(" "));
+  const inDatabase = <Result>(db: number, action: () => Result): Result => {
+    clients.engine.db = db;
+    const result = action();
+    clients.engine.db = 0;
+    return result;
+  };
   const inFlight: (() => void)[] = [];
-  const giveBacks = new GiveBacks(engine, (words, _, done) =>
-    inFlight.push(() => done(clients.engine.replies(...words)[0]!)),
+  const giveBacks = new GiveBacks(engine, (words, db, done) =>
+    inFlight.push(() => done(inDatabase(db, () => clients.engine.replies(...words)[0]!))),
   );
   const out = new ReplyWriter();
-  let deadlines: ReadonlyMap<string, number>;
+  let targets: ReturnType<GiveBacks["targetsOf"]>;
   engine.waiters.callers = Object.assign(clients, {
     outOf: (waiter: Waiter) => {
-      deadlines = giveBacks.deadlinesOf(waiter);
+      targets = giveBacks.targetsOf(waiter);
       return out;
     },
-    answered: (waiter: Waiter) => giveBacks.add(waiter, out.cut(0), deadlines),
+    answered: (waiter: Waiter) => giveBacks.add(waiter, out.cut(0), targets),
   });
   const commit = (): boolean => inFlight.splice(0).map((apply) => apply()).length > 0;
   const finish = (): void => {
     for (let commits = 0; commit(); commits++) assert.ok(commits < 5);
   };
-  return { engine, run, commit, finish };
+  return { engine, clients, run, inDatabase, commit, finish };
 }
 
 const aborted = "EVAL redis.call('del','q')redis.call('expire','q',1)while\ttrue\tdo\tend 0";
@@ -61,6 +70,68 @@ for (const commits of [0, 1])
       assert.deepEqual([run("LRANGE q 0 -1"), run("TTL q")], [elements, ttl], line);
     }
   });
+
+const kindsOfQueue = [
+  {
+    wait: "BLMPOP 0 1 q LEFT COUNT 2",
+    fill: "RPUSH q a b c d e",
+    read: "LRANGE K 0 -1",
+    changes: ["LREM K 0 a", "LREM K 1 b", "LREM K -2 d", "LREM K 0 e", "LTRIM K 1 0", "LTRIM K 0 99"],
+  },
+  {
+    wait: "BZMPOP 0 1 q MIN COUNT 2",
+    fill: "ZADD q 1 a 2 b 3 c 4 d 5 e",
+    read: "ZRANGE K 0 -1 WITHSCORES",
+    changes: [
+      ...["ZREM K a", "ZREM K c e", "ZREMRANGEBYRANK K 0 -1", "ZREMRANGEBYSCORE K (1 2"],
+      ...["ZREMRANGEBYSCORE K 4 +inf", "ZREMRANGEBYLEX K - (b", "ZREMRANGEBYLEX K [c [d"],
+    ],
+  },
+];
+const keyChanges = [
+  "RENAME q r",
+  "RENAME r q",
+  "MOVE K 1",
+  "SWAPDB 0 1",
+  "EXPIRE K 50",
+  "PERSIST K",
+  "DEL K",
+];
+
+test("after the elements are put back, the data is as if no worker had been connected", () => {
+  for (let seed = firstSeed; seed < firstSeed + testSize(120, 5_000); seed++) {
+    const random = new Prng(seed);
+    const { wait, fill, read, changes } = random.pick(kindsOfQueue);
+    const heldCount = random.below(3);
+    const [store, untouched] = [start(Array(2 - heldCount).fill(wait)), start([])];
+    const held = ["h0", "h1"].slice(0, heldCount);
+    for (const name of held) store.clients.call(name, wait.split(" "));
+    const ids = held.map((name) => store.clients.idOf(name));
+    const history = [fill];
+    for (const { run } of [store, untouched]) run(fill);
+    for (let step = 0; step < 7; step++) {
+      if (random.chance(0.2)) store.commit();
+      if (random.chance(0.1) && ids.length > 0) store.run(`KVORUM UNBLOCK GONE ${ids.splice(0).join(" ")}`);
+      const line = random
+        .pick(random.pick([changes, keyChanges]))
+        .replace(/\bK\b/, random.pick(["q", "q", "r"]));
+      // A key whose elements are all absent cannot be renamed or moved.
+      const isRefused = /^(-ERR|0$)/.test(store.run(line)) && /^(RENAME|MOVE)/.test(line);
+      if (isRefused) continue;
+      untouched.run(line);
+      history.push(line);
+    }
+    if (ids.length > 0) store.run(`KVORUM UNBLOCK GONE ${ids.join(" ")}`);
+    store.finish();
+    const [found, expected] = [store, untouched].map(({ run, inDatabase }) =>
+      [0, 1].flatMap((db) =>
+        ["q", "r"].map((key) => inDatabase(db, () => `${run(read.replace("K", key))} ${run(`TTL ${key}`)}`)),
+      ),
+    );
+    assert.deepEqual(found, expected, `seed ${seed}: ${history.join(", ")}`);
+    assert.equal(store.engine.returns.isTracking, false);
+  }
+});
 
 test("a producer that keeps changing the TTL does not delay the elements", () => {
   const { run, commit } = start(["BLPOP q 0"]);

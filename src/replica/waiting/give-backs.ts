@@ -1,10 +1,18 @@
 import type { Engine } from "../../engine/engine.ts";
-import { isServed, spanOf, type Waiter } from "../../engine/state/waiters/waiter.ts";
+import { databaseAt, keyAt, type Place } from "../../engine/state/returns/place.ts";
+import type { Target } from "../../engine/state/returns/source-keys.ts";
+import { isServed, placeAt, spanOf, type Waiter } from "../../engine/state/waiters/waiter.ts";
 import { deadlineOf } from "../../engine/storage/memory/record.ts";
-import { Span } from "../../engine/storage/trees/item.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { CallArgument } from "../caller.ts";
-import { legacyPushes, type Popped, type PoppedElement, partsOf, readPopped } from "./popped.ts";
+import {
+  legacyPushes,
+  type Popped,
+  type PoppedElement,
+  partsOf,
+  readPopped,
+  withoutRemoved,
+} from "./popped.ts";
 
 /** Submits an internal write, and calls `done` once it is applied or may have been. */
 type Write = (words: readonly CallArgument[], db: number, done: (reply: Reply) => void) => void;
@@ -16,13 +24,19 @@ interface LocalPop {
   readonly elements: readonly PoppedElement[];
 }
 
+/** The reply to KVORUM TRACK, and the key that was given to it. */
+interface Ticket {
+  readonly number: number;
+  readonly origin: Place;
+}
+
 /** The pops to put back into one key, at one end if it is a list. */
-interface Queue extends Omit<Popped, "elements"> {
-  readonly db: number;
-  readonly name: string;
+interface Queue {
+  readonly origin: Place;
+  readonly end: Popped["end"];
   /** The pops that no submitted KVORUM RETURN contains. */
   pops: LocalPop[];
-  readonly tickets: number[];
+  readonly tickets: Ticket[];
 }
 
 /**
@@ -32,7 +46,7 @@ interface Queue extends Omit<Popped, "elements"> {
 export class GiveBacks {
   readonly #engine: Engine;
   readonly #write: Write;
-  /** Each of these has a write in flight. */
+  /** By end and origin. Each of these has a write in flight. */
   readonly #queues = new Map<string, Queue>();
   #lastNumber = 0;
 
@@ -41,26 +55,29 @@ export class GiveBacks {
     this.#write = write;
   }
 
-  /** Returns the expiry times of a waiter's keys by name, which its reply removes. A key that is gone has none. */
-  deadlinesOf(waiter: Waiter): ReadonlyMap<string, number> {
-    const { db, args, firstKey, endKey } = waiter;
-    const keyspace = this.#engine.keyspaces[db]!;
-    const deadlines = new Map<string, number>();
-    for (const at of isServed(waiter) ? waiter.state.keys : range(firstKey, endKey)) {
-      const key = spanOf(waiter, at);
-      const handle = keyspace.peek(key.bytes, key.from, key.to);
-      const current = handle === 0 ? undefined : deadlineOf(keyspace.arena, handle);
-      const deadline = isServed(waiter)
-        ? this.#engine.returns.sources.deadlineOf(db, key, waiter.state.revision)
-        : current;
-      if (deadline !== undefined) deadlines.set(args.text(at), deadline);
+  /** Returns the targets for a waiter's keys by name, which its reply removes. A key that is gone has none. */
+  targetsOf(waiter: Waiter): ReadonlyMap<string, Target> {
+    const { args, firstKey, endKey } = waiter;
+    const targets = new Map<string, Target>();
+    for (let at = firstKey; at < endKey; at++) {
+      const target = this.#targetAt(waiter, at);
+      if (target !== undefined) targets.set(args.text(at), target);
     }
-    return deadlines;
+    return targets;
   }
 
-  /** Puts back the elements of a RESP2 reply that the engine has just written. `deadlines` are from before that reply. */
-  add(waiter: Waiter, reply: Buffer, deadlines: ReadonlyMap<string, number>): void {
-    const { db, args, session, state } = waiter;
+  #targetAt(waiter: Waiter, at: number): Target | undefined {
+    const place = placeAt(waiter, at);
+    if (isServed(waiter)) return this.#engine.returns.sources.targetOf(place, waiter.state.revision);
+    const keyspace = this.#engine.keyspaces[waiter.db]!;
+    const { bytes, from, to } = spanOf(waiter, at);
+    const handle = keyspace.peek(bytes, from, to);
+    return handle === 0 ? undefined : { place, deadline: deadlineOf(keyspace.arena, handle), removals: [] };
+  }
+
+  /** Puts back the elements of a RESP2 reply that the engine has just written. `targets` are from before that reply. */
+  add(waiter: Waiter, reply: Buffer, targets: ReadonlyMap<string, Target>): void {
+    const { db, args, session, sequence, state } = waiter;
     const engine = this.#engine;
     // The engine sends an unconfirmed reply only if its elements cannot be put back.
     if (state.name === "served" && state.confirmation === "pending") return;
@@ -68,119 +85,123 @@ export class GiveBacks {
     if (session !== 0 && engine.sessions.find(session)?.link === undefined) return;
     const revision = state.name === "served" ? state.revision : engine.revision;
     const popped = readPopped(args, reply, revision);
-    const deadline = popped && deadlines.get(popped.key.toString("latin1"));
-    if (popped === undefined || deadline === undefined) return;
+    const target = popped && targets.get(popped.key.toString("latin1"));
+    if (popped === undefined || target === undefined) return;
+    // The sender of a link may still ask for the reply. A write in its session drops that, or fails because the sender has it.
+    const prefix = session === 0 ? [] : ["SESSION", "ID", session, sequence + 2, sequence + 2];
     if (!engine.rules.guardedReturns) {
       const [first, ...others] = legacyPushes(popped);
-      this.#writeFirst(waiter, first!, (outcome) => {
+      this.#write([...prefix, ...first!], db, (outcome) => {
         if (session !== 0 && outcome instanceof ReplyError) return;
         for (const words of others) this.#write(words, db, () => {});
       });
       return;
     }
-    const pop = { number: ++this.#lastNumber, revision, elements: popped.elements };
-    const key = spanOfKey(popped);
-    engine.returns.localSources.add(db, key, pop.number, deadline);
-    if (session === 0) this.#enqueue(db, popped, pop, []);
+    const { end } = popped;
+    const origin = target.place;
+    const pop = { number: ++this.#lastNumber, revision, elements: withoutRemoved(popped, target) };
+    engine.returns.localSources.add(origin, pop.number, target.deadline);
+    if (session === 0) this.#enqueue({ origin, end, pops: [pop], tickets: [] });
     else
-      this.#writeFirst(waiter, ["KVORUM", "TRACK", popped.key, deadline], (ticket) => {
-        if (typeof ticket === "number") this.#enqueue(db, popped, pop, [ticket]);
-        else engine.returns.localSources.remove(db, key, pop.number);
+      this.#track(target, prefix, (ticket) => {
+        if (ticket === undefined) engine.returns.localSources.remove(origin, pop.number);
+        else this.#enqueue({ origin, end, pops: [pop], tickets: [ticket] });
       });
   }
 
-  /** The sender of a link may still ask for the reply. A write in its session drops that, or fails because the sender has it. */
-  #writeFirst(
-    { db, session, sequence }: Waiter,
-    words: readonly CallArgument[],
-    done: (reply: Reply) => void,
-  ): void {
-    const prefix = session === 0 ? [] : ["SESSION", "ID", session, sequence + 2, sequence + 2];
-    this.#write([...prefix, ...words], db, done);
+  /** Gets a ticket, or undefined if that is refused. */
+  #track(target: Target, prefix: readonly CallArgument[], done: (ticket: Ticket | undefined) => void): void {
+    const { place, deadline } = target;
+    this.#write([...prefix, "KVORUM", "TRACK", keyAt(place), deadline], databaseAt(place), (reply) => {
+      if (reply instanceof ReplyError && reply.code === "UNKNOWN_OUTCOME") this.#track(target, prefix, done);
+      else done(typeof reply === "number" ? { number: reply, origin: place } : undefined);
+    });
   }
 
-  #enqueue(db: number, { key, target }: Popped, pop: LocalPop, tickets: number[]): void {
-    const name = `${db} ${target} ${key.toString("latin1")}`;
-    const queue = this.#queues.get(name);
-    queue?.pops.push(pop);
-    queue?.tickets.push(...tickets);
-    if (queue === undefined) this.#continue({ db, name, key, target, pops: [pop], tickets });
+  #enqueue(added: Queue): void {
+    const queue = this.#queues.get(added.end + added.origin);
+    queue?.pops.push(...added.pops);
+    queue?.tickets.push(...added.tickets);
+    if (queue !== undefined) return;
+    this.#queues.set(added.end + added.origin, added);
+    this.#continue(added);
   }
 
   /** Submits the next write of a queue, or ends it. */
   #continue(queue: Queue): void {
-    const { db, name, key, tickets } = queue;
-    const { sources, localSources } = this.#engine.returns;
-    const span = spanOfKey(queue);
-    const deadlineOfPop = ({ number }: LocalPop): number | undefined =>
-      localSources.deadlineOf(db, span, number);
-    for (const pop of this.#take(queue, (each) => deadlineOfPop(each) === undefined))
-      this.#forget(queue, pop);
+    const { origin, end, tickets } = queue;
+    const { returns } = this.#engine;
+    const targetOf = ({ number }: LocalPop): Target | undefined =>
+      returns.localSources.targetOf(origin, number);
+    for (const pop of take(queue, (each) => targetOf(each) === undefined)) this.#forget(queue, pop);
     if (queue.pops.length === 0) {
-      this.#queues.delete(name);
+      this.#queues.delete(end + origin);
+      for (const ticket of tickets) this.#writeReturn(ticket, [], () => {});
       return;
     }
-    this.#queues.set(name, queue);
-    const deadline = deadlineOfPop(queue.pops.at(-1)!)!;
-    // From here on, a ticket with the same expiry time changes with the local record.
-    const ticket = tickets.find(
-      (each) => this.#engine.returns.hasTicket(each) && sources.deadlineOf(db, span, each) === deadline,
-    );
-    if (ticket !== undefined)
-      this.#return(
-        queue,
-        ticket,
-        this.#take(queue, (pop) => deadlineOfPop(pop) === deadline),
-      );
-    else
-      this.#write(["KVORUM", "TRACK", key, deadline], db, (reply) => {
-        if (typeof reply === "number") tickets.push(reply);
-        else if (!isUnknown(reply)) for (const pop of queue.pops.splice(0)) this.#forget(queue, pop);
-        this.#continue(queue);
-      });
+    for (const ticket of tickets) {
+      const shared =
+        returns.hasTicket(ticket.number) && returns.sources.targetOf(ticket.origin, ticket.number);
+      if (!shared) continue;
+      // From here on, a ticket with the same key and expiry time changes with the local record.
+      const matches = (pop: LocalPop): boolean =>
+        targetOf(pop)!.place === shared.place &&
+        targetOf(pop)!.deadline === shared.deadline &&
+        (shared.removals.length === 0 || pop.revision < ticket.number);
+      if (!queue.pops.some(matches)) continue;
+      const pops = take(queue, matches).map((pop) => ({
+        ...pop,
+        elements: withoutRemoved({ end, elements: pop.elements }, targetOf(pop)!),
+      }));
+      this.#return(queue, ticket, pops);
+      return;
+    }
+    this.#track(targetOf(queue.pops.at(-1)!)!, [], (ticket) => {
+      if (ticket !== undefined) tickets.push(ticket);
+      else for (const pop of queue.pops.splice(0)) this.#forget(queue, pop);
+      this.#continue(queue);
+    });
   }
 
   /** Puts pops back. The last part goes first, so that each one belongs at the end of a list. */
-  #return(queue: Queue, ticket: number, pops: LocalPop[]): void {
-    const { db, key, target } = queue;
+  #return(queue: Queue, ticket: Ticket, pops: LocalPop[]): void {
     const parts = partsOf(
       pops.sort((a, b) => a.revision - b.revision).flatMap(({ elements }) => elements),
     ).reverse();
     const rejected = new Set<PoppedElement>();
+    const finish = (): void => {
+      for (const pop of pops) {
+        const elements = pop.elements.filter((element) => rejected.has(element));
+        if (elements.length > 0) queue.pops.push({ ...pop, elements });
+        else this.#forget(queue, pop);
+      }
+      this.#continue(queue);
+    };
     let unanswered = parts.length;
+    if (unanswered === 0) finish();
     for (const part of parts)
-      this.#write(["KVORUM", "RETURN", key, ticket, target, ...part.flat()], db, (reply) => {
+      this.#writeReturn(ticket, [queue.end, ...part.flat()], (reply) => {
         if (reply === null) for (const element of part) rejected.add(element);
-        if (--unanswered > 0) return;
-        for (const pop of pops) {
-          const elements = pop.elements.filter((element) => rejected.has(element));
-          if (elements.length > 0) queue.pops.push({ ...pop, elements });
-          else this.#forget(queue, pop);
-        }
-        this.#continue(queue);
+        if (--unanswered === 0) finish();
       });
   }
 
-  /** Removes the matching pops from a queue, and returns them. */
-  #take(queue: Queue, matches: (pop: LocalPop) => boolean): LocalPop[] {
-    const taken = queue.pops.filter(matches);
-    if (taken.length > 0) queue.pops = queue.pops.filter((pop) => !matches(pop));
-    return taken;
+  #writeReturn(
+    { origin, number }: Ticket,
+    rest: readonly CallArgument[],
+    done: (reply: Reply) => void,
+  ): void {
+    this.#write(["KVORUM", "RETURN", keyAt(origin), number, ...rest], databaseAt(origin), done);
   }
 
-  #forget(queue: Queue, { number }: LocalPop): void {
-    this.#engine.returns.localSources.remove(queue.db, spanOfKey(queue), number);
+  #forget({ origin }: Queue, { number }: LocalPop): void {
+    this.#engine.returns.localSources.remove(origin, number);
   }
 }
 
-function isUnknown(reply: Reply): boolean {
-  return reply instanceof ReplyError && reply.code === "UNKNOWN_OUTCOME";
-}
-
-function spanOfKey({ key }: { readonly key: Buffer }): Span {
-  return new Span().set(key, 0, key.length);
-}
-
-function range(from: number, to: number): number[] {
-  return Array.from({ length: to - from }, (_, i) => from + i);
+/** Removes the matching pops from a queue, and returns them. */
+function take(queue: Queue, matches: (pop: LocalPop) => boolean): LocalPop[] {
+  const taken = queue.pops.filter(matches);
+  if (taken.length > 0) queue.pops = queue.pops.filter((pop) => !matches(pop));
+  return taken;
 }

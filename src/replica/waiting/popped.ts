@@ -1,6 +1,9 @@
 import { limits } from "../../base/limits.ts";
 import { commandsById } from "../../engine/commands/index.ts";
 import type { ReturnTarget } from "../../engine/executor/engine-command.ts";
+import { removedBy } from "../../engine/state/returns/removal.ts";
+import type { Target } from "../../engine/state/returns/source-keys.ts";
+import { scoreOf } from "../../engine/state/waiters/reply-cursor.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
@@ -12,7 +15,7 @@ export type PoppedElement = readonly [position: CallArgument, value: Buffer];
 /** What a blocking command has popped, in that order. */
 export interface Popped {
   readonly key: Buffer;
-  readonly target: ReturnTarget;
+  readonly end: ReturnTarget;
   readonly elements: readonly PoppedElement[];
 }
 
@@ -30,11 +33,26 @@ export function readPopped(waiting: Arguments, reply: Buffer, revision: number):
   decoder.next();
   if (!Array.isArray(decoder.value)) return undefined;
   const [key, ...rest] = (decoder.value as unknown[]).flat(2) as Buffer[];
-  const target = returnsTo(waiting);
+  const end = returnsTo(waiting);
   const elements: PoppedElement[] = [];
-  if (target === "scores") for (let i = 0; i < rest.length; i += 2) elements.push([rest[i + 1]!, rest[i]!]);
+  if (end === "scores") for (let i = 0; i < rest.length; i += 2) elements.push([rest[i + 1]!, rest[i]!]);
   else for (const [index, value] of rest.entries()) elements.push([`${revision}-${index}`, value]);
-  return { key: key!, target, elements };
+  return { key: key!, end, elements };
+}
+
+/** Returns the elements that no command has removed since their pop. */
+export function withoutRemoved(
+  { end, elements }: Omit<Popped, "key">,
+  { removals }: Target,
+): PoppedElement[] {
+  const isRemoved = removedBy(removals);
+  return elements.filter(
+    ([position, bytes]) =>
+      !isRemoved(
+        { bytes, from: 0, to: bytes.length },
+        end === "scores" ? scoreOf(String(position)) : undefined,
+      ),
+  );
 }
 
 /** Splits elements into parts that each fit into one command. */
@@ -54,12 +72,12 @@ export function partsOf(elements: readonly PoppedElement[]): PoppedElement[][] {
 }
 
 /** The commands that put elements back before `introducedIn.guardedReturns`. They ignore what has happened to the key. */
-export function legacyPushes({ key, target, elements }: Popped): CallArgument[][] {
+export function legacyPushes({ key, end, elements }: Popped): CallArgument[][] {
   return partsOf(elements)
     .reverse()
     .map((part) =>
-      target === "scores"
+      end === "scores"
         ? ["ZADD", key, "NX", ...part.flat()]
-        : [target === "left" ? "LPUSH" : "RPUSH", key, ...part.map(([, value]) => value).reverse()],
+        : [end === "left" ? "LPUSH" : "RPUSH", key, ...part.map(([, value]) => value).reverse()],
     );
 }

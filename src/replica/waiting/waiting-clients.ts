@@ -1,5 +1,6 @@
 import { u48Max } from "../../base/numbers.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
+import type { Target } from "../../engine/state/returns/source-keys.ts";
 import type { Callers } from "../../engine/state/waiters/callers.ts";
 import type { Waiter } from "../../engine/state/waiters/waiter.ts";
 import type { Reserved, Served } from "../../engine/state/waiters/waiter-state.ts";
@@ -33,8 +34,8 @@ interface Client {
   readonly batch: Batch | undefined;
   /** The refusal that the client gets once its waiter is removed. */
   dismissal?: string;
-  /** If the client has left, the expiry times of the keys just before the reply. */
-  deadlines?: ReadonlyMap<string, number>;
+  /** If the client has left, the targets for its keys just before the reply. */
+  targets?: ReadonlyMap<string, Target>;
 }
 
 /** A blocking command to resubmit, because it was removed while its member seemed to be down. */
@@ -154,7 +155,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     if (client === undefined) return out;
     const { origin } = client;
     const hasLeft = this.#hasLeft(origin, waiter);
-    if (hasLeft) client.deadlines = this.#giveBacks.deadlinesOf(waiter);
+    if (hasLeft) client.targets = this.#giveBacks.targetsOf(waiter);
     // `GiveBacks` parses the reply as RESP2.
     out.protocol = hasLeft ? 2 : origin.out.protocol;
     return !hasLeft && this.#mayAnswer(client) ? origin.out : out;
@@ -167,7 +168,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     if (client === undefined) return;
     const { origin, batch } = client;
     if (this.#hasLeft(origin, waiter)) {
-      this.#giveBacks.add(waiter, this.#out.cut(0), client.deadlines ?? new Map());
+      this.#giveBacks.add(waiter, this.#out.cut(0), client.targets ?? new Map());
       if (!origin.isGone) origin.answered();
     } else if (this.#mayAnswer(client)) origin.answered();
     else this.#parts.kept!.keep(origin, batch!, this.#out.cut(0), this.#parts.clock.monotonicMs());

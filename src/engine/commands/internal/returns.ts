@@ -8,8 +8,9 @@ import { spanOf } from "../../state/waiters/waiter.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { insertReturned, type PoppedElement } from "../list/put-back.ts";
 import { syntaxError } from "../shared/errors.ts";
+import { putBack, type Restore } from "../shared/popped-elements.ts";
 import { addBack } from "../sorted-set/blocking.ts";
-import { numberAt, putBack } from "./waits.ts";
+import { numberAt } from "./waits.ts";
 
 /**
  * Internal commands with which a member puts back elements whose reply it could not send (../../state/returns/README.md):
@@ -17,6 +18,7 @@ import { numberAt, putBack } from "./waits.ts";
  *     KVORUM TRACK key deadline                                      replies with a ticket for the key
  *     KVORUM RETURN key ticket LEFT | RIGHT revision-index element …   puts list elements back, given in the order of their pops
  *     KVORUM RETURN key ticket SCORES score member …                 puts members of a sorted set back
+ *     KVORUM RETURN key ticket                                       ends the ticket
  *
  * RETURN replies with 1 if it has put them back, 0 if their key is gone, and null if the ticket has expired.
  */
@@ -44,7 +46,18 @@ function track(x: Execution): void {
 function returnElements(x: Execution): void {
   const { state, args, out } = x;
   const ticket = numberAt(args, 3);
-  const restore = args.count % 2 === 0 ? undefined : args.is(4, "scores") ? readMembers(x) : readElements(x);
+  if (args.count === 4) {
+    x.changed = state.returns.hasTicket(ticket);
+    if (x.changed) state.returns.removeTicket(ticket);
+    out.ok();
+    return;
+  }
+  const restore =
+    args.count < 7 || args.count % 2 === 0
+      ? undefined
+      : args.is(4, "scores")
+        ? readMembers(x)
+        : readElements(x);
   const refusal = restore === undefined ? syntaxError : keyRefusal(state, args, keyAt, x.db);
   if (refusal !== "") out.error(refusal);
   else if (!state.returns.hasTicket(ticket)) out.null();
@@ -56,7 +69,7 @@ function returnElements(x: Execution): void {
 }
 
 /** Returns the function that inserts the list elements of KVORUM RETURN, or undefined if they are invalid. */
-function readElements(x: Execution): (() => boolean) | undefined {
+function readElements(x: Execution): Restore | undefined {
   const { args } = x;
   const isLeft = args.is(4, "left");
   const elements: PoppedElement[] = [];
@@ -66,16 +79,22 @@ function readElements(x: Execution): (() => boolean) | undefined {
     if (revision === 0 || revision > u48Max) return undefined;
     elements.push({ pop: { isLeft, revision, index }, value: spanOf(x, i + 1) });
   }
-  return () => {
+  return (isRemoved) => {
     undoLaterPops(x, keyAt, elements[0]!.pop.revision);
-    return insertReturned(x, keyAt, elements);
+    return insertReturned(
+      x,
+      keyAt,
+      elements.filter(({ value }) => !isRemoved(value)),
+    );
   };
 }
 
 /** Like `readElements`, for the members of a sorted set. */
-function readMembers(x: Execution): (() => boolean) | undefined {
+function readMembers(x: Execution): Restore | undefined {
   const { args } = x;
   const members: [Span, number][] = [];
   for (let i = 5; i < args.count; i += 2) members.push([spanOf(x, i + 1), scoreOf(args.text(i))]);
-  return members.some(([, score]) => Number.isNaN(score)) ? undefined : () => addBack(x, keyAt, members);
+  return members.some(([, score]) => Number.isNaN(score))
+    ? undefined
+    : (isRemoved) => addBack(x, keyAt, members, isRemoved);
 }

@@ -3,15 +3,13 @@ import { Arguments } from "../../../protocol/arguments.ts";
 import { prefixLength } from "../../../protocol/commands/prefixes.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
-import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { confirmHeld, undoHeld } from "../../executor/holding.ts";
 import { crossSlot, slotRefusal, streamsMoving } from "../../executor/slot-check.ts";
-import type { HeldCommand } from "../../state/waiters/held-replies.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
-import { awaitedKey, isServed, spanOf, type Waiter } from "../../state/waiters/waiter.ts";
+import { awaitedKey, isServed, type Waiter } from "../../state/waiters/waiter.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
-import { createdOf, deadlineOf, modifiedOf } from "../../storage/memory/record.ts";
+import { createdOf, modifiedOf } from "../../storage/memory/record.ts";
 import { countOf, kindOf } from "../../storage/trees/head.ts";
 import { readCount } from "../shared/arguments.ts";
 import { reject, syntaxError } from "../shared/errors.ts";
@@ -184,31 +182,6 @@ export function popShare(kind: number, most: (x: Execution) => number = () => 1)
     if (handle === 0 || kindOf(arena, handle) !== kind) return 0;
     return Math.max(0, Math.min(most(x), countOf(arena, handle) - reserved));
   };
-}
-
-/** Returns `Blocking.undo` for a pop. `restore` adds the elements of the reply, unless the key has another type. */
-export function popUndo(
-  restore: (x: Execution, key: number, held: HeldCommand) => boolean,
-): Blocking["undo"] {
-  return (x, held) => putBack(x, held.keys[0]!, held.revision, () => restore(x, held.keys[0]!, held));
-}
-
-/**
- * Puts popped elements back by calling `restore`, and gives the key its TTL. Returns false, and changes nothing, if the
- * key was deleted or has expired since the pop with this revision.
- */
-export function putBack(x: Execution, key: number, revision: number, restore: () => boolean): boolean {
-  const { returns, rules } = x.state;
-  const deadline = returns.sources.deadlineOf(x.db, spanOf(x, key), revision);
-  const before = findKey(x, key);
-  // A later push may have created the key again, without the TTL.
-  const lacksTtl = before === 0 || (rules.guardedReturns && deadlineOf(x.keyspace.arena, before) === 0);
-  if (deadline === undefined || !restore()) return false;
-  if (lacksTtl && deadline !== 0) {
-    setEvent(x, "expire");
-    x.keyspace.expire(findKey(x, key), deadline);
-  }
-  return true;
 }
 
 /**

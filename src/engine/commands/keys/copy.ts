@@ -1,5 +1,7 @@
 import type { Execution } from "../../executor/execution.ts";
 import type { LeaseId } from "../../state/leases.ts";
+import { placeOf } from "../../state/returns/place.ts";
+import { placeAt, spanOf } from "../../state/waiters/waiter.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
   bytesOf,
@@ -44,6 +46,7 @@ export function renameRecord(x: Execution, handle: number, key: number): void {
     keyspace.expiring.enter(copy);
   }
   const owner = leaseOf(x);
+  movePopped(x, keyspace, key);
   keyspace.removeRecord(source);
   if (owner !== undefined) x.state.leases.attach(x.db, readArgument(x, key, renamed), owner);
 }
@@ -54,6 +57,11 @@ export function renameRecord(x: Execution, handle: number, key: number): void {
  */
 export function leaseOf({ args, db, keyspace }: Execution): LeaseId | undefined {
   return keyspace.leases.ownerOf(db, args.bytes, args.start[1]!, args.end[1]!);
+}
+
+/** Lets the elements that were popped from the command's first key return to argument `key` in database `target`. */
+export function movePopped(x: Execution, target: Keyspace, key: number): void {
+  if (x.state.returns.isTracking) x.state.returns.moved(placeAt(x, 1), placeOf(target.db, spanOf(x, key)));
 }
 
 const renamed: Span = new Span();

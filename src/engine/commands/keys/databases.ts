@@ -18,7 +18,7 @@ import { readArgument, readDatabase, sameArguments } from "../shared/arguments.t
 import { databaseOutOfRange, reject, sameObjects, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { removeRecord } from "../shared/values.ts";
-import { copyRecord, leaseOf } from "./copy.ts";
+import { copyRecord, leaseOf, movePopped } from "./copy.ts";
 
 /** Commands on whole databases, or on keys in two of them. */
 export const databaseCommands: EngineCommands = {
@@ -93,6 +93,7 @@ function move(x: Execution): void {
 function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {
   copyRecord(x, source, target, 1, trees);
   const owner = leaseOf(x);
+  movePopped(x, target, 1);
   removeRecord(x, source);
   if (owner !== undefined) x.state.leases.attach(target.db, readArgument(x, 1, moved), owner);
   x.out.integer(1);

@@ -3,10 +3,11 @@ import type { Execution, Handler } from "../../executor/execution.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
-import { popShare, popUndo, readTimeout, waitFor, waitsForOffer } from "../internal/waits.ts";
+import { popShare, readTimeout, waitFor, waitsForOffer } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { forKey, readMultiPop } from "../shared/multi-pop.ts";
+import { popUndo } from "../shared/popped-elements.ts";
 import { replySpan } from "../shared/reply.ts";
 import { type End, ends, move, popFirst, readEnd } from "./push-pop.ts";
 import { moveBack, pushBack } from "./put-back.ts";
@@ -19,7 +20,9 @@ export const listWaitCommands: EngineCommands = {
     run: blmpop,
     serve: (x, key, shares) => popFirst(x, forKey(readMultiPop(x, 2, ends)!, key, shares)),
     share: popShare(kinds.list, (x) => readMultiPop(x, 2, ends)!.most),
-    undo: popUndo((x, key, held) => pushBack(x, key, held, readMultiPop(x, 2, ends)!.end)),
+    undo: popUndo((x, key, held, isRemoved) =>
+      pushBack(x, key, held, isRemoved, readMultiPop(x, 2, ends)!.end),
+    ),
     returnsTo: (args) => (args.is(3 + Number(args.text(2)), "left") ? "left" : "right"),
     since: 7,
     allocates: "elements",
@@ -28,7 +31,7 @@ export const listWaitCommands: EngineCommands = {
   blmove: {
     run: blmove,
     serve: (x) => move(x, readEnd(x, 3)!, readEnd(x, 4)!),
-    undo: popUndo((x, _, held) => moveBack(x, held, readEnd(x, 3)!, readEnd(x, 4)!)),
+    undo: popUndo((x, _, held, isRemoved) => moveBack(x, held, isRemoved, readEnd(x, 3)!, readEnd(x, 4)!)),
     share: popShare(kinds.list),
     returnsTo: "nothing",
     since: 7,
@@ -38,7 +41,7 @@ export const listWaitCommands: EngineCommands = {
   brpoplpush: {
     run: (x) => moveOrWait(x, "right", "left"),
     serve: (x) => move(x, "right", "left"),
-    undo: popUndo((x, _, held) => moveBack(x, held, "right", "left")),
+    undo: popUndo((x, _, held, isRemoved) => moveBack(x, held, isRemoved, "right", "left")),
     share: popShare(kinds.list),
     returnsTo: "nothing",
     since: 7,
@@ -63,7 +66,7 @@ function popping(end: End): Blocking & { run: Handler } {
       waitFor(x, wanted);
     },
     serve: (x, key) => popOne(x, key, end),
-    undo: popUndo((x, key, held) => pushBack(x, key, held, end)),
+    undo: popUndo((x, key, held, isRemoved) => pushBack(x, key, held, isRemoved, end)),
     share: popShare(kinds.list),
     returnsTo: () => end,
   };

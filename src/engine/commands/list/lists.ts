@@ -12,6 +12,7 @@ import { ElementReply } from "../shared/element-reply.ts";
 import { noSuchKey } from "../shared/errors.ts";
 import { countBetweenRanks, listInSlices, writeKey } from "../shared/listing.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
+import { removeAllPopped } from "../shared/popped-elements.ts";
 import { replySpan } from "../shared/reply.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";
 
@@ -84,6 +85,7 @@ function ltrim(x: Execution): void {
     });
     return;
   }
+  if (range.first > range.last && range.first < 0 === range.last < 0) removeAllPopped(x);
   if (list.count > 0) list.elements.empty();
   x.out.ok();
 }

@@ -1,6 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { IsRemoved } from "../../state/returns/removal.ts";
 import {
   elementId,
   isLeftOf,
@@ -26,22 +27,30 @@ const listed = new Span();
  * Returns the elements that follow the key in a held reply to the end from which they were popped. No element of the list
  * belongs before them, because every return first undoes the later held pops.
  */
-export function pushBack(x: Execution, key: number, { reply, revision }: HeldCommand, end: End): boolean {
+export function pushBack(
+  x: Execution,
+  key: number,
+  { reply, revision }: HeldCommand,
+  isRemoved: IsRemoved,
+  end: End,
+): boolean {
   if (!list.open(x, key)) return false;
+  const { count } = list;
   reply.bulk();
   for (let index = 0; !reply.isAtEnd; index++) {
     const value = reply.bulk();
-    if (index === 0) push(x, value, end);
+    if (isRemoved(value)) continue;
+    if (list.count === count) push(x, value, end);
     else list.insertBeside(value, end === "left");
     if (x.state.rules.guardedReturns && index < limits.returnedElementsMax)
       record(x, key, { pop: { isLeft: end === "left", revision, index }, value });
   }
-  return true;
+  return list.count > count;
 }
 
 /** Inserts elements that were popped from one end, each in its old position among those that were put back meanwhile. */
 export function insertReturned(x: Execution, key: number, elements: readonly PoppedElement[]): boolean {
-  if (!list.open(x, key)) return false;
+  if (elements.length === 0 || !list.open(x, key)) return false;
   const { isLeft } = elements[0]!.pop;
   const atEnd = returnedAtEnd(x, key, elements[0]!.pop);
   setEvent(x, isLeft ? "lpush" : "rpush");
@@ -86,9 +95,15 @@ function record(x: Execution, key: number, { pop, value }: PoppedElement): Retur
 }
 
 /** Reverts `move`. Returns false if the element is no longer near the end of the destination to which it was pushed. */
-export function moveBack(x: Execution, { reply, revision }: HeldCommand, from: End, to: End): boolean {
+export function moveBack(
+  x: Execution,
+  { reply, revision }: HeldCommand,
+  isRemoved: IsRemoved,
+  from: End,
+  to: End,
+): boolean {
   const moved = reply.bulk();
-  if (!list.open(x, 1) || !list.open(x, 2)) return false;
+  if (isRemoved(moved) || !list.open(x, 1) || !list.open(x, 2)) return false;
   const rank = findFromEnd(moved, to);
   if (rank < 0) return false;
   // Push before removing, so that a rotated list of one element keeps its key and TTL.

@@ -11,6 +11,7 @@ import { readArgument, readCount, readInteger } from "../shared/arguments.ts";
 import { tooLong } from "../shared/element-reply.ts";
 import { rejectSyntax, syntaxError } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
+import { removePopped } from "../shared/popped-elements.ts";
 
 /** Commands that search a list for an element. */
 export const listSearchCommands: EngineCommands = {
@@ -85,11 +86,11 @@ function* insertAtPivot(x: Execution, budget: Budget, opened: List): Steps {
 function lrem(x: Execution): void {
   const wanted = readInteger(x, 2);
   if (wanted === undefined || !openToWrite(x, list)) return;
-  const most = wanted === 0 ? list.count : Math.min(list.count, Math.abs(Number(wanted)));
+  const most = wanted === 0 ? Number.POSITIVE_INFINITY : Math.abs(Number(wanted));
   runJob(x, {
     isolation: "write",
     collection: list,
-    elements: searchLengthOf(x, 3, most, wanted < 0),
+    elements: searchLengthOf(x, 3, Math.min(list.count, most), wanted < 0),
     steps: (own, budget, opened) => removeEqual(own, budget, opened, most, wanted < 0),
   });
 }
@@ -98,9 +99,10 @@ function lrem(x: Execution): void {
 function* removeEqual(x: Execution, budget: Budget, opened: List, most: number, isFromEnd: boolean): Steps {
   const { elements } = opened;
   const needle = readArgument(x, 3, new Span());
+  const removable = Math.min(opened.count, most);
   let removed = 0;
   elements.seekRank(isFromEnd ? opened.count : 0);
-  while (removed < most && (isFromEnd ? elements.back() : elements.isAtElement)) {
+  while (removed < removable && (isFromEnd ? elements.back() : elements.isAtElement)) {
     if (budget.spendOnElement(stepsToCompare(needle))) yield;
     if (opened.isAt(needle)) {
       const { rank } = elements;
@@ -110,6 +112,7 @@ function* removeEqual(x: Execution, budget: Budget, opened: List, most: number, 
       elements.seekRank(rank);
     } else if (!isFromEnd) elements.forward();
   }
+  if (removed < most) removePopped(x, ({ args }) => ({ elements: [args.text(3)] }));
   x.out.integer(removed);
 }
 

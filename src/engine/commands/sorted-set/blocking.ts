@@ -3,15 +3,17 @@ import { stepsPerHashedByte } from "../../costs.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
+import type { IsRemoved } from "../../state/returns/removal.ts";
 import type { HeldCommand } from "../../state/waiters/held-replies.ts";
 import type { ReplyCursor } from "../../state/waiters/reply-cursor.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { popShare, popUndo, readTimeout, waitFor, waitsForOffer } from "../internal/waits.ts";
+import { popShare, readTimeout, waitFor, waitsForOffer } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { forKey, readMultiPop } from "../shared/multi-pop.ts";
+import { popUndo } from "../shared/popped-elements.ts";
 import { replySpan } from "../shared/reply.ts";
 import { popMembers, scoreEnds } from "./pops.ts";
 
@@ -82,8 +84,8 @@ function bzmpop(x: Execution): void {
   if (!waitsForOffer(x, wanted) && !popMembers(x, pop)) waitFor(x, wanted);
 }
 
-function addHeld(x: Execution, key: number, { reply }: HeldCommand): boolean {
-  return addBack(x, key, membersOf(reply));
+function addHeld(x: Execution, key: number, { reply }: HeldCommand, isRemoved: IsRemoved): boolean {
+  return addBack(x, key, membersOf(reply), isRemoved);
 }
 
 /** The members and scores that follow the key in a reply. */
@@ -93,9 +95,19 @@ function* membersOf(reply: ReplyCursor): Iterable<[Span, number]> {
 }
 
 /** Puts popped members back. One that was added again meanwhile keeps its newer score. */
-export function addBack(x: Execution, key: number, members: Iterable<[Span, number]>): boolean {
+export function addBack(
+  x: Execution,
+  key: number,
+  members: Iterable<[Span, number]>,
+  isRemoved: IsRemoved,
+): boolean {
   if (!zset.open(x, key)) return false;
   setEvent(x, "zadd");
-  for (const [popped, score] of members) if (!zset.find(popped)) zset.set(popped, score);
-  return true;
+  let isAnyLeft = false;
+  for (const [popped, score] of members) {
+    if (isRemoved(popped, score)) continue;
+    isAnyLeft = true;
+    if (!zset.find(popped)) zset.set(popped, score);
+  }
+  return isAnyLeft;
 }

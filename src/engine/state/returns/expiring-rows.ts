@@ -42,6 +42,12 @@ export class ExpiringRows {
     this.earliest = Math.min(this.earliest, endOf(period));
   }
 
+  delete(key: readonly number[]): void {
+    const period = this.#period;
+    for (const each of [period, Math.max(0, period - 1)]) this.#tables.delete(this.#table, rowOf(each, key));
+    this.reload();
+  }
+
   /** Removes up to `limit` expired rows, and passes the first number of each one's key, and its value, to `onExpired`. */
   expire(limit: number, onExpired: (key: number, value: Buffer) => void = () => {}): void {
     const rows = this.#rows;

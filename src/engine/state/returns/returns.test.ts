@@ -5,9 +5,11 @@ import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
 import { firstSeed } from "../../../../test/support/seed.ts";
 import { testSize } from "../../../../test/support/test-size.ts";
+import { limits } from "../../../base/limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { engineVersionMax } from "../../version.ts";
+import { placeOf } from "./place.ts";
 
 function start() {
   const clients = new WaitingClients();
@@ -26,9 +28,9 @@ function start() {
 }
 
 for (const [lines, left] of [
-  [["RENAME q r"], "[]"],
-  [["MOVE q 1"], "[]"],
-  [["SWAPDB 0 1"], "[]"],
+  [["LTRIM q 1 -1"], '["a"]'],
+  [["LTRIM q -1 0"], '["a", "b"]'],
+  [["RPUSH q a", "LREM q 1 a"], '["a", "b"]'],
   [["SET q text", "GETDEL q"], "[]"],
   [["RENAME other q"], '["o"]'],
   [["LPOP q", "RENAME other q"], '["o"]'],
@@ -45,6 +47,39 @@ for (const [lines, left] of [
     leave();
     assert.equal(run("LRANGE q 0 -1"), left);
   });
+
+test("a moved element stays in the destination if it was removed from the source", () => {
+  const { run, block } = start();
+  const [first, second] = [block("BLMOVE q to LEFT LEFT 0"), block("BLMOVE q to LEFT LEFT 0")];
+  for (const line of ["RPUSH q a b c", "LREM q 0 a", "RENAME q r"]) run(line);
+  first();
+  second();
+  assert.deepEqual([run("LRANGE r 0 -1"), run("LRANGE to 0 -1")], ['["b", "c"]', '["a"]']);
+});
+
+test("a snapshot contains where a key has moved, and what was removed from it", () => {
+  const { engine, run, block } = start();
+  block("BZMPOP 0 1 q MIN COUNT 3");
+  for (const line of ["ZADD q 1 a 2 \xff 3 c 4 d", "RENAME q r", "ZREM r \xff", "ZREMRANGEBYSCORE r -inf (2"])
+    run(line);
+  const copy = new WaitingClients(loadedCopy(engine)).engine;
+  for (const line of ["RENAME r s", "KVORUM UNBLOCK GONE 1"])
+    assert.equal(copy.run(...line.split(" ")), run(line));
+  assert.deepEqual(
+    [copy.run("ZRANGE", "s", 0, -1), stateHash(copy.engine)],
+    ['["c", "d"]', stateHash(engine)],
+  );
+});
+
+test("the record of a key is bounded, and an element returns if its removal does not fit", () => {
+  const { engine, run, block } = start();
+  const leave = block("BLPOP q 0");
+  run("RPUSH q a");
+  for (let i = 0; i < 200; i++) run(`LREM q 0 ${String(i).padEnd(1_000, "x")}`);
+  assert.ok(JSON.stringify(engine.returns.sources.records.get("\0q")).length <= limits.sourceRecordBytesMax);
+  leave();
+  assert.deepEqual([run("LRANGE q 0 -1"), engine.returns.isTracking], ['["a"]', false]);
+});
 
 test("an element does not revive an evicted key", () => {
   const { engine, run, block } = start();
@@ -113,7 +148,7 @@ test("a ticket and the order of returned elements are part of a snapshot", () =>
 test("a pop that only this member tracks causes no write to the replicated tables", () => {
   const { engine } = start();
   const key = new Span().set(Buffer.from("q"), 0, 1);
-  engine.returns.localSources.add(0, key, 1, 0);
+  engine.returns.localSources.add(placeOf(0, key), 1, 0);
   engine.context.isUndoable = true;
   engine.returns.deleted(0, key);
   assert.deepEqual([engine.returns.isTracking, engine.tables.undo()], [false, false]);

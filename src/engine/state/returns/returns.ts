@@ -1,12 +1,15 @@
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
-import { Span } from "../../storage/trees/item.ts";
+import type { Span } from "../../storage/trees/item.ts";
 import type { EngineRules } from "../../version.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { ExpiringRows } from "./expiring-rows.ts";
-import { LocalPopRanges, StoredPopRanges } from "./pop-ranges.ts";
+import { databaseAt, inDatabase, nowhere, type Place, placeOf } from "./place.ts";
+import type { Removal } from "./removal.ts";
 import { ReturnedElements } from "./returned-elements.ts";
 import { SourceKeys } from "./source-keys.ts";
+import { SourceRecords } from "./source-records.ts";
+import { readSources, saveSource } from "./source-rows.ts";
 
 /** The parts of the state that `Returns` needs. */
 interface ReturnsParts {
@@ -23,27 +26,26 @@ export class Returns {
   readonly localSources: SourceKeys;
   readonly elements: ReturnedElements;
   readonly #parts: ReturnsParts;
-  readonly #stored: StoredPopRanges;
-  readonly #local: LocalPopRanges;
+  readonly #both: readonly SourceKeys[];
   /** The database and key of each ticket. */
   readonly #tickets: ExpiringRows;
   readonly #elementRows: ExpiringRows;
 
   constructor(parts: ReturnsParts) {
     const { context } = parts;
+    const stored = new SourceRecords(context, (origin, record) => saveSource(parts.tables, origin, record));
     this.#parts = parts;
-    this.#stored = new StoredPopRanges(parts.tables);
-    this.#local = new LocalPopRanges(context);
     this.#tickets = new ExpiringRows(parts.tables, tables.returnTickets, context);
     this.#elementRows = new ExpiringRows(parts.tables, tables.returnedElements, context);
-    this.sources = new SourceKeys(this.#stored, context);
-    this.localSources = new SourceKeys(this.#local, context);
+    this.sources = new SourceKeys(stored, context);
+    this.localSources = new SourceKeys(new SourceRecords(context), context);
+    this.#both = [this.sources, this.localSources];
     this.elements = new ReturnedElements(this.#elementRows);
   }
 
   /** Records the pop of a command whose reply is held. */
-  addHeld(db: number, key: Span, revision: number, deadline: number): void {
-    this.sources.add(db, key, revision, deadline, this.#parts.rules.guardedReturns ? undefined : 1);
+  addHeld(origin: Place, revision: number, deadline: number): void {
+    this.sources.add(origin, revision, deadline, this.#parts.rules.guardedReturns ? undefined : 1);
   }
 
   // Tickets
@@ -51,11 +53,17 @@ export class Returns {
   /** Tracks a key as if it had this expiry time and was popped from at revision `ticket`. */
   addTicket(db: number, key: Span, ticket: number, deadline: number): void {
     this.#tickets.set([ticket], value.clear().byte(db).rest(key.bytes, key.from, key.to));
-    this.sources.add(db, key, ticket, deadline);
+    this.sources.add(placeOf(db, key), ticket, deadline);
   }
 
   hasTicket(ticket: number): boolean {
     return this.#tickets.get([ticket]) !== undefined;
+  }
+
+  /** Ends an existing ticket before it expires. */
+  removeTicket(ticket: number): void {
+    this.sources.remove(this.#tickets.get([ticket])!.copy().toString("latin1"), ticket);
+    this.#tickets.delete([ticket]);
   }
 
   /** The cluster time at which `expire` has work; Infinity if it has none. */
@@ -66,65 +74,78 @@ export class Returns {
   /** Removes up to `limit` expired tickets, and as many records of elements. */
   expire(limit: number): void {
     this.#elementRows.expire(limit);
-    this.#tickets.expire(limit, (ticket, row) =>
-      this.sources.remove(row[0]!, new Span().set(row, 1, row.length), ticket),
-    );
+    this.#tickets.expire(limit, (ticket, row) => this.sources.remove(row.toString("latin1"), ticket));
   }
 
   // Changes of keys
 
   /** Whether any key is tracked. If not, the next methods need not be called. */
   get isTracking(): boolean {
-    return !this.#stored.isEmpty || !this.#local.isEmpty;
+    return !this.sources.records.isEmpty || !this.localSources.records.isEmpty;
   }
 
   /** Called for each key of DEL or UNLINK, even a missing one. */
   deleted(db: number, key: Span): void {
-    this.#stored.set(db, key, []);
-    this.#local.set(db, key, []);
+    this.#move(placeOf(db, key), nowhere);
   }
 
-  /** Called when a key is overwritten, or removed for another reason than that its last element was removed. */
+  /** Called when a key is overwritten or cleared, or removed for another reason than that its last element was removed. */
   discarded(db: number, key: Span): void {
     if (this.#parts.rules.guardedReturns) this.deleted(db, key);
   }
 
+  /** Called by RENAME and MOVE, after they have written the destination and before they remove the source. */
+  moved(from: Place, to: Place): void {
+    if (this.#parts.rules.guardedReturns) this.#move(from, to);
+  }
+
   flushed(db: number): void {
-    this.#stored.clearDatabase(db);
-    this.#local.clearDatabase(db);
+    for (const sources of this.#both)
+      sources.changePlaces((place) => (databaseAt(place) === db ? nowhere : place));
   }
 
   swapped(first: number, second: number): void {
-    if (this.#parts.rules.guardedReturns && first !== second)
-      for (const db of [first, second]) this.flushed(db);
+    if (!this.#parts.rules.guardedReturns) return;
+    const swap = (db: number): number => (db === first ? second : db === second ? first : db);
+    for (const sources of this.#both)
+      sources.changePlaces((place) => inDatabase(place, swap(databaseAt(place))));
+  }
+
+  /** Called by a command that removes elements by value or score, even from a missing key. */
+  removed(db: number, key: Span, describe: () => Removal): void {
+    if (!this.#parts.rules.guardedReturns) return;
+    for (const sources of this.#both) sources.addRemoval(placeOf(db, key), describe);
   }
 
   /** See `SourceKeys.changeDeadline`. */
   changeDeadline(db: number, key: Span, change: (deadline: number) => number): void {
-    this.sources.changeDeadline(db, key, change);
-    this.localSources.changeDeadline(db, key, change);
+    for (const sources of this.#both) sources.changeDeadline(placeOf(db, key), change);
+  }
+
+  #move(from: Place, to: Place): void {
+    for (const sources of this.#both) sources.changePlaces((place) => (place === from ? to : place), from);
   }
 
   // Transactions and snapshots
 
   commit(): void {
-    this.#local.commit();
+    for (const { records } of this.#both) records.commit();
   }
 
   undo(): void {
-    this.#local.undo();
+    for (const { records } of this.#both) records.undo();
   }
 
   /** Rebuilds what is derived from rows, after a snapshot was loaded or a transaction undone. */
   reload(): void {
-    this.#stored.reload();
+    this.sources.records.load(readSources(this.#parts.tables));
     this.#tickets.reload();
     this.#elementRows.reload();
   }
 
   /** Forgets the local pops, because a snapshot replaces the entries that may have deleted their keys. */
   clear(): void {
-    this.#local.clear();
+    this.localSources.records.load([]);
   }
 }
 

@@ -67,7 +67,7 @@ export const tables = {
   subscribers: 29,
   /** The replies of blocked commands whose clients are not confirmed yet: ../waiters/held-replies.ts. */
   heldReplies: 30,
-  /** The keys from which those commands have popped elements: ../returns/source-keys.ts. */
+  /** The keys from which those commands have popped elements: ../returns/source-rows.ts. */
   sourceKeys: 31,
   /** The keys into which members are about to put elements back: ../returns/returns.ts. */
   returnTickets: 32,

@@ -1,5 +1,6 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { type Place, placeOf } from "../returns/place.ts";
 import type { Reserved, Served, WaiterState } from "./waiter-state.ts";
 
 /**
@@ -91,4 +92,9 @@ export function keyOf({ db, args }: Waiter, key: number): AwaitedKey {
 /** The argument at an index of a blocked or running command. */
 export function spanOf({ args }: { readonly args: Arguments }, index: number): Span {
   return new Span().set(args.bytes, args.start[index]!, args.end[index]!);
+}
+
+/** The key at an argument index of a blocked or running command. */
+export function placeAt(command: { readonly db: number; readonly args: Arguments }, index: number): Place {
+  return placeOf(command.db, spanOf(command, index));
 }

@@ -22,8 +22,8 @@ import {
   groupClaimers,
   groupOf,
   isServed,
+  placeAt,
   type QueuedWaiter,
-  spanOf,
   type Waiter,
 } from "./waiter.ts";
 import {
@@ -243,14 +243,14 @@ export class Waiters {
   /** Stores the reply of a waiter, and asks its member to confirm the client. */
   hold(waiter: Waiter, { revision, keys, reply, checkpoint, deadline }: HeldResult): void {
     this.held.add(waiter.id, reply, checkpoint);
-    if (isPop(waiter)) this.#returns.addHeld(waiter.db, spanOf(waiter, keys[0]!), revision, deadline);
+    if (isPop(waiter)) this.#returns.addHeld(placeAt(waiter, keys[0]!), revision, deadline);
     this.#offer(waiter, served(revision, keys));
   }
 
   #dropReply(waiter: Waiter<Served>): void {
     const { keys, revision } = waiter.state;
     this.held.remove(waiter.id);
-    if (isPop(waiter)) this.#returns.sources.remove(waiter.db, spanOf(waiter, keys[0]!), revision);
+    if (isPop(waiter)) this.#returns.sources.remove(placeAt(waiter, keys[0]!), revision);
   }
 
   // Offers

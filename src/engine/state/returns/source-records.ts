@@ -1,0 +1,94 @@
+import type { ApplyContext } from "../../storage/keys/apply-context.ts";
+import { nowhere, type Place } from "./place.ts";
+import type { Removal } from "./removal.ts";
+
+/** Consecutive pops from one key, whose elements would be put back in the same way. */
+export interface PopRange {
+  /** The number of the first pop. The range ends where the next one begins. */
+  readonly since: number;
+  /** How many of its pops are still recorded. */
+  readonly pops: number;
+  /** The expiry time (storage/keys/deadline.ts) that the key would have if it still held the elements; 0 for none. */
+  readonly deadline: number;
+  /** Where the key is now, if it was renamed, moved or deleted. */
+  readonly place?: Place;
+}
+
+/** A removal that applies to the ranges whose `since` is between `first` and `last`. */
+export interface RangeRemoval {
+  readonly first: number;
+  readonly last: number;
+  readonly removal: Removal;
+}
+
+/** The pops from one key, and the removals since, both in ascending order. */
+export interface SourceRecord {
+  readonly ranges: readonly PopRange[];
+  readonly removals: readonly RangeRemoval[];
+}
+
+const empty: SourceRecord = { ranges: [], removals: [] };
+
+/** The records of keys, by the place of their pops. They are undone with a transaction. */
+export class SourceRecords {
+  readonly #context: ApplyContext;
+  readonly #save: ((origin: Place, record: SourceRecord) => void) | undefined;
+  readonly #records = new Map<Place, SourceRecord>();
+  /** For each place, the records with a range that has moved there. */
+  readonly #arrivals = new Map<Place, Set<Place>>();
+  /** The records that the running transaction has replaced. */
+  readonly #replaced = new Map<Place, SourceRecord>();
+
+  /** `save` is called for each change, but not for an undo. */
+  constructor(context: ApplyContext, save?: (origin: Place, record: SourceRecord) => void) {
+    this.#context = context;
+    this.#save = save;
+  }
+
+  get isEmpty(): boolean {
+    return this.#records.size === 0;
+  }
+
+  get(origin: Place): SourceRecord {
+    return this.#records.get(origin) ?? empty;
+  }
+
+  /** Replaces a record, or removes it if it has no ranges. */
+  set(origin: Place, record: SourceRecord): void {
+    if (this.#context.isUndoable && !this.#replaced.has(origin)) this.#replaced.set(origin, this.get(origin));
+    this.#put(origin, record);
+    this.#save?.(origin, record);
+  }
+
+  /** The records that may have ranges at `place`, or all records. The order differs between members. */
+  origins(place?: Place): Place[] {
+    if (place === undefined) return [...this.#records.keys()];
+    const moved = [...(this.#arrivals.get(place) ?? [])].filter((origin) => origin !== place);
+    return this.#records.has(place) ? [place, ...moved] : moved;
+  }
+
+  commit(): void {
+    if (this.#replaced.size > 0) this.#replaced.clear();
+  }
+
+  undo(): void {
+    for (const [origin, record] of this.#replaced) this.#put(origin, record);
+    this.commit();
+  }
+
+  /** Replaces all records. */
+  load(records: Iterable<readonly [Place, SourceRecord]>): void {
+    for (const map of [this.#records, this.#arrivals, this.#replaced]) map.clear();
+    for (const [origin, record] of records) this.#put(origin, record);
+  }
+
+  #put(origin: Place, record: SourceRecord): void {
+    const arrivals = this.#arrivals;
+    for (const { place = nowhere } of this.get(origin).ranges)
+      if (arrivals.get(place)?.delete(origin) && arrivals.get(place)!.size === 0) arrivals.delete(place);
+    for (const { place = nowhere } of record.ranges)
+      if (place !== nowhere) arrivals.set(place, (arrivals.get(place) ?? new Set<Place>()).add(origin));
+    if (record.ranges.length > 0) this.#records.set(origin, record);
+    else this.#records.delete(origin);
+  }
+}
