@@ -95,7 +95,7 @@ export function boundsAtRest(nodes: number): Bounds {
     "EntryCache.bytes": limits.logCacheBytesMax,
     ...each("EntryCache.entries Runs Segment SegmentChain.segments Retention SnapshotStore.kept", any),
     ...each("Wal.configurations StoredLog.snapshot RecordGroup.bytes RecordGroup.parts", any),
-    ...each("Wal.options DataDirectory.parts Consensus.parts", any),
+    ...each("Spare.fileBytes Wal.options DataDirectory.parts Consensus.parts", any),
 
     // The simulator's observers.
     "Changes.listeners": 2,
@@ -111,6 +111,39 @@ export function boundsAtRest(nodes: number): Bounds {
     ...each("Reservations.reservedBytes Growth EvictionQueue.unmarkedBytes", any),
     ...each("Evictor.creditBytes Slab.expectedBytes WriteMemory UsageReport", any),
     ...each("TransactionBudget.cachedBytes TransactionBudget.compiledBytes", any),
+  };
+}
+
+/** The additional bounds of a whole node, which has real connections to its peers and to the other shards. */
+export function boundsWithShards(nodes: number, shards: number): Bounds {
+  return {
+    // Connections, and the buffers for their headers. A peer has four lanes.
+    "PeerNetwork.incoming": 4 * nodes,
+    ...each("Link.duplex Link.lanes", 4),
+    ...each("RequestPool.outgoing RequestPool.outgoing[] RequestPool.incoming", nodes),
+    ...each("PubSubBridge.links PubSubBridge.gateways", nodes),
+    ...each("PeerDecoder.head PeerDecoder.length FrameStream.neededBytes FieldReader.bytes", 256),
+    timers: 8 + 2 * nodes,
+
+    // The map of shards, and estimates of their sizes.
+    ...each("Directory.others Directory.map ShardState.locations tables.shardRecords", shards),
+    ...each("tables.shard tables.subscribers", nodes),
+    // A component registers once, and some only when there are several shards.
+    "ShardState.listeners": 10,
+    "ForeignSize.samples": 16,
+    tableBytes: 8 * nodeBytesMax,
+
+    // `SharedStateClient` changes one setting, three users and three libraries. Shards remember deletions too.
+    "ReplicatedSettings.logged": 1,
+    "AccessControl.users": 4,
+    ...each("tables.users tables.libraryChanges", 3),
+    ...each("Settings.etcdQuotaBytes SelectorRules KeyPatterns Glob", any),
+
+    // The changed subscriber count of `EventClient`'s channel waits for the next script (`ScriptCounts.unsent`).
+    "NameMap.values": 1,
+
+    "SummedLogger.kinds": limits.logKindsMax + 1,
+    PeerTraffic: any,
   };
 }
 

@@ -1,12 +1,14 @@
+import type { Engine } from "../../src/engine/engine.ts";
 import { Rows, tables } from "../../src/engine/state/tables/tables.ts";
 import { Arena } from "../../src/engine/storage/memory/arena.ts";
 import { Span } from "../../src/engine/storage/trees/item.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { type CallArgument, call } from "../../src/replica/caller.ts";
+import type { Server } from "../../src/server/server.ts";
 import { type Census, takeCensus } from "../checkers/census.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
-import { boundsAtRest, excessOf } from "../checkers/resources.ts";
+import { type Bounds, boundsAtRest, excessOf } from "../checkers/resources.ts";
 import { SimDisk } from "../disk/disk.ts";
 import { SimFile } from "../disk/disk-file.ts";
 import { SimClock } from "../machine/clock.ts";
@@ -21,14 +23,27 @@ import { NodeProcess, SimNode } from "./node.ts";
 import { serverOf } from "./node-server.ts";
 import { Recorder } from "./recorder.ts";
 
+/** The parts of a member's process that the census begins at. */
+export interface RestingMember {
+  readonly process: SimProcess;
+  readonly server: Server;
+  readonly engine: Engine;
+  /** Other objects that the server does not reference. */
+  readonly roots: readonly object[];
+}
+
 export interface AtRestParts {
   readonly seed: number;
-  readonly world: SimWorld;
-  readonly nodes: readonly SimNode[];
-  /** The current members of the cluster. */
-  readonly members: () => readonly SimNode[];
-  /** Runs the simulation until this time. */
-  readonly advance: (untilMs: number) => Promise<unknown>;
+  /** The IDs of all nodes, including former members. */
+  readonly ids: readonly string[];
+  /** The current members of all shards. */
+  readonly members: readonly RestingMember[];
+  /** An idle member of another cluster, which has never had a client. */
+  readonly newMember: RestingMember;
+  /** Bounds in addition to `boundsAtRest`. */
+  readonly bounds?: Bounds;
+  /** Runs the simulation for this long. */
+  readonly advance: (ms: number) => Promise<unknown>;
 }
 
 /** The time that the members get before the first census. It doubles while one of them holds too much. */
@@ -41,34 +56,38 @@ const waitMsMax = 32_000;
  * member then holds no more than a new one, apart from the bounds in checkers/resources.ts.
  */
 export async function checkAtRest(parts: AtRestParts): Promise<readonly Violation[]> {
-  const { seed, world, nodes, members, advance } = parts;
-  const ids = new Set(nodes.map(({ id }) => id));
-  const initial = censusOf(await startNewMember(nodes[0]!), ids);
-  const bounds = boundsAtRest(ids.size);
+  const { seed, members, advance } = parts;
+  const ids = new Set(parts.ids);
+  const initial = censusOf(parts.newMember, ids);
+  const bounds = { ...boundsAtRest(ids.size), ...parts.bounds };
   // Background work, such as a snapshot, holds memory for a moment. So only what is too large in every census counts.
-  const suspects = new Map<NodeProcess, ReadonlyMap<string, string> | undefined>(
-    members().map(({ nodeProcess }) => [nodeProcess!, undefined]),
+  const suspects = new Map<RestingMember, ReadonlyMap<string, string> | undefined>(
+    members.map((member) => [member, undefined]),
   );
   for (let waitMs = firstWaitMs; waitMs <= waitMsMax && suspects.size > 0; waitMs *= 2) {
-    for (const nodeProcess of suspects.keys()) timeOutLostClients(nodeProcess);
-    const leader = members().find(({ member }) => member?.leads)?.alive;
-    leader?.reach(() => void deleteData(leader, seed % 2 === 0 ? "DEL" : "FLUSHALL"));
-    await advance(world.scheduler.nowMs + waitMs);
-    for (const [nodeProcess, before] of suspects) {
-      const excess = excessOf(censusOf(nodeProcess, ids), initial, bounds);
+    for (const { server } of suspects.keys()) timeOutLostClients(server);
+    for (const leader of members.filter(({ server }) => server.replica.leads))
+      leader.process.reach(() => void deleteData(leader, seed % 2 === 0 ? "DEL" : "FLUSHALL"));
+    await advance(waitMs);
+    for (const [member, before] of suspects) {
+      const excess = excessOf(censusOf(member, ids), initial, bounds);
       for (const name of excess.keys()) if (before?.has(name) === false) excess.delete(name);
-      if (excess.size === 0 || !nodeProcess.process.isAlive) suspects.delete(nodeProcess);
-      else suspects.set(nodeProcess, excess);
+      if (excess.size === 0 || !member.process.isAlive) suspects.delete(member);
+      else suspects.set(member, excess);
     }
   }
   const violations = new Violations("resources");
-  for (const [{ id }, excess] of suspects)
-    for (const text of excess!.values()) violations.add(`At rest on ${id}, ${text}.`);
+  for (const [{ process }, excess] of suspects)
+    for (const text of excess!.values()) violations.add(`At rest on ${process.id}, ${text}.`);
   return violations.all;
 }
 
+export function restingMember({ process, server, engine, durable }: NodeProcess): RestingMember {
+  return { process, server: server!, engine: engine!, roots: [durable!] };
+}
+
 /** Starts a node like this one as the only member in a separate world, and returns its process after a short idle time. */
-async function startNewMember({ id, options }: SimNode): Promise<NodeProcess> {
+export async function startNewMember({ id, options }: SimNode): Promise<RestingMember> {
   const world = new SimWorld(new Prng(1), options.knobs);
   const { scheduler } = world;
   const first = { members: [{ id, isVoter: true, about: "1" }] };
@@ -85,25 +104,25 @@ async function startNewMember({ id, options }: SimNode): Promise<NodeProcess> {
   node.machine.start();
   await scheduler.runUntil(() => node.nodeProcess!.engine?.version === engineVersionMax, waitMsMax);
   await scheduler.run(scheduler.nowMs + firstWaitMs);
-  return node.nodeProcess!;
+  return restingMember(node.nodeProcess!);
 }
 
 /**
  * Breaks the connections whose clients have vanished without a FIN, as TCP keepalive eventually does. The FIN of a
  * throttled client follows commands that may wait for minutes, so its connection is reset too.
  */
-function timeOutLostClients({ server }: NodeProcess): void {
-  for (const { stream, hold } of server!.clients.values()) {
+function timeOutLostClients(server: Server): void {
+  for (const { stream, hold } of server.clients.values()) {
     if (stream instanceof End && !stream.hasEnded) stream.breaksSoon("ETIMEDOUT");
     else if (hold.isWaitingFor("throttle")) stream.destroy();
   }
 }
 
-/** Deletes all keys, histories, scripts and sessions. Leases expire. Errors are ignored, because the next census shows what is left. */
-async function deleteData({ engine, durable }: NodeProcess, command: "DEL" | "FLUSHALL"): Promise<void> {
-  const { keyspaces, history, scripts, sessions, etcdDatabase } = engine!;
+/** Deletes all keys, histories, scripts, functions and sessions. Leases expire. Errors are ignored, because the next census shows what is left. */
+async function deleteData({ engine, server }: RestingMember, command: "DEL" | "FLUSHALL"): Promise<void> {
+  const { keyspaces, history, scripts, sessions, etcdDatabase } = engine;
   const send = (db: number, ...words: readonly CallArgument[]): Promise<Reply> =>
-    call(durable!.replica, words, { db });
+    call(server.replica, words, { db });
   const used = keyspaces.filter(({ records }) => records > 0).map(({ db }) => db);
   if (command === "FLUSHALL" && used.length > 0) void send(0, "FLUSHALL");
   // FLUSHALL leaves the database that is reserved for etcd clients.
@@ -112,6 +131,7 @@ async function deleteData({ engine, durable }: NodeProcess, command: "DEL" | "FL
     if (Array.isArray(keys) && keys.length > 0) void send(db, "DEL", ...(keys as Buffer[]));
   }
   for (const { db } of keyspaces) if (history.isKept(db)) void send(db, "ETCD", "STOPHISTORY");
+  if (engine.functions.bytes > 0) void send(0, "FUNCTION", "FLUSH");
   if (scripts.count > 0) void send(0, "SCRIPT", "FLUSH");
   for (const { id } of [...sessions.all()]) void send(0, "SESSION", "CLOSE", id);
 }
@@ -129,10 +149,10 @@ const simulated = new Set<unknown>([
 ]);
 
 /** Measures a member. Any container may have one entry for each node in `ids`. */
-function censusOf({ server, durable, engine, process }: NodeProcess, ids: ReadonlySet<unknown>): Census {
+function censusOf({ server, roots, engine, process }: RestingMember, ids: ReadonlySet<unknown>): Census {
   let arenaBytes = 0;
   const census = takeCensus(
-    [server!, durable!],
+    [server, ...roots],
     (value) => {
       if (value instanceof Arena) arenaBytes += value.residentBytes;
       // The definitions of commands are constants.
@@ -143,9 +163,9 @@ function censusOf({ server, durable, engine, process }: NodeProcess, ids: Readon
   const add = (name: string, size: number): void =>
     void census.set(name, { size, field: { name, parent: undefined } });
   add("timers", process.timers.size);
-  add("arenaBytes", arenaBytes - engine!.tables.residentBytes);
-  add("tableBytes", engine!.tables.usedBytes);
-  const rows = new Rows(engine!.tables);
+  add("arenaBytes", arenaBytes - engine.tables.residentBytes);
+  add("tableBytes", engine.tables.usedBytes);
+  const rows = new Rows(engine.tables);
   for (const [name, table] of Object.entries(tables)) {
     let count = 0;
     for (rows.seek(table, new Span()); rows.isAt(table); rows.next()) count++;

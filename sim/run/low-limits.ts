@@ -1,5 +1,5 @@
 import { limits } from "../../src/base/limits.ts";
-import type { Prng } from "../prng.ts";
+import { Prng } from "../prng.ts";
 
 /** A value for some of the limits. */
 export type Limits<Value = number> = { readonly [Name in keyof typeof limits]?: Value };
@@ -43,6 +43,18 @@ const capacities: Limits<readonly number[]> = {
   argumentsKept: [16],
   quickArgumentsMax: [2],
   subscribersFlushedPerTurn: [1],
+  quickBytesMax: [16],
+  receiveBytes: [64],
+  spareReplyBytesMax: [0],
+  // Metrics and estimates
+  errorCodesMax: [1],
+  errorCodeBytesMax: [4],
+  logKindsMax: [2],
+  writeTimesMax: [4],
+  pausesMax: [2],
+  signaturesMax: [1],
+  slotSpansMax: [2],
+  commitTimesMax: [2],
   // Replication
   proposalBytesMax: [2_000, 20_000],
   pendingWorkMsMax: [0.05],
@@ -59,6 +71,15 @@ const capacities: Limits<readonly number[]> = {
   evictionCandidatesMax: [16],
   recentWaiterKeysMax: [1],
   recentWaiterBytesMax: [16],
+  sparePagesMax: [0, 1],
+  spareSegmentsMax: [0],
+  scriptsEvaluatedMax: [1, 2],
+  scriptsEvaluatedBytesMax: [256],
+  compiledBytesMax: [4_096],
+  leaseHoldersKept: [1],
+  changesPerPart: [2],
+  etcdPartOfResponseBytes: [256],
+  etcdSpareBytesMax: [0],
   // Log
   logCacheBytesMax: [8_192, 65_536],
   logGroupBytesMax: [1_024],
@@ -69,6 +90,10 @@ const capacities: Limits<readonly number[]> = {
   logMarkBytes: [512],
   replayBytes: [512],
   replayMsMax: [20],
+  logSegmentBytesMin: [2_048],
+  logBallastStepBytes: [4_096],
+  retentionSteps: [1],
+  archiveRequestsMax: [1],
   // Snapshots
   chunkBytes: [512],
   imageRecordsPerTurn: [4],
@@ -80,9 +105,103 @@ const capacities: Limits<readonly number[]> = {
   snapshotBytesPerSecond: [1_048_576],
   snapshotSendBytesPerSecond: [1_048_576],
   stateHashHeldBytes: [1_024],
+  snapshotPieceBytes: [300, 2_000],
+  copyBytesPerStep: [128],
+  // Shards
+  peerGreetingsMax: [4],
+  peerUrgentBytesMax: [1_024],
+  sharedBytesMax: [32],
+  sharedBatchMax: [2],
+  linkDialsMax: [1],
+  linkIdleMs: [1_000],
+  sweptBytesPerCommand: [256],
+  mergeDeferredKeysMax: [4],
+  countUpdateBytes: [16],
 };
 
-/** Limits at which commands get an error, or leases end in a later entry. Programs expect neither. */
+/**
+ * Limits at which a client would get an error or miss a message. The low value is just enough for the simulated
+ * clients, so a run fails if a member counts too much, or does not subtract what has been released.
+ */
+const margins: Limits<readonly number[]> = {
+  // Requests and replies
+  keyBytesMax: [128],
+  valueBytesMax: [1_048_576],
+  elementBytesMax: [65_536],
+  argumentsMax: [16_384],
+  commandBytesMax: [2_097_152],
+  bulkBytesMax: [2_097_152],
+  textLineBytesMax: [1_024],
+  mgetBytesMax: [1_048_576],
+  listingBytesMax: [1_048_576],
+  outputBytesMax: [4_194_304],
+  multipliedBytesMax: [65_536],
+  combinedKeysMax: [4],
+  keyPatternBytesMax: [256],
+  globStepsMax: [4_096],
+  spareGlobSteps: [0],
+  channelGlobExtraStepsMax: [4_096],
+  atOnceWorkMax: [500_000_000],
+  // Clients
+  clientNameBytesMax: [64],
+  trackedPrefixesMax: [1],
+  watchedBytesMax: [256],
+  watchesBytesMax: [1_048_576],
+  subscriptionsMax: [16],
+  subscribedBytesMax: [4_096],
+  countedChannelBytesMax: [64],
+  waitersMax: [256],
+  waiterBytesMax: [1_024],
+  returnedElementsMax: [1_024],
+  movedElementDepthMax: [64],
+  deletedLibrariesBytesMax: [1_024],
+  leasesMax: [256],
+  usersMax: [64],
+  userBytesMax: [1_024],
+  lockNameBytesMax: [32],
+  lockQueueLengthMax: [64],
+  // Large values and etcd requests
+  dumpElementsMax: [16_384],
+  dumpBytesMax: [1_048_576],
+  dumpPayloadBytesMax: [1_048_576],
+  rdbTextBytesMax: [65_536],
+  lcsCellsMax: [64],
+  historyValueBytesMax: [16_384],
+  historyEntryBytesMax: [1_048_576],
+  etcdResponseBytesMax: [1_048_576],
+  etcdOperationsMax: [64],
+  etcdWorkMin: [100_000_000],
+  // Scripts and JSON
+  transactionWorkMax: [500_000_000],
+  transactionWorkMin: [2_000_000],
+  transactionWriteWorkMax: [500_000_000],
+  libraryLoadWorkMax: [5_000_000],
+  scriptBytesMax: [4_096],
+  scriptsBytesMax: [8_192],
+  scriptMemoryBytesMax: [1_048_576],
+  scriptJsonDepthMax: [8],
+  functionMetadataBytesMax: [256],
+  documentBytesMax: [16_384],
+  jsonDepthMax: [8],
+  jsonMatchesMax: [256],
+  jsonPathBytesMax: [128],
+  jsonFilterDepthMax: [4],
+  // Messages between members
+  peerRelayBytesMax: [1_048_576],
+  heldMessageBytesMax: [65_536],
+  feedBacklogBytesMax: [262_144],
+  // The client library
+  callsWaitingMax: [256],
+  callBytesUnsentMax: [2_097_152],
+  clientOperationsMax: [256],
+  clientBytesMax: [2_097_152],
+  replyDepthMax: [8],
+  replyLineBytesMax: [1_024],
+  replyBulkBytesMax: [1_048_576],
+  replyBytesMax: [4_194_304],
+};
+
+/** Limits at which commands get an error, or leases end in a later entry. Programs and the clients of shards expect neither. */
 const quotas: Limits<readonly number[]> = {
   expiredPerEntry: [1, 4],
   expiredPerTick: [4],
@@ -97,15 +216,31 @@ const quotas: Limits<readonly number[]> = {
   trackedBytesMax: [512],
 };
 
+/** The names of the limits that a seed can lower. */
+export const drawnLimits: readonly string[] = Object.keys({
+  ...thresholds,
+  ...capacities,
+  ...margins,
+  ...quotas,
+});
+
 /** Lowers most thresholds. The others keep their defaults, because one path can hide another. */
 export function drawThresholds(random: Prng): Limits {
   return withWholeSlice(draw(random, thresholds, 0.75));
 }
 
-/** Draws the limits of an ordinary run: none, a few or half of them are lowered. */
-export function drawLimits(random: Prng, hasPrograms: boolean): Limits {
+/** Draws the limits of a run: none, a few or half of them are lowered. Quotas are lowered only if the clients accept their errors. */
+export function drawLimits(seed: number, acceptsErrors: boolean): Limits {
+  const random = new Prng(seed ^ 0x6c696d69);
   const share = random.pick([0, 0.1, 0.5]);
-  return withWholeSlice(draw(random, { ...thresholds, ...capacities, ...(!hasPrograms && quotas) }, share));
+  const values = { ...thresholds, ...capacities, ...margins, ...(acceptsErrors && quotas) };
+  return withWholeSlice(draw(random, values, share));
+}
+
+/** Returns the part of a run's description that names its lowered limits, if it has any. */
+export function describeLimits(lowered: Limits): string[] {
+  const words = Object.entries(lowered).map(([name, value]) => `${name} ${value}`);
+  return words.length > 0 ? [`limits ${words.join(", ")}`] : [];
 }
 
 function draw(random: Prng, values: Limits<readonly number[]>, share: number): Limits {

@@ -14,11 +14,11 @@ export interface RunParameters {
   readonly raft: Omit<Knobs["raft"], "toleratesLostTail">;
   readonly workload: WorkloadOptions;
   readonly splits: SplitParameters;
-  /** The limits that a run of a single Raft group lowers. */
+  /** The limits that the run lowers. */
   readonly limits: Limits;
-  /** The features that have a client in such a run. Without `parameters`, all have one. */
+  /** The features that have a client in a run of a single Raft group. Without `parameters`, all have one. */
   readonly features: readonly Feature[];
-  /** Whether such a run ends with the check of resources at rest. Without `parameters`, it does. */
+  /** Whether the run ends with the check of resources at rest. With shards, this also adds the feature clients. Without `parameters`, it does. */
   readonly checksResources: boolean;
   /** Whether a client fills the session table. */
   readonly leaksSessions: boolean;

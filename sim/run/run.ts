@@ -18,14 +18,15 @@ import { beginOutage } from "../world/outage.ts";
 import { Storm } from "../world/storm.ts";
 import { SimWorld } from "../world/world.ts";
 import { entriesOf } from "./ask-engine.ts";
-import { checkAtRest } from "./at-rest.ts";
+import { checkAtRest, restingMember, startNewMember } from "./at-rest.ts";
 import { SimClient } from "./client.ts";
 import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
 import { sliceEtcdRequests } from "./etcd/slicing.ts";
-import { clientOf, type FeatureClient, features } from "./feature-clients.ts";
+import type { FeatureClient } from "./feature-client.ts";
+import { clientOf, features } from "./feature-clients.ts";
 import { GreedyClient, sendOverLink } from "./greedy-client.ts";
-import { drawLimits, type Limits } from "./low-limits.ts";
+import { describeLimits, drawLimits, type Limits } from "./low-limits.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
 import { serverOf } from "./node-server.ts";
 import { ClusterOperator } from "./operator.ts";
@@ -149,7 +150,7 @@ export class SimRun {
     const usual = parameters === undefined ? drawPrograms(seed) : { programs: 0, applications: 0 };
     const { programs = usual.programs, applications = usual.applications } = options;
     const counts = { programs, applications };
-    this.#limits = parameters?.limits ?? drawLimits(new Prng(seed ^ 0x6c696d69), programs + applications > 0);
+    this.#limits = parameters?.limits ?? drawLimits(seed, programs + applications === 0);
     if (programs + applications > 0)
       this.#programs = new Programs({
         world: this.world,
@@ -177,9 +178,7 @@ export class SimRun {
     if (programs > 0) words.push(`${programs} programs`);
     if (applications > 0) words.push(`${applications} applications`);
     if (this.#leaksSessions) words.push("a client leaks sessions");
-    const lowered = Object.entries(this.#limits).map(([name, value]) => `${name} ${value}`);
-    if (lowered.length > 0) words.push(`limits ${lowered.join(", ")}`);
-    return words.join("; ");
+    return [...words, ...describeLimits(this.#limits)].join("; ");
   }
 
   /** The dimensions of the run that shrinking can reduce. */
@@ -295,8 +294,11 @@ export class SimRun {
       if (!this.#checksResources) return;
       this.#programs?.close();
       this.#ofResources = await checkAtRest({
-        ...{ seed: this.#seed, world: this.world, nodes: this.#nodes, members: () => this.#members },
-        advance: (untilMs) => this.#advance(untilMs),
+        seed: this.#seed,
+        ids: this.#nodes.map(({ id }) => id),
+        newMember: await startNewMember(this.#nodes[0]!),
+        members: this.#members.map(({ nodeProcess }) => restingMember(nodeProcess!)),
+        advance: (ms) => this.#advance(scheduler.nowMs + ms),
       });
     }
   }

@@ -1,3 +1,4 @@
+import { lowerLimits } from "../../test/support/with-limits.ts";
 import { ElementChecker } from "../checkers/applications/elements.ts";
 import { Violations } from "../checkers/checker.ts";
 import { checkHistory } from "../checkers/history.ts";
@@ -14,7 +15,7 @@ import type { Client, ClientParts } from "./clients/client.ts";
 import { isCounter, Workload } from "./clients/workload.ts";
 import type { NodeView } from "./node.ts";
 import { describeNode, type ShardObserver } from "./observer.ts";
-import { drawMachines, drawPlan, lowerLimits, type Plan } from "./plan.ts";
+import { drawMachines, drawPlan, type Plan, wholeNodeLimits } from "./plan.ts";
 
 /** The time for each phase without faults: several times what it takes to detect all dead connections. */
 const phaseMsMax = 60_000;
@@ -41,7 +42,7 @@ export abstract class NodesRun {
   constructor(seed: number, options: RunOptions, progress: Progress = new Progress()) {
     const random = new Prng(seed);
     this.world = new SimWorld(random, drawMachines(random, options));
-    this.plan = drawPlan(this.world.fork(), options);
+    this.plan = drawPlan(seed, this.world.fork(), options);
     this.seed = seed;
     this.#progress = progress;
     this.sockets = new SimSockets(this.world.scheduler, this.world.fork(), { deadPeerMs });
@@ -76,7 +77,7 @@ export abstract class NodesRun {
   }
 
   async run(): Promise<RunResult> {
-    using _ = lowerLimits();
+    using _ = lowerLimits({ ...wholeNodeLimits, ...this.plan.limits });
     try {
       await this.runPhases();
     } catch (error) {

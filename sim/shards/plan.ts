@@ -1,5 +1,5 @@
-import { limits } from "../../src/base/limits.ts";
 import type { Prng } from "../prng.ts";
+import { describeLimits, drawLimits, type Limits } from "../run/low-limits.ts";
 import { type RunOptions, usualSeconds } from "../run/options.ts";
 import { knobsOf } from "../run/parameters.ts";
 import { drawKnobs, type Knobs } from "../world/knobs.ts";
@@ -26,6 +26,10 @@ export interface Plan {
   readonly isCalm: boolean;
   readonly faults: FaultOptions;
   readonly flags: Flags;
+  /** The limits that the seed lowers. */
+  readonly limits: Limits;
+  /** Whether the run has clients that check expired reads and WATCH, and ends with the check of resources at rest. */
+  readonly checksFeatures: boolean;
 }
 
 /** The random part of a plan. */
@@ -52,14 +56,18 @@ function drawSplits(random: Prng): SplitParameters {
   };
 }
 
-export function drawPlan(random: Prng, options: RunOptions): Plan {
+export function drawPlan(seed: number, random: Prng, options: RunOptions): Plan {
   const drawn = options.parameters?.splits ?? drawSplits(random);
   const { stalls = 0, failovers = 0, commands = 0, operations = 0 } = options;
   const isTimed = stalls + failovers + commands > 0;
   const { shards = operations > 0 ? 4 : stalls + commands > 0 ? 1 : 2 } = options;
   const members = options.voters ?? (failovers > 0 ? 3 : drawn.members);
   const allowed: readonly string[] = options.faults ?? (isTimed ? [] : splitFaults);
+  const { parameters } = options;
+  const onlySplits = !isTimed && operations === 0;
   return {
+    limits: parameters?.limits ?? (onlySplits ? drawLimits(seed, false) : {}),
+    checksFeatures: onlySplits && (parameters?.checksResources ?? true),
     shards,
     members,
     stalls,
@@ -106,7 +114,7 @@ export function drawMachines(
   return { ...knobs, ...(operations && { driftMax: 0, skewMsMax: 10 }), disk: { ...knobs.disk, sync } };
 }
 
-export function describePlan({ shards, members, clients, isCalm, faults, flags }: Plan): string {
+export function describePlan({ shards, members, clients, isCalm, faults, flags, limits }: Plan): string {
   return [
     `${shards} shards of ${members} members`,
     `${clients} clients`,
@@ -115,22 +123,18 @@ export function describePlan({ shards, members, clients, isCalm, faults, flags }
       ? faults.aims.join(", ")
       : `faults ${faults.kinds.join(", ")} at ${faults.aimChance * 100}% of the steps and every ${faults.every.meanMs}ms`,
     ...(isCalm ? [] : ["connections break"]),
+    ...describeLimits(limits),
   ].join("; ");
 }
 
 /**
- * Lowers limits until the result is disposed, so that with little data a sweep takes several entries and a
- * snapshot compacts the log, and so that the longest faults make an operation fail.
+ * The limits of every run of whole nodes. With little data a sweep takes several entries and a snapshot compacts the
+ * log, and the longest faults make an operation fail.
  */
-export function lowerLimits(): Disposable {
-  const lowered = {
-    newMemberStalledMsMax: 7_000,
-    sweptKeysPerCommand: 16,
-    logSegmentBytesMin: 16_384,
-    logSegmentBytesMax: 16_384,
-    logBallastBytes: limits.logBallastStepBytes,
-  };
-  const original = { ...limits };
-  Object.assign(limits, lowered);
-  return { [Symbol.dispose]: () => void Object.assign(limits, original) };
-}
+export const wholeNodeLimits: Limits = {
+  newMemberStalledMsMax: 7_000,
+  sweptKeysPerCommand: 16,
+  logSegmentBytesMin: 16_384,
+  logSegmentBytesMax: 16_384,
+  logBallastBytes: 65_536,
+};

@@ -1,13 +1,22 @@
+import { observeReached } from "../../src/base/reached.ts";
+import type { Violation } from "../checkers/checker.ts";
+import { boundsWithShards } from "../checkers/resources.ts";
 import { CommandPhase } from "../commands/command-phase.ts";
 import { StallPhase } from "../health/stall-phase.ts";
+import { checkAtRest } from "../run/at-rest.ts";
+import { ExpiryClient } from "../run/expiry/expiry-client.ts";
+import type { FeatureClient } from "../run/feature-client.ts";
 import type { RunOptions } from "../run/options.ts";
 import type { Progress } from "../run/progress.ts";
 import type { RunResult } from "../run/run.ts";
+import { FaultCounts } from "../world/fault-counts.ts";
+import { restingNode, startNewNode } from "./at-rest.ts";
 import { Auditor } from "./clients/auditor.ts";
 import type { Client } from "./clients/client.ts";
 import { createClients } from "./clients/kinds.ts";
 import { LeavingClient } from "./clients/queue-client.ts";
-import { permanentKeys, queueKeys, workloadKeys } from "./clients/workload.ts";
+import { WatchClient } from "./clients/watch-client.ts";
+import { permanentKeys, queueKeys, type Workload, workloadKeys } from "./clients/workload.ts";
 import { Faults } from "./faults.ts";
 import { FailoverPhase } from "./forwarding/failover-phase.ts";
 import { type NodeParts, ShardNode } from "./node.ts";
@@ -25,7 +34,7 @@ const commandsMsMax = 120_000;
 /**
  * One run in which a cluster of whole nodes is split repeatedly, derived from a seed.
  *
- *     first keys ──► splits, faults and clients ──► faults end ──► all shards settle ──► last reads ──► checkers
+ *     first keys ──► splits, faults and clients ──► faults end ──► all shards settle ──► last reads ──► at rest
  */
 export class ShardRun extends NodesRun {
   readonly description: string = describePlan(this.plan);
@@ -40,6 +49,10 @@ export class ShardRun extends NodesRun {
   readonly #stallPhase: StallPhase | undefined;
   readonly #failoverPhase: FailoverPhase | undefined;
   readonly #commandPhase: CommandPhase | undefined;
+  readonly #expiryClients: readonly FeatureClient[];
+  /** The coverage points that the nodes have reached. */
+  readonly #reached = new FaultCounts();
+  #ofResources: readonly Violation[] = [];
 
   constructor(seed: number, options: RunOptions, progress?: Progress) {
     super(seed, options, progress);
@@ -69,23 +82,45 @@ export class ShardRun extends NodesRun {
     this.clients = [
       ...createClients(plan.clients, plan.flags.redirect === "forward", parts),
       new LeavingClient("leaving", parts),
+      ...(plan.checksFeatures ? ["watch1", "watch2"].map((name) => new WatchClient(name, parts)) : []),
     ];
+    this.#expiryClients = plan.checksFeatures ? this.#createExpiryClients(parts.workload) : [];
     if (plan.stalls > 0) this.#stallPhase = new StallPhase({ ...nodeParts, shards });
     if (plan.failovers > 0) this.#failoverPhase = new FailoverPhase({ ...nodeParts, shards });
     if (plan.commands > 0) this.#commandPhase = new CommandPhase({ ...nodeParts, shards }, plan.commands);
   }
 
   protected async runPhases(): Promise<void> {
+    observeReached((point) => this.#reached.count(point));
+    using _ = { [Symbol.dispose]: () => observeReached(undefined) };
     if (!(await this.#found())) return;
     await this.#split();
     await this.#settle();
     await this.#repeat(this.#stallPhase, this.plan.stalls);
     await this.#repeat(this.#failoverPhase, this.plan.failovers);
     await this.#sendCommands();
+    if (this.plan.checksFeatures && this.violations.all.length === 0) await this.#checkAtRest();
   }
 
   protected findings(): Pick<RunResult, "violations" | "reached"> {
-    return { violations: this.#stallPhase?.checker.finish() ?? [], reached: this.#faults.aimed.all };
+    const violations = [
+      ...(this.#stallPhase?.checker.finish() ?? []),
+      ...this.#expiryClients.flatMap((client) => client.finish()),
+      ...this.#ofResources,
+    ];
+    return { violations, reached: this.#faults.aimed.all };
+  }
+
+  /** Creates one client for a database that stays in shard 0, and one for a slot of database 0. */
+  #createExpiryClients(workload: Workload): ExpiryClient[] {
+    const { world, sockets, nodes } = this;
+    const random = world.fork();
+    const parts = {
+      ...{ scheduler: world.scheduler, sockets, random, reached: this.#reached },
+      usesLeases: this.plan.flags["read-mode"] === "lease",
+      pickAddress: () => random.pick(nodes.filter(({ isInCluster }) => isInCluster)).client,
+    };
+    return [new ExpiryClient(parts), new ExpiryClient({ ...parts, tag: workload.pickTag(random) })];
   }
 
   /** Starts the first shard, and stores the permanent keys. */
@@ -104,7 +139,7 @@ export class ShardRun extends NodesRun {
   async #split(): Promise<void> {
     const { scheduler } = this.world;
     const endMs = scheduler.nowMs + this.plan.seconds * 1000;
-    for (const client of this.clients) client.begin();
+    for (const client of [...this.clients, ...this.#expiryClients]) client.begin();
     this.#operator.begin();
     this.#faults.begin();
     const nodes = this.#shards.flat();
@@ -121,12 +156,28 @@ export class ShardRun extends NodesRun {
   async #settle(): Promise<void> {
     const operator = this.#operator;
     const haveSplit = await this.expect(() => (operator.isDone ? "" : "a split does not end"));
-    for (const client of this.clients) client.leave();
-    await this.expect(() => (this.clients.every(({ isDone }) => isDone) ? "" : "a client still waits"));
+    for (const client of [...this.clients, ...this.#expiryClients]) client.leave();
+    const haveLeft = (): boolean =>
+      this.clients.every(({ isDone }) => isDone) && this.#expiryClients.every(({ isAtRest }) => isAtRest);
+    await this.expect(() => (haveLeft() ? "" : "a client still waits"));
     if (!haveSplit || !(await this.expect(() => this.#unsettled))) return;
     this.observer.settled(operator.firstSlots, permanentKeys, [...workloadKeys, ...queueKeys]);
     this.#auditor.begin();
     await this.expect(() => (this.#auditor.isDone ? "" : "a key cannot be read"));
+  }
+
+  async #checkAtRest(): Promise<void> {
+    const { world, sockets, nodes } = this;
+    sockets.isCalm = true;
+    for (const client of [...this.clients, this.#auditor]) client.exit();
+    this.#ofResources = await checkAtRest({
+      seed: this.seed,
+      ids: nodes.map(({ id }) => id),
+      members: nodes.map(restingNode),
+      bounds: boundsWithShards(nodes.length, this.plan.shards),
+      newMember: await startNewNode(world.knobs, this.plan.flags),
+      advance: (ms) => this.until(() => false, world.scheduler.nowMs + ms),
+    });
   }
 
   async #repeat(phase: StallPhase | FailoverPhase | undefined, count: number): Promise<void> {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { restoreBackup } from "../../src/log/check/restore.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { Survivor, type SurvivorParts } from "../../src/replica/snapshots/survivor.ts";
+import { lowerLimits } from "../../test/support/with-limits.ts";
 import { SimClock } from "../machine/clock.ts";
 import { SimProcess } from "../machine/process.ts";
 import type { Cut } from "../network/partition.ts";
@@ -11,7 +12,7 @@ import { TimeObserver } from "../run/time-observer.ts";
 import { Connection } from "../shards/clients/connection.ts";
 import { ShardNode } from "../shards/node.ts";
 import { isSettled } from "../shards/observer.ts";
-import { drawMachines, lowerLimits } from "../shards/plan.ts";
+import { drawMachines, wholeNodeLimits } from "../shards/plan.ts";
 import type { Knobs } from "../world/knobs.ts";
 import { SimWorld } from "../world/world.ts";
 
@@ -48,7 +49,7 @@ export class TimedCluster {
 
   /** Starts the cluster and executes `scenario` in simulated time. Resolves with all violations. */
   async run(scenario: () => Promise<void>): Promise<readonly string[]> {
-    using _ = lowerLimits();
+    using _ = lowerLimits(wholeNodeLimits);
     const { scheduler, machines } = this.#world;
     const observer = new TimeObserver(this.#world, this.nodes);
     const cluster = this.nodes.map(({ id, peer }) => `${id}=${peer}`).join(",");

@@ -69,6 +69,7 @@ export interface Node {
 export interface RunningNode extends Node {
   /** The ports that the node opened at startup. */
   readonly ports: Ports;
+  readonly server: Server;
   /** The shards of the cluster; undefined for a node without a peer port. */
   readonly shards: ShardDirectory | undefined;
   /** Whether the cluster can raise its engine version, but this node has not applied that yet. */
@@ -314,6 +315,7 @@ export async function startNode(
     resize: (share) => server.resize(share),
     watchAccess: (listener) => watchAccess(server, listener),
     ports,
+    server,
     shards: shards?.directory,
     awaitsEngineVersion: storage.awaitsEngineVersion,
     abort() {

@@ -1,21 +1,12 @@
 import type { Dialer } from "../../../src/platform/net/net-connect.ts";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
-import { type Violation, Violations } from "../../checkers/checker.ts";
-import { SimProcess } from "../../machine/process.ts";
-import type { SimSockets } from "../../network/sockets.ts";
-import { Prng } from "../../prng.ts";
+import type { SimProcess } from "../../machine/process.ts";
 import { Connection } from "../../shards/clients/connection.ts";
-import type { Scheduler } from "../../world/scheduler.ts";
-import { clientPort } from "../node-server.ts";
+import { ClientProcess, type ClientProcessParts } from "../feature-client.ts";
 import { handshakeOf, NodeRedisCache, trackingModes } from "./node-redis-cache.ts";
 
-export interface CachingClientParts {
-  readonly scheduler: Scheduler;
-  readonly sockets: SimSockets;
-  readonly random: Prng;
-  /** The hosts of all nodes. */
-  readonly hosts: readonly string[];
+export interface CachingClientParts extends ClientProcessParts {
   readonly voters: number;
 }
 
@@ -32,13 +23,7 @@ const spareDatabase = "9";
  * keys in a pipeline with its own writes, while a second connection writes them too. No later round writes them, so a
  * lost invalidation is not repaired before the check.
  */
-export class CachingClient {
-  /** Whether the client has checked its cache for the last time, and has disconnected. */
-  isAtRest = false;
-  readonly #parts: CachingClientParts;
-  readonly #random: Prng;
-  readonly #process: SimProcess;
-  readonly #violations = new Violations("client-cache");
+export class CachingClient extends ClientProcess<CachingClientParts> {
   #connection: Connection | undefined;
   #writer: Connection | undefined;
   #cache = new NodeRedisCache(false);
@@ -46,44 +31,27 @@ export class CachingClient {
   /** The keys of the last round, until they have been checked and deleted. */
   #keys: string[] = [];
   #count = 0;
-  #isLeaving = false;
 
   constructor(parts: CachingClientParts) {
-    this.#parts = parts;
-    this.#random = parts.random;
-    this.#process = new SimProcess("cache", parts.scheduler, new Prng(parts.random.uint32()));
+    super("cache", "client-cache", parts);
   }
 
-  begin(): void {
-    void this.#run();
-  }
-
-  /** Tells the client to check its cache once more, and to begin no further round. */
-  leave(): void {
-    this.#isLeaving = true;
-  }
-
-  finish(): readonly Violation[] {
-    return this.#violations.all;
-  }
-
-  async #run(): Promise<void> {
-    while (!this.#isLeaving || (this.#keys.length > 0 && this.#connection?.isOpen)) {
-      await this.#pause(this.#random.below(2 * thinkMs));
-      const timeout = this.#process.after(roundMsMax, () => this.#disconnect());
+  protected async run(): Promise<void> {
+    while (!this.isLeaving || (this.#keys.length > 0 && this.#connection?.isOpen)) {
+      await this.pause(this.random.below(2 * thinkMs));
+      const timeout = this.process.after(roundMsMax, () => this.#disconnect());
       if (!this.#connection?.isOpen) await this.#connect();
       else if (this.#keys.length === 0 || (await this.#check(this.#connection)))
         await this.#round(this.#connection);
       // The node may have left the cluster.
-      else if (this.#random.chance(0.2)) this.#disconnect();
+      else if (this.random.chance(0.2)) this.#disconnect();
       timeout.isCancelled = true;
     }
     this.#disconnect();
-    this.isAtRest = true;
   }
 
   async #connect(): Promise<void> {
-    this.#mode = this.#random.pick(trackingModes);
+    this.#mode = this.random.pick(trackingModes);
     this.#cache = new NodeRedisCache(this.#mode === "ON BCAST");
     const connection = this.#dial();
     this.#connection = connection;
@@ -93,11 +61,10 @@ export class CachingClient {
   }
 
   #dial(): Connection {
-    const { sockets, hosts } = this.#parts;
-    const address = `${this.#random.pick(hosts)}:${clientPort}`;
-    const connection = new BusyConnection(sockets.dialerOf(this.#process), address, this.#process);
-    connection.readDelayMs = this.#random.pick([0, 0, 5]);
-    const timeout = this.#process.after(connectMsMax, () => connection.close());
+    const { sockets, pickAddress } = this.parts;
+    const connection = new BusyConnection(sockets.dialerOf(this.process), pickAddress(), this.process);
+    connection.readDelayMs = this.random.pick([0, 0, 5]);
+    const timeout = this.process.after(connectMsMax, () => connection.close());
     void connection.opened.then(() => {
       timeout.isCancelled = true;
     });
@@ -110,14 +77,14 @@ export class CachingClient {
   }
 
   async #round(connection: Connection): Promise<void> {
-    const random = this.#random;
+    const random = this.random;
     const send = (command: string): Promise<unknown> => connection.send(command.split(" "));
     const steps = this.#keys.length > 0 ? [send(`DEL ${this.#keys.join(" ")}`)] : [];
     this.#cache.invalidate(this.#keys);
-    this.#keys = this.#isLeaving ? [] : [`cached:${++this.#count}`, `cached:${++this.#count}`];
+    this.#keys = this.isLeaving ? [] : [`cached:${++this.#count}`, `cached:${++this.#count}`];
     if (this.#keys.length > 0) {
       if (random.chance(0.3)) await this.#read(connection, random.pick(this.#keys));
-      if (random.chance(0.3)) void send(`CONSISTENCY WRITE ${random.pick([0, this.#parts.voters])}`);
+      if (random.chance(0.3)) void send(`CONSISTENCY WRITE ${random.pick([0, this.parts.voters])}`);
       if (random.chance(0.3)) void send(`CONSISTENCY READ ${random.pick(["LEASE", "QUORUM", "STALE"])}`);
       for (let left = 2 + random.below(4); left > 0; left--)
         steps.push(this.#step(connection, random.pick(this.#keys)));
@@ -128,7 +95,7 @@ export class CachingClient {
 
   /** Sends a read, a write whose reply takes one of the server's paths, or a command that blocks. */
   #step(connection: Connection, key: string): Promise<unknown> {
-    const random = this.#random;
+    const random = this.random;
     if (random.chance(0.5)) return this.#read(connection, key);
     if (random.chance(0.1)) return connection.send(["BLPOP", "cached:empty", "0.02"]);
     if (this.#mode === "ON NOLOOP") this.#cache.invalidate([key]);
@@ -158,8 +125,8 @@ export class CachingClient {
 
   /** Writes a key on the second connection, sometimes after a flush. */
   async #writeElsewhere(key: string): Promise<void> {
-    const random = this.#random;
-    await this.#pause(random.below(5));
+    const random = this.random;
+    await this.pause(random.below(5));
     if (!this.#writer?.isOpen) this.#writer = this.#dial();
     const set = ["SET", key, String(++this.#count)];
     const flush = [["SELECT", spareDatabase], ...(random.chance(0.5) ? [set] : []), ["FLUSHDB"]];
@@ -182,14 +149,10 @@ export class CachingClient {
     if (staleAt() >= 0 && (await connection.send(["PING"])) !== "PONG") return false;
     const at = staleAt();
     if (at >= 0)
-      this.#violations.add(
+      this.violations.add(
         `A client of ${connection.address} with CLIENT TRACKING ${this.#mode} keeps ${keys[at]} = ${this.#cache.get(keys[at]!)!.value} in its cache, but the store has ${stored[at]}.`,
       );
     return true;
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#process.after(ms, resolve));
   }
 }
 

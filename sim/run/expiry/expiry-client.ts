@@ -1,21 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
-import { type Violation, Violations } from "../../checkers/checker.ts";
-import { SimProcess } from "../../machine/process.ts";
-import type { SimSockets } from "../../network/sockets.ts";
-import { Prng } from "../../prng.ts";
+
 import { Connection } from "../../shards/clients/connection.ts";
 import type { FaultCounts } from "../../world/fault-counts.ts";
-import type { Scheduler } from "../../world/scheduler.ts";
-import { clientPort } from "../node-server.ts";
+import { ClientProcess, type ClientProcessParts } from "../feature-client.ts";
 import { causes, type ExpiringData, expiringData, readOf, stableReads, varyingReads } from "./examples.ts";
 
-export interface ExpiryClientParts {
-  readonly random: Prng;
-  readonly scheduler: Scheduler;
-  readonly sockets: SimSockets;
-  /** The hosts of all nodes. */
-  readonly hosts: readonly string[];
+export interface ExpiryClientParts extends ClientProcessParts {
+  /** A hash tag. With it, the keys are in database 0, where splits move them, and which has no leases. */
+  readonly tag?: string;
   readonly usesLeases: boolean;
   /** The coverage points that the run has reached. */
   readonly reached: FaultCounts;
@@ -46,59 +39,39 @@ const allKeys = [
 const examples = [...stableReads, ...varyingReads];
 /** Counts and listings each have their own way to omit expired data, so they are drawn more often. */
 const listings = examples.filter((example) => !example.includes("@"));
+/** The reads for a database that other clients use too. */
+const keyReads = examples.filter((example) => example.includes("@"));
+const shardListings = [["KEYS", "gone:*"]];
+const keyName = /^((gone|part):\w+|sorted|clock|absent)$/;
 
 /**
  * Checks that no linearizable or leased read observes an expired key, field or lease. Each round creates short-lived
  * data, and reads it at several nodes just after its end. A reply must equal the reply after the removal.
  */
-export class ExpiryClient {
-  /** Whether the client has left and closed its connections. */
-  isAtRest = false;
-  readonly #violations = new Violations("expired-reads");
-  readonly #parts: ExpiryClientParts;
-  readonly #random: Prng;
-  readonly #process: SimProcess;
+export class ExpiryClient extends ClientProcess<ExpiryClientParts> {
   #connections: Connection[] = [];
-  #isLeaving = false;
 
   constructor(parts: ExpiryClientParts) {
-    this.#parts = parts;
-    this.#random = parts.random;
-    this.#process = new SimProcess("expiry", parts.scheduler, new Prng(this.#random.uint32()));
+    super(`expiry${parts.tag ?? ""}`, "expired-reads", parts);
   }
 
-  begin(): void {
-    void this.#run();
-  }
-
-  /** Lets the client finish its round. */
-  leave(): void {
-    this.#isLeaving = true;
-  }
-
-  finish(): readonly Violation[] {
-    return this.#violations.all;
-  }
-
-  async #run(): Promise<void> {
-    for (let number = 1; !this.#isLeaving; number++) {
-      await this.#sleep(this.#random.below(pauseMsMax));
+  protected async run(): Promise<void> {
+    for (let number = 1; !this.isLeaving; number++) {
+      await this.pause(this.random.below(pauseMsMax));
       this.#connections = this.#connections.filter(({ isOpen }) => isOpen);
       while (this.#connections.length < connectionCount) this.#connections.push(this.#connect());
       const round = await this.#create(number);
       if (round !== undefined) await Promise.all(this.#connections.map((each) => this.#check(each, round)));
       // The first connection creates the data, so it stays while its node works.
-      this.#connections[round === undefined ? 0 : 1 + this.#random.below(connectionCount - 1)]!.close();
+      this.#connections[round === undefined ? 0 : 1 + this.random.below(connectionCount - 1)]!.close();
     }
     for (const connection of this.#connections) connection.close();
-    this.isAtRest = true;
   }
 
   #connect(): Connection {
-    const { sockets, hosts, usesLeases } = this.#parts;
-    const address = `${this.#random.pick(hosts)}:${clientPort}`;
-    const connection = new Connection(sockets.dialerOf(this.#process), address);
-    const mode = usesLeases && this.#random.chance(0.5) ? "LEASE" : "LINEARIZABLE";
+    const { sockets, pickAddress, usesLeases } = this.parts;
+    const connection = new Connection(sockets.dialerOf(this.process), pickAddress());
+    const mode = usesLeases && this.random.chance(0.5) ? "LEASE" : "LINEARIZABLE";
     void connection.send(["CONSISTENCY", "READ", mode]);
     return connection;
   }
@@ -106,35 +79,42 @@ export class ExpiryClient {
   /** Replaces the data of the last round. Returns undefined if that has failed, or if its outcome is unknown. */
   async #create(number: number): Promise<Round | undefined> {
     const [connection] = this.#connections as [Connection];
-    const cause = this.#random.pick(causes);
+    const hasLeases = this.parts.tag === undefined;
+    const cause = this.random.pick(causes.filter((each) => hasLeases || each !== "lease"));
     const extensions = this.#extensions;
     const leaseMs = cause === "lease" ? ttlMs : ttlMs + clockMs;
-    const [granted] = await this.#send(connection, [["LEASE", "GRANT", String(leaseMs)]]);
+    const [granted] = hasLeases ? await this.#send(connection, [["LEASE", "GRANT", String(leaseMs)]]) : [0];
     if (typeof granted !== "number") return undefined;
     const lease = String(granted);
     const data = expiringData(cause, { ttlMs, lease, elementBytes });
     const clock = ["SET", "clock", String(number), "PX", String(ttlMs + clockMs)];
-    const transaction = [["MULTI"], ["DEL", "sorted", ...allKeys], ...data.commands, clock, ["EXEC"]];
+    const commands = data.commands.filter(([name]) => hasLeases || name !== "LEASE");
+    const transaction = [["MULTI"], ["DEL", "sorted", ...allKeys], ...commands, clock, ["EXEC"]];
     const results = (await this.#send(connection, transaction)).at(-1);
     const isCreated = Array.isArray(results) && !results.some((result) => result instanceof ReplyError);
     return isCreated ? { ...data, number, lease, extensions } : undefined;
   }
 
   async #check(connection: Connection, round: Round): Promise<void> {
-    const random = this.#random;
-    const example = random.pick(random.chance(0.3) ? listings : examples);
+    const random = this.random;
+    const isSharded = this.parts.tag !== undefined;
+    const [few, all] = isSharded ? [shardListings, keyReads] : [listings, examples];
+    const example = random.pick(random.chance(0.3) ? few : all);
     const read = readOf(example, random.pick(round.keys), round.lease);
     const time = ["PTTL", "clock"];
-    const { scheduler } = this.#parts;
+    const { scheduler } = this.parts;
     const sentMs = scheduler.nowMs;
     const [leftMs] = await this.#send(connection, [time]);
     if (typeof leftMs !== "number") {
       connection.close();
       return;
     }
-    await this.#sleep(Math.max(0, sentMs + leftMs - clockMs + random.below(3) - scheduler.nowMs));
+    await this.pause(Math.max(0, sentMs + leftMs - clockMs + random.below(3) - scheduler.nowMs));
     const corrections = this.#corrections;
-    const [before, early] = await this.#send(connection, [time, read]);
+    // A command for all shards may overtake an earlier one of its pipeline.
+    const [before, early] = isSharded
+      ? [...(await this.#send(connection, [time])), ...(await this.#send(connection, [read]))]
+      : await this.#send(connection, [time, read]);
     const hasEnded = typeof before === "number" && before >= 0 && before <= clockMs;
     if (!hasEnded || !isResult(early) || corrections !== this.#corrections) return;
     // The log entry of DEL removes the data. The last two reads show that no flush, eviction or late write has changed the data.
@@ -148,7 +128,7 @@ export class ExpiryClient {
     if (!isResult(late) || !isIntact || round.extensions !== this.#extensions) return;
     if (stableReads.includes(example) ? isDeepStrictEqual(early, late) : !show(early).includes("gone"))
       return;
-    this.#violations.add(
+    this.violations.add(
       `${read.join(" ")} at ${connection.address} gave ${show(early)} ${clockMs - before} ms after its data had ` +
         `expired, and ${show(late)} after the removal.`,
     );
@@ -156,25 +136,23 @@ export class ExpiryClient {
 
   /** How often a member has set its estimate of cluster time back. The TTL of "clock" may then be from a later time than a read. */
   get #corrections(): number {
-    return this.#parts.reached.of("clock-ahead-of-leader");
+    return this.parts.reached.of("clock-ahead-of-leader");
   }
 
   /** How often a leader has extended leases, which then outlive their TTL. */
   get #extensions(): number {
-    const { reached } = this.#parts;
+    const { reached } = this.parts;
     return reached.of("outage-compensated") + reached.of("leases-extended");
   }
 
   /** Sends a pipeline in the client's database. Returns no replies after a timeout or a disconnect. */
   async #send(connection: Connection, commands: readonly Words[]): Promise<(Reply | undefined)[]> {
-    const timer = this.#process.after(timeoutMs, () => connection.close());
-    const [, ...replies] = await connection.pipeline([["SELECT", db], ...commands]);
+    const timer = this.process.after(timeoutMs, () => connection.close());
+    const { tag } = this.parts;
+    const tagged = commands.map((words) => words.map((word) => word.replace(keyName, `$&${tag ?? ""}`)));
+    const [, ...replies] = await connection.pipeline([["SELECT", tag === undefined ? db : "0"], ...tagged]);
     timer.isCancelled = true;
     return replies;
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#process.after(ms, resolve));
   }
 }
 

@@ -72,6 +72,12 @@ export abstract class Client {
     this.#isLeaving = true;
   }
 
+  /** Ends the client's process. The nodes notice that at once, or through TCP keepalive. */
+  exit(): void {
+    this.process.kill();
+    this.parts.sockets.left(this.process);
+  }
+
   protected pause(ms: number): Promise<void> {
     return new Promise((resolve) => void this.process.after(ms, resolve));
   }

@@ -11,9 +11,17 @@ import { readInteger } from "../shared/arguments.ts";
 import { reject, rejectSyntax, wrongType } from "../shared/errors.ts";
 import { countBetweenRanks } from "../shared/listing.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
-import { removeAllPopped } from "../shared/popped-elements.ts";
+import { removeAllPopped, removePopped } from "../shared/popped-elements.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
-import { type Bounds, type Part, readMembers, readRanks, readScores } from "./bounds.ts";
+import {
+  type Bounds,
+  memberRemoval,
+  type Part,
+  readMembers,
+  readRanks,
+  readScores,
+  scoreRemoval,
+} from "./bounds.ts";
 import { MemberReply, replyMembersInSlices } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
@@ -32,19 +40,19 @@ export const sortedSetRangeCommands: EngineCommands = {
   zcount: { run: (x) => count(x, readScores(x, 2, 3)), ...reads },
   zlexcount: { run: (x) => count(x, readMembers(x, 2, 3)), ...reads },
   zremrangebyrank: {
-    run: (x) => remove(x, readRanks(x, 2, false), /^0 -1$/),
+    run: (x) => remove(x, readRanks(x, 2, false), "rank"),
     since: 4,
     allocates: "result",
     event: ["zset", "zremrangebyrank"],
   },
   zremrangebyscore: {
-    run: (x) => remove(x, readScores(x, 2, 3), /^-inf(inity)? \+?inf(inity)?$/i),
+    run: (x) => remove(x, readScores(x, 2, 3), "score"),
     since: 4,
     allocates: "result",
     event: ["zset", "zremrangebyscore"],
   },
   zremrangebylex: {
-    run: (x) => remove(x, readMembers(x, 2, 3), /^- \+$/),
+    run: (x) => remove(x, readMembers(x, 2, 3), "member"),
     since: 4,
     allocates: "result",
     event: ["zset", "zremrangebylex"],
@@ -60,11 +68,10 @@ function count(x: Execution, bounds: Bounds | undefined): void {
   x.out.integer(to - from);
 }
 
-/** `everything` matches the two bounds if they include every possible member. */
-function remove(x: Execution, bounds: Bounds | undefined, everything: RegExp): void {
+function remove(x: Execution, bounds: Bounds | undefined, order: Order): void {
   if (bounds === undefined || !openToWrite(x, zset)) return;
-  if (x.state.returns.isTracking && everything.test(`${x.args.text(2)} ${x.args.text(3)}`))
-    removeAllPopped(x);
+  if (order !== "rank") removePopped(x, order === "score" ? scoreRemoval : memberRemoval);
+  else if (x.args.integer(2) === 0 && x.args.integer(3) === -1) removeAllPopped(x);
   const { from, to } = bounds(zset);
   const elements = to - from === zset.count ? 0 : to - from;
   runJob(x, {

@@ -22,7 +22,6 @@ import {
   groupClaimers,
   groupOf,
   isServed,
-  keyOf,
   placeAt,
   type QueuedWaiter,
   type Waiter,
@@ -235,8 +234,8 @@ export class Waiters {
     this.#markKeysReady(waiter);
   }
 
-  #markKeysReady(waiter: Waiter): void {
-    for (let key = waiter.firstKey; key < waiter.endKey; key++) this.#ready.push(keyOf(waiter, key));
+  #markKeysReady({ db, args, firstKey, endKey }: Waiter): void {
+    for (let key = firstKey; key < endKey; key++) this.#ready.push(awaitedKey(db, args.text(key)));
   }
 
   // Held replies
@@ -304,7 +303,7 @@ export class Waiters {
   #markReservationsReady(waiter: Waiter, { shares }: Reserved): void {
     this.presence.addOlderData();
     for (const key of shares.keys())
-      this.#ready.push({ ...keyOf(waiter, key), reservationsOf: groupOf(waiter) });
+      this.#ready.push({ ...awaitedKey(waiter.db, waiter.args.text(key)), reservationsOf: groupOf(waiter) });
   }
 
   // Lookups
