@@ -179,7 +179,7 @@ const replayRules = {
   immediateExpiry: 11,
   /**
    * Elements that are put back for a disconnected client keep their order and TTL whichever member returns them, and
-   * follow their key if it is renamed or moved. They are dropped if they were removed by value, or if their key was overwritten.
+   * follow their key if it is renamed or moved. They are dropped if they were removed by name, or if their key was overwritten.
    */
   guardedReturns: 11,
 } as const;

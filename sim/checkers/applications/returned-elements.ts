@@ -34,7 +34,7 @@ const queues = [
     waits: ["BZPOPMIN Q 0", "BZPOPMAX Q 0", "BZMPOP 0 1 Q MIN COUNT 2"],
     push: "ZADD Q 1 a 2 b 3 c 4 d",
     read: "ZRANGE Q 0 -1",
-    clear: ["ZREM Q a d", "ZREMRANGEBYSCORE Q (1 3"],
+    clear: ["ZREM Q a d", "ZREM Q b c"],
   },
 ];
 

@@ -53,10 +53,11 @@ export const writeLimits = {
   /** The most elements that it remembers. Each takes 60 to 1,000 bytes. A change needs a new engine version. */
   returnedElementsMax: 20_000,
   /**
-   * How much the engine records about one key while elements that were popped from it may be put back, which is usually
-   * for one commit. A further ZREM or LREM does not apply to those elements. A change needs a new engine version.
+   * How many elements of LREM and ZREM, and how many of their bytes, the engine records for one key while elements that were
+   * popped from it may be put back. Further ones do not apply to those elements. A change needs a new engine version.
    */
-  sourceRecordBytesMax: 65_536, // 64 KiB
+  poppedRemovalsMax: 256,
+  poppedRemovalBytesMax: 65_536, // 64 KiB
   /**
    * The newest blocked commands are kept as JavaScript objects, and only later written as rows to the
    * internal tables. These limit their total number of keys and the size of each command. Writing all their

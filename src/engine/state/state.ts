@@ -348,9 +348,9 @@ export class State {
   commit(): void {
     this.growthLimit.commit();
     this.databases.commit();
+    this.returns.commit();
     this.tables.commit();
     this.waiters.commit();
-    this.returns.commit();
     this.history.commit();
   }
 

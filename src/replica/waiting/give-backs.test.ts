@@ -83,8 +83,11 @@ const kindsOfQueue = [
     fill: "ZADD q 1 a 2 b 3 c 4 d 5 e",
     read: "ZRANGE K 0 -1 WITHSCORES",
     changes: [
-      ...["ZREM K a", "ZREM K c e", "ZREMRANGEBYRANK K 0 -1", "ZREMRANGEBYSCORE K (1 2"],
-      ...["ZREMRANGEBYSCORE K 4 +inf", "ZREMRANGEBYLEX K - (b", "ZREMRANGEBYLEX K [c [d"],
+      "ZREM K a",
+      "ZREM K c e",
+      "ZREM K d b",
+      "ZREMRANGEBYRANK K 0 -1",
+      "ZREMRANGEBYSCORE K -inf +inf",
     ],
   },
 ];
@@ -132,6 +135,16 @@ test("after the elements are put back, the data is as if no worker had been conn
     assert.equal(store.engine.returns.isTracking, false);
   }
 });
+
+for (const commits of [0, 1])
+  test(`LREM drops no more equal elements than its count, ${commits} commits after their pop`, () => {
+    const { run, commit, finish } = start(Array(3).fill("BLPOP q 0"));
+    run("RPUSH q a a a");
+    if (commits > 0) commit();
+    run("LREM q 1 a");
+    finish();
+    assert.equal(run("LRANGE q 0 -1"), '["a", "a"]');
+  });
 
 test("a producer that keeps changing the TTL does not delay the elements", () => {
   const { run, commit } = start(["BLPOP q 0"]);

@@ -1,5 +1,6 @@
 import type { Engine } from "../../engine/engine.ts";
-import { databaseAt, keyAt, type Place } from "../../engine/state/returns/place.ts";
+import { databaseOf, keyBytesOf, type Place } from "../../engine/state/returns/place.ts";
+import { RemovalFilter } from "../../engine/state/returns/removal.ts";
 import type { Target } from "../../engine/state/returns/source-keys.ts";
 import { isServed, placeAt, spanOf, type Waiter } from "../../engine/state/waiters/waiter.ts";
 import { deadlineOf } from "../../engine/storage/memory/record.ts";
@@ -11,7 +12,7 @@ import {
   type PoppedElement,
   partsOf,
   readPopped,
-  withoutRemoved,
+  withoutDropped,
 } from "./popped.ts";
 
 /** Submits an internal write, and calls `done` once it is applied or may have been. */
@@ -99,7 +100,8 @@ export class GiveBacks {
     }
     const { end } = popped;
     const origin = target.place;
-    const pop = { number: ++this.#lastNumber, revision, elements: withoutRemoved(popped, target) };
+    const elements = withoutDropped(popped.elements, new RemovalFilter(target.removals));
+    const pop = { number: ++this.#lastNumber, revision, elements };
     engine.returns.localSources.add(origin, pop.number, target.deadline);
     if (session === 0) this.#enqueue({ origin, end, pops: [pop], tickets: [] });
     else
@@ -112,7 +114,7 @@ export class GiveBacks {
   /** Gets a ticket, or undefined if that is refused. */
   #track(target: Target, prefix: readonly CallArgument[], done: (ticket: Ticket | undefined) => void): void {
     const { place, deadline } = target;
-    this.#write([...prefix, "KVORUM", "TRACK", keyAt(place), deadline], databaseAt(place), (reply) => {
+    this.#write([...prefix, "KVORUM", "TRACK", keyBytesOf(place), deadline], databaseOf(place), (reply) => {
       if (reply instanceof ReplyError && reply.code === "UNKNOWN_OUTCOME") this.#track(target, prefix, done);
       else done(typeof reply === "number" ? { number: reply, origin: place } : undefined);
     });
@@ -149,10 +151,15 @@ export class GiveBacks {
         targetOf(pop)!.deadline === shared.deadline &&
         (shared.removals.length === 0 || pop.revision < ticket.number);
       if (!queue.pops.some(matches)) continue;
-      const pops = take(queue, matches).map((pop) => ({
-        ...pop,
-        elements: withoutRemoved({ end, elements: pop.elements }, targetOf(pop)!),
-      }));
+      const pops = take(queue, matches).map((pop) => {
+        // The ticket has the later removals.
+        const filter = new RemovalFilter(
+          targetOf(pop)!.removals.filter(({ revision }) => revision <= ticket.number),
+        );
+        const elements = withoutDropped(pop.elements, filter);
+        returns.localSources.consume(origin, filter);
+        return { ...pop, elements };
+      });
       this.#return(queue, ticket, pops);
       return;
     }
@@ -191,7 +198,7 @@ export class GiveBacks {
     rest: readonly CallArgument[],
     done: (reply: Reply) => void,
   ): void {
-    this.#write(["KVORUM", "RETURN", keyAt(origin), number, ...rest], databaseAt(origin), done);
+    this.#write(["KVORUM", "RETURN", keyBytesOf(origin), number, ...rest], databaseOf(origin), done);
   }
 
   #forget({ origin }: Queue, { number }: LocalPop): void {

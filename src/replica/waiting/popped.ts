@@ -1,9 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { commandsById } from "../../engine/commands/index.ts";
 import type { ReturnTarget } from "../../engine/executor/engine-command.ts";
-import { removedBy } from "../../engine/state/returns/removal.ts";
-import type { Target } from "../../engine/state/returns/source-keys.ts";
-import { scoreOf } from "../../engine/state/waiters/reply-cursor.ts";
+import type { RemovalFilter } from "../../engine/state/returns/removal.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
@@ -40,19 +38,8 @@ export function readPopped(waiting: Arguments, reply: Buffer, revision: number):
   return { key: key!, end, elements };
 }
 
-/** Returns the elements that no command has removed since their pop. */
-export function withoutRemoved(
-  { end, elements }: Omit<Popped, "key">,
-  { removals }: Target,
-): PoppedElement[] {
-  const isRemoved = removedBy(removals);
-  return elements.filter(
-    ([position, bytes]) =>
-      !isRemoved(
-        { bytes, from: 0, to: bytes.length },
-        end === "scores" ? scoreOf(String(position)) : undefined,
-      ),
-  );
+export function withoutDropped(elements: readonly PoppedElement[], filter: RemovalFilter): PoppedElement[] {
+  return elements.filter(([, bytes]) => !filter.drops({ bytes, from: 0, to: bytes.length }));
 }
 
 /** Splits elements into parts that each fit into one command. */

@@ -66,7 +66,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #ids = new Map<Origin, number>();
   /** The clients for which `leave` was called, and whether each would still read a reply. */
   readonly #leaving = new WeakMap<Origin, boolean>();
-  /** Internal writes rejected with CLUSTERDOWN. The next tick resubmits them. */
+  /** Internal writes rejected with CLUSTERDOWN or TRYAGAIN. The next tick resubmits them. */
   readonly #retries: Call[] = [];
   readonly #log: CallTarget = {
     submit: ({ args, db, origin, writeQuorum }) =>
@@ -366,7 +366,8 @@ export class WaitingClients implements Callers, WaitingCommands {
    */
   #write(args: Arguments, db: number, done: (reply: Reply) => void): void {
     const write: Call = new Call(this.#log, args, { db, writeQuorum: 1 }, (reply) => {
-      if (reply instanceof ReplyError && reply.code === "CLUSTERDOWN") this.#retries.push(write);
+      if (reply instanceof ReplyError && ["CLUSTERDOWN", "TRYAGAIN"].includes(reply.code))
+        this.#retries.push(write);
       else done(reply);
     });
     write.submit();

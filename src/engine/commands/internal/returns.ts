@@ -20,7 +20,7 @@ import { numberAt } from "./waits.ts";
  *     KVORUM RETURN key ticket SCORES score member …                 puts members of a sorted set back
  *     KVORUM RETURN key ticket                                       ends the ticket
  *
- * RETURN replies with 1 if it has put them back, 0 if their key is gone, and null if the ticket has expired.
+ * RETURN replies with 1 if it has put them back, 0 if they are dropped, and null if the ticket has expired.
  */
 export const returnCommands: EngineCommands = {
   "kvorum|track": { run: track, since: 11, allocates: "request", event: "none" },
@@ -79,13 +79,9 @@ function readElements(x: Execution): Restore | undefined {
     if (revision === 0 || revision > u48Max) return undefined;
     elements.push({ pop: { isLeft, revision, index }, value: spanOf(x, i + 1) });
   }
-  return (isRemoved) => {
+  return (restoring) => {
     undoLaterPops(x, keyAt, elements[0]!.pop.revision);
-    return insertReturned(
-      x,
-      keyAt,
-      elements.filter(({ value }) => !isRemoved(value)),
-    );
+    return insertReturned(x, keyAt, elements, restoring);
   };
 }
 
@@ -96,5 +92,5 @@ function readMembers(x: Execution): Restore | undefined {
   for (let i = 5; i < args.count; i += 2) members.push([spanOf(x, i + 1), scoreOf(args.text(i))]);
   return members.some(([, score]) => Number.isNaN(score))
     ? undefined
-    : (isRemoved) => addBack(x, keyAt, members, isRemoved);
+    : (restoring) => addBack(x, keyAt, members, restoring);
 }

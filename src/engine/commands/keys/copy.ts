@@ -59,6 +59,11 @@ export function leaseOf({ args, db, keyspace }: Execution): LeaseId | undefined 
   return keyspace.leases.ownerOf(db, args.bytes, args.start[1]!, args.end[1]!);
 }
 
+/** Called before RENAME or COPY … REPLACE writes its second key in database `target`, whether or not that exists. */
+export function overwriteSecondKey({ args }: Execution, target: Keyspace): void {
+  target.observer.overwriting(args.bytes, args.start[2]!, args.end[2]!);
+}
+
 /** Lets the elements that were popped from the command's first key return to argument `key` in database `target`. */
 export function movePopped(x: Execution, target: Keyspace, key: number): void {
   if (x.state.returns.isTracking) x.state.returns.moved(placeAt(x, 1), placeOf(target.db, spanOf(x, key)));
@@ -76,7 +81,6 @@ function copyValue(x: Execution, handle: number, target: Keyspace, key: number):
   const length = valueLength(arena, handle);
   x.work += length;
   x.changed = true;
-  target.observer.overwriting(args.bytes, args.start[key]!, args.end[key]!);
   const copy = target.put(
     args.bytes,
     args.start[key]!,

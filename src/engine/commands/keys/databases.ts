@@ -18,7 +18,7 @@ import { readArgument, readDatabase, sameArguments } from "../shared/arguments.t
 import { databaseOutOfRange, reject, sameObjects, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { removeRecord } from "../shared/values.ts";
-import { copyRecord, leaseOf, movePopped } from "./copy.ts";
+import { copyRecord, leaseOf, movePopped, overwriteSecondKey } from "./copy.ts";
 
 /** Commands on whole databases, or on keys in two of them. */
 export const databaseCommands: EngineCommands = {
@@ -68,8 +68,13 @@ function copyTo(x: Execution, target: Keyspace, replaces: boolean): void {
   }
   const source = readKey(x, 1);
   const allowed = source !== 0 && (replaces || !holds(x, target, 2));
-  if (allowed) copyTrees(x, source, target, finishCopy);
+  if (allowed) copyTrees(x, source, target, replaces ? finishReplace : finishCopy);
   else x.out.integer(0);
+}
+
+function finishReplace(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {
+  overwriteSecondKey(x, target);
+  finishCopy(x, source, target, trees);
 }
 
 function finishCopy(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {

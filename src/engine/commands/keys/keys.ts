@@ -7,7 +7,7 @@ import { noSuchKey } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { inspectKey } from "../shared/peek.ts";
 import { removeRecord } from "../shared/values.ts";
-import { renameRecord } from "./copy.ts";
+import { overwriteSecondKey, renameRecord } from "./copy.ts";
 
 const renames = {
   since: 1,
@@ -87,7 +87,10 @@ function rename(x: Execution): void {
     x.out.error(noSuchKey);
     return;
   }
-  if (!sameArguments(x, 1, 2)) moveName(x, source);
+  if (!sameArguments(x, 1, 2)) {
+    overwriteSecondKey(x, x.keyspace);
+    renameRecord(x, source, 2);
+  }
   x.out.ok();
 }
 
@@ -98,10 +101,6 @@ function renamenx(x: Execution): void {
     return;
   }
   const free = findKey(x, 2) === 0;
-  if (free) moveName(x, source);
+  if (free) renameRecord(x, source, 2);
   x.out.integer(free ? 1 : 0);
-}
-
-function moveName(x: Execution, source: number): void {
-  renameRecord(x, source, 2);
 }

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
-import type { IsRemoved } from "../../state/returns/removal.ts";
+import { databaseOf, type Place } from "../../state/returns/place.ts";
 import {
   elementId,
   isLeftOf,
@@ -9,10 +9,11 @@ import {
   type ReturnedElement,
 } from "../../state/returns/returned-elements.ts";
 import type { HeldCommand } from "../../state/waiters/held-replies.ts";
-import { spanOf } from "../../state/waiters/waiter.ts";
+import { placeAt } from "../../state/waiters/waiter.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { sameArguments } from "../shared/arguments.ts";
+import type { Restoring } from "../shared/popped-elements.ts";
 import type { End } from "./push-pop.ts";
 
 export interface PoppedElement {
@@ -31,7 +32,7 @@ export function pushBack(
   x: Execution,
   key: number,
   { reply, revision }: HeldCommand,
-  isRemoved: IsRemoved,
+  { filter }: Restoring,
   end: End,
 ): boolean {
   if (!list.open(x, key)) return false;
@@ -39,7 +40,7 @@ export function pushBack(
   reply.bulk();
   for (let index = 0; !reply.isAtEnd; index++) {
     const value = reply.bulk();
-    if (isRemoved(value)) continue;
+    if (filter.drops(value)) continue;
     if (list.count === count) push(x, value, end);
     else list.insertBeside(value, end === "left");
     if (x.state.rules.guardedReturns && index < limits.returnedElementsMax)
@@ -49,10 +50,16 @@ export function pushBack(
 }
 
 /** Inserts elements that were popped from one end, each in its old position among those that were put back meanwhile. */
-export function insertReturned(x: Execution, key: number, elements: readonly PoppedElement[]): boolean {
+export function insertReturned(
+  x: Execution,
+  key: number,
+  popped: readonly PoppedElement[],
+  { origin, filter }: Restoring,
+): boolean {
+  const elements = popped.filter(({ value }) => !filter.drops(value));
   if (elements.length === 0 || !list.open(x, key)) return false;
   const { isLeft } = elements[0]!.pop;
-  const atEnd = returnedAtEnd(x, key, elements[0]!.pop);
+  const atEnd = returnedAtEnd(x, new Set([placeAt(x, key), origin]), elements[0]!.pop);
   setEvent(x, isLeft ? "lpush" : "rpush");
   let depth = 0;
   for (const element of elements) {
@@ -65,23 +72,26 @@ export function insertReturned(x: Execution, key: number, elements: readonly Pop
   return true;
 }
 
-/** Returns the consecutive elements at the end of a pop that were put back after it, starting at that end. */
-function returnedAtEnd(x: Execution, key: number, { isLeft, revision }: Pop): ReturnedElement[] {
+/** Returns the consecutive elements at the end of a pop that were put back after it, starting at that end. The list has had these `names`. */
+function returnedAtEnd(
+  x: Execution,
+  names: ReadonlySet<Place>,
+  { isLeft, revision }: Pop,
+): ReturnedElement[] {
   const atEnd: ReturnedElement[] = [];
   /** For each hash, the equal elements that were not found in the list yet. */
   const unseen = new Map<number, ReturnedElement[]>();
   for (let depth = 0; depth < Math.min(list.count, limits.returnedElementsMax); depth++) {
-    const id = elementId(
-      x.keyspace,
-      spanOf(x, key),
-      list.readAt(isLeft ? depth : list.count - 1 - depth, listed),
-    );
+    const element = list.readAt(isLeft ? depth : list.count - 1 - depth, listed);
+    const ids = [...names].map((name) => elementId(x.keyspace, name, element));
+    const hash = ids[0]![2];
     const copies =
-      unseen.get(id[2]) ?? x.state.returns.elements.find(id).filter(([last]) => last!.returnedAt > revision);
+      unseen.get(hash) ??
+      ids.flatMap((id) => x.state.returns.elements.find(id)).filter(([last]) => last!.returnedAt > revision);
     if (copies.length === 0) break;
     const nearest = copies.reduce((one, other) => (isLeftOf(one, other) === isLeft ? one : other));
     unseen.set(
-      id[2],
+      hash,
       copies.filter((copy) => copy !== nearest),
     );
     atEnd.push(nearest);
@@ -91,19 +101,21 @@ function returnedAtEnd(x: Execution, key: number, { isLeft, revision }: Pop): Re
 
 function record(x: Execution, key: number, { pop, value }: PoppedElement): ReturnedElement {
   const { returns, revision } = x.state;
-  return returns.elements.add(elementId(x.keyspace, spanOf(x, key), value), pop, revision + 1);
+  return returns.elements.add(elementId(x.keyspace, placeAt(x, key), value), pop, revision + 1);
 }
 
 /** Reverts `move`. Returns false if the element is no longer near the end of the destination to which it was pushed. */
 export function moveBack(
   x: Execution,
   { reply, revision }: HeldCommand,
-  isRemoved: IsRemoved,
+  { origin, filter }: Restoring,
   from: End,
   to: End,
 ): boolean {
   const moved = reply.bulk();
-  if (isRemoved(moved) || !list.open(x, 1) || !list.open(x, 2)) return false;
+  // The destination has stayed in its database.
+  if (databaseOf(origin) !== x.db || filter.drops(moved) || !list.open(x, 1) || !list.open(x, 2))
+    return false;
   const rank = findFromEnd(moved, to);
   if (rank < 0) return false;
   // Push before removing, so that a rotated list of one element keeps its key and TTL.

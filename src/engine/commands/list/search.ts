@@ -11,7 +11,7 @@ import { readArgument, readCount, readInteger } from "../shared/arguments.ts";
 import { tooLong } from "../shared/element-reply.ts";
 import { rejectSyntax, syntaxError } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
-import { removePopped } from "../shared/popped-elements.ts";
+import { trackedKey } from "../shared/popped-elements.ts";
 
 /** Commands that search a list for an element. */
 export const listSearchCommands: EngineCommands = {
@@ -112,7 +112,9 @@ function* removeEqual(x: Execution, budget: Budget, opened: List, most: number, 
       elements.seekRank(rank);
     } else if (!isFromEnd) elements.forward();
   }
-  if (removed < most) removePopped(x, ({ args }) => ({ elements: [args.text(3)] }));
+  const key = removed < most ? trackedKey(x) : undefined;
+  if (key !== undefined)
+    x.state.returns.removed(key, x.args.text(3), Number.isFinite(most) ? most - removed : 0, false);
   x.out.integer(removed);
 }
 

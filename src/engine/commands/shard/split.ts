@@ -1,13 +1,16 @@
 import { limits } from "../../../base/limits.ts";
 import { SlotSpan } from "../../../protocol/commands/slot-span.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
+import { keySlot } from "../../../protocol/key-slot.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { undoHeld } from "../../executor/holding.ts";
 import { slotsMoving, streamsMoving } from "../../executor/slot-check.ts";
+import { databaseOf, keyBytesOf } from "../../state/returns/place.ts";
 import { isChanging, isFreeze, parseJson, type Split } from "../../state/shard/ownership.ts";
 import { clusterClientPortsRecord } from "../../state/shard/shard-state.ts";
 import type { State } from "../../state/state.ts";
 import type { Waiter } from "../../state/waiters/waiter.ts";
+import { placeAt } from "../../state/waiters/waiter.ts";
 import { stopHistory } from "../keys/history.ts";
 import { syntaxError } from "../shared/errors.ts";
 
@@ -152,7 +155,14 @@ function adopt({ state: { shard } }: Execution, ticket: number): boolean {
   return true;
 }
 
-function usesMovedKey({ rules }: State, { db, args, firstKey, endKey }: Waiter, { first }: Split): boolean {
+function usesMovedKey({ rules, returns }: State, waiter: Waiter, { first }: Split): boolean {
+  const { db, args, firstKey, endKey, state } = waiter;
+  // The elements of a held pop follow their key if it is renamed.
+  const place =
+    state.name === "served" &&
+    returns.sources.targetOf(placeAt(waiter, state.keys[0]!), state.revision)?.place;
+  if (place && databaseOf(place) === 0 && keySlot(keyBytesOf(place), 0, place.length - 1) >= first)
+    return true;
   const span = new SlotSpan();
   for (let at = firstKey; db === 0 && at < endKey; at++) span.addKey(args, at);
   // Serving or undoing BLMOVE also writes to its destination.

@@ -1,43 +1,51 @@
-import { limits } from "../../../base/limits.ts";
 import type { Blocking } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { keyRefusal } from "../../executor/slot-check.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
-import { databaseAt, keyAt } from "../../state/returns/place.ts";
-import { type IsRemoved, type Removal, removedBy } from "../../state/returns/removal.ts";
+import { databaseOf, keyBytesOf, type Place } from "../../state/returns/place.ts";
+import { RemovalFilter } from "../../state/returns/removal.ts";
 import type { Target } from "../../state/returns/source-keys.ts";
 import type { HeldCommand } from "../../state/waiters/held-replies.ts";
 import { placeAt, spanOf } from "../../state/waiters/waiter.ts";
 import { deadlineOf } from "../../storage/memory/record.ts";
 import { findKey } from "./lookup.ts";
 
-/** Adds the popped elements that were not removed since. Returns false if it adds none, or if the key has another type. */
-export type Restore = (isRemoved: IsRemoved) => boolean;
+/** What a command needs to know to put elements back. */
+export interface Restoring {
+  /** The key at the time of the pop. */
+  readonly origin: Place;
+  /** Drops the elements that were removed since. */
+  readonly filter: RemovalFilter;
+}
+
+/** Adds popped elements to their key. Returns false if all are dropped, or if the key has another type. */
+export type Restore = (restoring: Restoring) => boolean;
 
 /** Returns `Blocking.undo` for a pop. `restore` is a `Restore` for the elements of the reply. */
 export function popUndo(
-  restore: (x: Execution, key: number, held: HeldCommand, isRemoved: IsRemoved) => boolean,
+  restore: (x: Execution, key: number, held: HeldCommand, restoring: Restoring) => boolean,
 ): Blocking["undo"] {
   return (x, held) => {
     const key = held.keys[0]!;
-    return putBack(x, key, held.revision, (isRemoved) => restore(x, key, held, isRemoved));
+    return putBack(x, key, held.revision, (restoring) => restore(x, key, held, restoring));
   };
 }
 
 /**
  * Puts back the elements that were popped from argument `key` at a revision, and gives the key its TTL. If the key was
- * renamed or moved, `restore` sees its new name and database. Returns false, and changes nothing, if it was deleted or has expired.
+ * renamed or moved, `restore` sees its new name and database. Returns false if no element was put back.
  */
 export function putBack(x: Execution, key: number, revision: number, restore: Restore): boolean {
   const { state, executor, args, db } = x;
   const origin = placeAt(x, key);
   const target = state.returns.sources.targetOf(origin, revision);
   if (target === undefined) return false;
-  if (target.place === origin) return restoreWithTtl(x, key, target, restore);
-  const renamed = encodeArguments(args.copiesOf().with(key, keyAt(target.place)));
-  executor.redirect(renamed, databaseAt(target.place));
-  const isRestored = keyRefusal(state, renamed, key, x.db) === "" && restoreWithTtl(x, key, target, restore);
+  if (target.place === origin) return restoreWithTtl(x, key, origin, target, restore);
+  const renamed = encodeArguments(args.copiesOf().with(key, keyBytesOf(target.place)));
+  executor.redirect(renamed, databaseOf(target.place));
+  const isRestored =
+    keyRefusal(state, renamed, key, x.db) === "" && restoreWithTtl(x, key, origin, target, restore);
   executor.redirect(args, db);
   return isRestored;
 }
@@ -45,6 +53,7 @@ export function putBack(x: Execution, key: number, revision: number, restore: Re
 function restoreWithTtl(
   x: Execution,
   key: number,
+  origin: Place,
   { deadline, removals }: Target,
   restore: Restore,
 ): boolean {
@@ -52,7 +61,10 @@ function restoreWithTtl(
   // A later push may have created the key again, without the TTL.
   const lacksTtl =
     before === 0 || (x.state.rules.guardedReturns && deadlineOf(x.keyspace.arena, before) === 0);
-  if (!restore(removedBy(removals))) return false;
+  const filter = new RemovalFilter(removals);
+  const isRestored = restore({ origin, filter });
+  x.state.returns.sources.consume(origin, filter);
+  if (!isRestored) return false;
   if (lacksTtl && deadline !== 0) {
     setEvent(x, "expire");
     x.keyspace.expire(findKey(x, key), deadline);
@@ -60,14 +72,14 @@ function restoreWithTtl(
   return true;
 }
 
-/** Applies a command that removes elements by value or score to those that were popped from its key and may be put back. */
-export function removePopped(x: Execution, describe: (x: Execution) => Removal): void {
-  const { args, state } = x;
-  if (state.returns.isTracking && args.end[args.count - 1]! - args.start[2]! < limits.sourceRecordBytesMax)
-    state.returns.removed(x.db, spanOf(x, 1), () => describe(x));
+/** The running command's first key, if elements that were popped from it may be put back. */
+export function trackedKey(x: Execution): Place | undefined {
+  const { returns } = x.state;
+  const key = returns.isTracking ? placeAt(x, 1) : undefined;
+  return key !== undefined && returns.tracks(key) ? key : undefined;
 }
 
-/** Like `removePopped`, for a command that removes all elements, however many there are. */
+/** Drops the popped elements of the first key, for a command that removes all elements whatever they are. */
 export function removeAllPopped(x: Execution): void {
   if (x.state.returns.isTracking) x.state.returns.discarded(x.db, spanOf(x, 1));
 }

@@ -3,7 +3,6 @@ import { stepsPerHashedByte } from "../../costs.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
-import type { IsRemoved } from "../../state/returns/removal.ts";
 import type { HeldCommand } from "../../state/waiters/held-replies.ts";
 import type { ReplyCursor } from "../../state/waiters/reply-cursor.ts";
 import { kinds } from "../../storage/trees/head.ts";
@@ -13,7 +12,7 @@ import { popShare, readTimeout, waitFor, waitsForOffer } from "../internal/waits
 import { readArgument } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { forKey, readMultiPop } from "../shared/multi-pop.ts";
-import { popUndo } from "../shared/popped-elements.ts";
+import { popUndo, type Restoring } from "../shared/popped-elements.ts";
 import { replySpan } from "../shared/reply.ts";
 import { popMembers, scoreEnds } from "./pops.ts";
 
@@ -84,8 +83,8 @@ function bzmpop(x: Execution): void {
   if (!waitsForOffer(x, wanted) && !popMembers(x, pop)) waitFor(x, wanted);
 }
 
-function addHeld(x: Execution, key: number, { reply }: HeldCommand, isRemoved: IsRemoved): boolean {
-  return addBack(x, key, membersOf(reply), isRemoved);
+function addHeld(x: Execution, key: number, { reply }: HeldCommand, restoring: Restoring): boolean {
+  return addBack(x, key, membersOf(reply), restoring);
 }
 
 /** The members and scores that follow the key in a reply. */
@@ -99,15 +98,15 @@ export function addBack(
   x: Execution,
   key: number,
   members: Iterable<[Span, number]>,
-  isRemoved: IsRemoved,
+  { filter }: Restoring,
 ): boolean {
   if (!zset.open(x, key)) return false;
   setEvent(x, "zadd");
-  let isAnyLeft = false;
+  let isRestored = false;
   for (const [popped, score] of members) {
-    if (isRemoved(popped, score)) continue;
-    isAnyLeft = true;
+    if (filter.drops(popped)) continue;
+    isRestored = true;
     if (!zset.find(popped)) zset.set(popped, score);
   }
-  return isAnyLeft;
+  return isRestored;
 }

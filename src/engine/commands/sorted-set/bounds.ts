@@ -1,7 +1,6 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { readDouble as parseBound } from "../../../base/math/parse-double.ts";
 import type { Execution } from "../../executor/execution.ts";
-import type { Removal } from "../../state/returns/removal.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readInteger } from "../shared/arguments.ts";
@@ -97,17 +96,6 @@ function rankOfBound(x: Execution, zset: SortedSet, index: number, isEnd: boolea
   x.extraWork += zset.elements.searchSteps;
   bound.set(args.bytes, start + 1, args.end[index]!);
   return zset.rankOfMember(bound, (sign === "(") !== isEnd, !isEnd);
-}
-
-/** Describes a valid ZREMRANGEBYSCORE. */
-export function scoreRemoval(x: Execution): Removal {
-  const textOf = ({ score, isExcluded }: ScoreBound): string => `${isExcluded ? "(" : "["}${score}`;
-  return { scores: [textOf(readScore(x, 2)!), textOf(readScore(x, 3)!)] };
-}
-
-/** Describes a valid ZREMRANGEBYLEX. */
-export function memberRemoval({ args }: Execution): Removal {
-  return { members: [args.text(2), args.text(3)] };
 }
 
 const bound: Span = new Span();

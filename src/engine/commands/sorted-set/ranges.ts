@@ -11,17 +11,9 @@ import { readInteger } from "../shared/arguments.ts";
 import { reject, rejectSyntax, wrongType } from "../shared/errors.ts";
 import { countBetweenRanks } from "../shared/listing.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
-import { removeAllPopped, removePopped } from "../shared/popped-elements.ts";
+import { removeAllPopped } from "../shared/popped-elements.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
-import {
-  type Bounds,
-  memberRemoval,
-  type Part,
-  readMembers,
-  readRanks,
-  readScores,
-  scoreRemoval,
-} from "./bounds.ts";
+import { type Bounds, type Part, readMembers, readRanks, readScores } from "./bounds.ts";
 import { MemberReply, replyMembersInSlices } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
@@ -40,19 +32,19 @@ export const sortedSetRangeCommands: EngineCommands = {
   zcount: { run: (x) => count(x, readScores(x, 2, 3)), ...reads },
   zlexcount: { run: (x) => count(x, readMembers(x, 2, 3)), ...reads },
   zremrangebyrank: {
-    run: (x) => remove(x, readRanks(x, 2, false), "rank"),
+    run: (x) => remove(x, readRanks(x, 2, false), /^0 -1$/),
     since: 4,
     allocates: "result",
     event: ["zset", "zremrangebyrank"],
   },
   zremrangebyscore: {
-    run: (x) => remove(x, readScores(x, 2, 3), "score"),
+    run: (x) => remove(x, readScores(x, 2, 3), /^-inf(inity)? \+?inf(inity)?$/i),
     since: 4,
     allocates: "result",
     event: ["zset", "zremrangebyscore"],
   },
   zremrangebylex: {
-    run: (x) => remove(x, readMembers(x, 2, 3), "member"),
+    run: (x) => remove(x, readMembers(x, 2, 3), /^- \+$/),
     since: 4,
     allocates: "result",
     event: ["zset", "zremrangebylex"],
@@ -68,10 +60,11 @@ function count(x: Execution, bounds: Bounds | undefined): void {
   x.out.integer(to - from);
 }
 
-function remove(x: Execution, bounds: Bounds | undefined, order: Order): void {
+/** `everything` matches the two bounds if they include every possible member. */
+function remove(x: Execution, bounds: Bounds | undefined, everything: RegExp): void {
   if (bounds === undefined || !openToWrite(x, zset)) return;
-  if (order !== "rank") removePopped(x, order === "score" ? scoreRemoval : memberRemoval);
-  else if (x.args.integer(2) === 0 && x.args.integer(3) === -1) removeAllPopped(x);
+  if (x.state.returns.isTracking && everything.test(`${x.args.text(2)} ${x.args.text(3)}`))
+    removeAllPopped(x);
   const { from, to } = bounds(zset);
   const elements = to - from === zset.count ? 0 : to - from;
   runJob(x, {

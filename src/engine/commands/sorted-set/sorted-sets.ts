@@ -5,14 +5,13 @@ import { stepsOfChanges } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
-import type { Removal } from "../../state/returns/removal.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { notAFloat, syntaxError, wrongArity } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { mergeScoredMembers, shouldMerge } from "../shared/merge-arguments.ts";
-import { removePopped } from "../shared/popped-elements.ts";
+import { trackedKey } from "../shared/popped-elements.ts";
 
 /** Sorted set commands that work on individual members, and ZCARD. */
 export const sortedSetCommands: EngineCommands = {
@@ -175,19 +174,16 @@ function zrem(x: Execution): void {
   if (!openToWrite(x, zset)) return;
   const { searchSteps } = zset.elements;
   let removed = 0;
-  for (let i = 2; i < args.count && zset.count > 0; i++) {
-    if (zset.remove(readArgument(x, i, member))) removed++;
+  const key = trackedKey(x);
+  for (let i = 2; i < args.count && (zset.count > 0 || key !== undefined); i++) {
+    const isFound = zset.count > 0 && zset.remove(readArgument(x, i, member));
+    if (isFound) removed++;
+    if (key !== undefined) x.state.returns.removed(key, args.text(i), 0, isFound);
   }
-  // A member that was found is also among the popped ones only if it was added twice.
-  if (removed < args.count - 2 || zset.count === 0) removePopped(x, namedMembers);
   x.work += stepsOfChanges(removed);
   // Charge a search per member after the first. The cost of each removal above already covers half a search.
   x.extraWork += Math.max(args.count - 3 - (removed >>> 1), 0) * searchSteps;
   out.integer(removed);
-}
-
-function namedMembers({ args }: Execution): Removal {
-  return { elements: Array.from({ length: args.count - 2 }, (_, i) => args.text(i + 2)) };
 }
 
 function zscore(x: Execution): void {

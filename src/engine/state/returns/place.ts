@@ -12,11 +12,11 @@ export function placeOf(db: number, { bytes, from, to }: Pick<Span, "bytes" | "f
 }
 
 /** The database of a place; NaN for `nowhere`. */
-export function databaseAt(place: Place): number {
+export function databaseOf(place: Place): number {
   return place.charCodeAt(0);
 }
 
-export function keyAt(place: Place): Buffer {
+export function keyBytesOf(place: Place): Buffer {
   return Buffer.from(place.slice(1), "latin1");
 }
 

@@ -1,35 +1,33 @@
 import { readText } from "../../../protocol/text-bytes.ts";
 import type { Span } from "../../storage/trees/item.ts";
 
-/** The lower and upper bound of a range, each as in ZRANGEBYLEX: "[a", "(a", "-" or "+". */
-type Bounds = readonly [min: string, max: string];
-
-/** The elements that a command such as LREM or ZREMRANGEBYSCORE removes. All strings are latin1. */
-export type Removal =
-  | { readonly elements: readonly string[] }
-  | { readonly members: Bounds }
-  | { readonly scores: Bounds };
-
-/** Whether an element was removed. Only a member of a sorted set has a score. */
-export type IsRemoved = (element: Pick<Span, "bytes" | "from" | "to">, score?: number) => boolean;
-
-export function removedBy(removals: readonly Removal[]): IsRemoved {
-  if (removals.length === 0) return () => false;
-  const elements = new Set(removals.flatMap((removal) => ("elements" in removal ? removal.elements : [])));
-  const members = removals.flatMap((removal) =>
-    "members" in removal ? within(removal.members, String) : [],
-  );
-  const scores = removals.flatMap((removal) => ("scores" in removal ? within(removal.scores, Number) : []));
-  return ({ bytes, from, to }, score) => {
-    const text = readText(bytes, from, to);
-    if (elements.has(text)) return true;
-    return score !== undefined && (members.some((has) => has(text)) || scores.some((has) => has(score)));
-  };
+/** What LREM or ZREM would have removed if the popped elements had been in their key. */
+export interface Removal {
+  /** The element as a latin1 string. */
+  readonly element: string;
+  /** How many equal elements it may remove; 0 for all. */
+  readonly most: number;
+  readonly revision: number;
 }
 
-function within<Value>([min, max]: Bounds, parse: (text: string) => Value): (value: Value) => boolean {
-  const [low, high] = [parse(min.slice(1)), parse(max.slice(1))];
-  return (value) =>
-    (min[0] === "-" || (min[0] === "[" && value >= low) || (min[0] === "(" && value > low)) &&
-    (max[0] === "+" || (max[0] === "[" && value <= high) || (max[0] === "(" && value < high));
+/** Applies removals to the elements that are being put back. */
+export class RemovalFilter {
+  /** How many elements each removal with a limit has dropped. */
+  readonly used: Map<Removal, number> = new Map();
+  readonly #removals: readonly Removal[];
+
+  constructor(removals: readonly Removal[]) {
+    this.#removals = removals;
+  }
+
+  /** Whether the next element is dropped. */
+  drops({ bytes, from, to }: Pick<Span, "bytes" | "from" | "to">): boolean {
+    if (this.#removals.length === 0) return false;
+    const text = readText(bytes, from, to);
+    const removal = this.#removals.find(
+      (each) => each.element === text && (each.most === 0 || each.most > (this.used.get(each) ?? 0)),
+    );
+    if (removal !== undefined && removal.most > 0) this.used.set(removal, (this.used.get(removal) ?? 0) + 1);
+    return removal !== undefined;
+  }
 }

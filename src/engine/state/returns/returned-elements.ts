@@ -3,6 +3,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import type { ExpiringRows } from "./expiring-rows.ts";
+import { databaseOf, keyBytesOf, type Place } from "./place.ts";
 
 /** When an element was popped from a list. */
 export interface Pop {
@@ -75,11 +76,15 @@ export class ReturnedElements {
 }
 
 /** The database, the hash of the list's key and the hash of the element. */
-export type ElementId = readonly [db: number, key: number, element: number];
+type ElementId = readonly [db: number, key: number, element: number];
 
-export function elementId(keyspace: Keyspace, key: Span, element: Span): ElementId {
-  const hashOf = ({ bytes, from, to }: Span): number => keyspace.hashElement(bytes, from, to) >>> 0;
-  return [keyspace.db, hashOf(key), hashOf(element)];
+export function elementId(keyspace: Keyspace, list: Place, { bytes, from, to }: Span): ElementId {
+  const key = keyBytesOf(list);
+  return [
+    databaseOf(list),
+    keyspace.hashElement(key, 0, key.length) >>> 0,
+    keyspace.hashElement(bytes, from, to) >>> 0,
+  ];
 }
 
 /** Whether `one` belongs to the left of `other`, according to the last pop of one of them while the other was in the list. */

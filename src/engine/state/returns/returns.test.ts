@@ -9,6 +9,7 @@ import { limits } from "../../../base/limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { engineVersionMax } from "../../version.ts";
+import { tables } from "../tables/tables.ts";
 import { placeOf } from "./place.ts";
 
 function start() {
@@ -34,7 +35,9 @@ for (const [lines, left] of [
   [["SET q text", "GETDEL q"], "[]"],
   [["RENAME other q"], '["o"]'],
   [["LPOP q", "RENAME other q"], '["o"]'],
-  [["LPOP q", "COPY other q"], '["o"]'],
+  [["LPOP q", "COPY other q REPLACE"], '["o"]'],
+  [["LPOP q", "COPY other q"], '["a", "o"]'],
+  [["LPOP q", "RENAMENX other q"], '["a", "o"]'],
   [["LPOP q", "SORT other ALPHA STORE q"], '["o"]'],
   [["LPOP q", "ZUNIONSTORE q 1 missing"], "[]"],
   [["LPOP q", "EVAL redis.call('restore','q',0,redis.call('dump','other')) 0"], '["o"]'],
@@ -60,8 +63,7 @@ test("a moved element stays in the destination if it was removed from the source
 test("a snapshot contains where a key has moved, and what was removed from it", () => {
   const { engine, run, block } = start();
   block("BZMPOP 0 1 q MIN COUNT 3");
-  for (const line of ["ZADD q 1 a 2 \xff 3 c 4 d", "RENAME q r", "ZREM r \xff", "ZREMRANGEBYSCORE r -inf (2"])
-    run(line);
+  for (const line of ["ZADD q 1 a 2 \xff 3 c 4 d", "RENAME q r", "ZREM r \xff", "ZREM r a"]) run(line);
   const copy = new WaitingClients(loadedCopy(engine)).engine;
   for (const line of ["RENAME r s", "KVORUM UNBLOCK GONE 1"])
     assert.equal(copy.run(...line.split(" ")), run(line));
@@ -71,12 +73,55 @@ test("a snapshot contains where a key has moved, and what was removed from it", 
   );
 });
 
-test("the record of a key is bounded, and an element returns if its removal does not fit", () => {
+test("LREM drops no more equal elements than its count", () => {
+  const { run, block } = start();
+  const leaves = [1, 2, 3].map(() => block("BLPOP q 0"));
+  for (const line of ["RPUSH q a a a", "LREM q 2 a"]) run(line);
+  for (const leave of leaves.reverse()) leave();
+  assert.equal(run("LRANGE q 0 -1"), '["a"]');
+});
+
+for (const [lines, left] of [
+  [["ZREMRANGEBYSCORE q -inf 5"], '["a"]'],
+  [["ZREMRANGEBYLEX q - +"], "[]"],
+  [["ZADD q 5 a", "ZREM q a", "ZREM q b"], "[]"],
+] as const)
+  test(`after ${lines.join(", ")}, putting a member back leaves ${left}`, () => {
+    const { run, block } = start();
+    const leave = block("BZPOPMIN q 0");
+    for (const line of ["ZADD q 1 a 2 b", ...lines]) run(line);
+    leave();
+    assert.equal(run("ZRANGE q 0 -1"), left);
+  });
+
+test("undoing BLMOVE changes no key of another database", () => {
+  const { run, block } = start();
+  for (const line of ["RPUSH to a", "MOVE to 1"]) run(line);
+  const leave = block("BLMOVE q to LEFT LEFT 0");
+  for (const line of ["RPUSH q a b", "MOVE q 1"]) run(line);
+  leave();
+  run("SWAPDB 0 1");
+  assert.deepEqual([run("LRANGE q 0 -1"), run("LRANGE to 0 -1")], ['["b"]', '["a"]']);
+});
+
+test("elements keep their order if their key is renamed between two returns", () => {
+  const { engine, run } = start();
+  for (const line of ["RPUSH q a b c", "LPOP q", "LPOP q"]) run(line);
+  const [revision, ticket] = [engine.revision, run("KVORUM TRACK q 0")];
+  run(`KVORUM RETURN q ${ticket} LEFT ${revision - 1}-0 a`);
+  run("RENAME q r");
+  run(`KVORUM RETURN q ${ticket} LEFT ${revision}-0 b`);
+  assert.equal(run("LRANGE r 0 -1"), '["a", "b", "c"]');
+});
+
+test("the removals of a key are bounded, and a script writes them once", (t) => {
   const { engine, run, block } = start();
   const leave = block("BLPOP q 0");
   run("RPUSH q a");
-  for (let i = 0; i < 200; i++) run(`LREM q 0 ${String(i).padEnd(1_000, "x")}`);
-  assert.ok(JSON.stringify(engine.returns.sources.records.get("\0q")).length <= limits.sourceRecordBytesMax);
+  const writes = t.mock.method(engine.tables, "set");
+  run("EVAL for\ti=1,1000\tdo\tredis.call('lrem','q',0,i)end 0");
+  assert.equal(writes.mock.calls.filter(({ arguments: [table] }) => table === tables.sourceKeys).length, 1);
+  assert.equal(engine.returns.sources.records.get("\0q").removals.length, limits.poppedRemovalsMax);
   leave();
   assert.deepEqual([run("LRANGE q 0 -1"), engine.returns.isTracking], ['["a"]', false]);
 });

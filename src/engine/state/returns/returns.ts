@@ -4,8 +4,7 @@ import type { EngineRules } from "../../version.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { ExpiringRows } from "./expiring-rows.ts";
-import { databaseAt, inDatabase, nowhere, type Place, placeOf } from "./place.ts";
-import type { Removal } from "./removal.ts";
+import { databaseOf, inDatabase, nowhere, type Place, placeOf } from "./place.ts";
 import { ReturnedElements } from "./returned-elements.ts";
 import { SourceKeys } from "./source-keys.ts";
 import { SourceRecords } from "./source-records.ts";
@@ -101,20 +100,27 @@ export class Returns {
 
   flushed(db: number): void {
     for (const sources of this.#both)
-      sources.changePlaces((place) => (databaseAt(place) === db ? nowhere : place));
+      sources.changePlaces((place) => (databaseOf(place) === db ? nowhere : place));
   }
 
   swapped(first: number, second: number): void {
     if (!this.#parts.rules.guardedReturns) return;
     const swap = (db: number): number => (db === first ? second : db === second ? first : db);
     for (const sources of this.#both)
-      sources.changePlaces((place) => inDatabase(place, swap(databaseAt(place))));
+      sources.changePlaces((place) => inDatabase(place, swap(databaseOf(place))));
   }
 
-  /** Called by a command that removes elements by value or score, even from a missing key. */
-  removed(db: number, key: Span, describe: () => Removal): void {
-    if (!this.#parts.rules.guardedReturns) return;
-    for (const sources of this.#both) sources.addRemoval(placeOf(db, key), describe);
+  /** Called by LREM and ZREM, even for a missing key. `most` is as in `Removal`, and `isFound` means that the key had the element. */
+  removed(key: Place, element: string, most: number, isFound: boolean): void {
+    const { rules, context } = this.#parts;
+    if (!rules.guardedReturns) return;
+    for (const sources of this.#both)
+      sources.addRemoval(key, { element, most, revision: context.revision }, isFound ? 0.5 : 1);
+  }
+
+  /** Whether elements may be put back into a key. */
+  tracks(key: Place): boolean {
+    return this.#both.some(({ records }) => records.origins(key).length > 0);
   }
 
   /** See `SourceKeys.changeDeadline`. */

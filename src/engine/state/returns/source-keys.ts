@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { type ApplyContext, hasExpired } from "../../storage/keys/apply-context.ts";
 import { nowhere, type Place } from "./place.ts";
-import type { Removal } from "./removal.ts";
+import type { Removal, RemovalFilter } from "./removal.ts";
 import type { PopRange, RangeRemoval, SourceRecord, SourceRecords } from "./source-records.ts";
 
 /** Where and how the elements of a pop are put back. */
@@ -9,14 +9,15 @@ export interface Target {
   readonly place: Place;
   /** The expiry time that the key would have if it still held the elements; 0 for none. */
   readonly deadline: number;
-  /** The commands that would have removed some of the elements. */
+  /** The commands that would have removed some of the elements, in their order. */
   readonly removals: readonly Removal[];
 }
 
 /** Beyond this many ranges of one key, a pop joins the last one even if their expiry times differ. */
 const rangesMax = 64;
-/** How much larger than `limits.sourceRecordBytesMax` a record may become by following its key. */
-const moveFactor = 16;
+/** A record whose ranges would exceed this size by following their key drops them, which bounds its row. */
+const movedBytesMax = 262_144;
+const bytesPerRange = 100;
 
 /**
  * The lists and sorted sets whose popped elements may be put back. The elements are not in their key, and a pop often
@@ -67,7 +68,7 @@ export class SourceKeys {
     return {
       place: range.place ?? origin,
       deadline: range.deadline,
-      removals: removals.filter((each) => covers(each, range)).map(({ removal }) => removal),
+      removals: removals.filter((each) => covers(each, range)),
     };
   }
 
@@ -103,24 +104,42 @@ export class SourceKeys {
       const record = this.records.get(origin);
       const moved = withPlaces(record, origin, change);
       if (moved === record) continue;
-      const fits = sizeOf(moved) <= moveFactor * limits.sourceRecordBytesMax;
+      const fits = sum(moved.ranges, ({ place = "" }) => bytesPerRange + place.length) <= movedBytesMax;
       const stay = (place: Place): Place => (change(place) === place ? place : nowhere);
       this.records.set(origin, fits ? moved : withPlaces(record, origin, stay));
     }
   }
 
-  /** Applies a command such as ZREM. `describe` is called only if the key is tracked. */
-  addRemoval(key: Place, describe: () => Removal): void {
+  /** Applies LREM or ZREM. A removal that probably matches no popped element has a lower `share` of the limits. */
+  addRemoval(key: Place, removal: Removal, share: number): void {
     for (const origin of this.records.origins(key)) {
       const { ranges, removals } = this.records.get(origin);
-      const isHere = ({ place = origin }: PopRange): boolean => place === key;
-      const last = ranges.findLastIndex(isHere);
-      if (last < 0) continue;
-      const first = ranges.findLastIndex((range, i) => i < last && !isHere(range)) + 1;
-      const added = { first: ranges[first]!.since, last: ranges[last]!.since, removal: describe() };
-      const record = { ranges, removals: [...removals, added] };
-      if (sizeOf(record) <= limits.sourceRecordBytesMax) this.records.set(origin, record);
+      if (removals.length >= share * limits.poppedRemovalsMax) continue;
+      if (sum([...removals, removal], ({ element }) => element.length) > share * limits.poppedRemovalBytesMax)
+        continue;
+      const last = ranges.findLast(({ place = origin }) => place === key)?.since;
+      if (last === undefined) continue;
+      const other = ranges.findLast(
+        ({ since, place = origin }) => since < last && place !== key && place !== nowhere,
+      );
+      const first = ranges.find(({ since }) => since > (other?.since ?? 0))!.since;
+      const isRepeated = removals.some(
+        (each) => each.last === last && each.most === 0 && each.element === removal.element,
+      );
+      if (!isRepeated)
+        this.records.set(origin, { ranges, removals: [...removals, { ...removal, first, last }] });
     }
+  }
+
+  /** Counts the elements that a filter with the removals of `targetOf` has dropped against the limits of those removals. */
+  consume(origin: Place, { used }: RemovalFilter): void {
+    if (used.size === 0) return;
+    const { ranges, removals } = this.records.get(origin);
+    const left = removals.flatMap((removal) => {
+      const count = used.get(removal) ?? 0;
+      return count > 0 && count === removal.most ? [] : { ...removal, most: removal.most - count };
+    });
+    if (ranges.length > 0) this.records.set(origin, { ranges, removals: left });
   }
 
   #isLive({ deadline, place }: PopRange): boolean {
@@ -134,7 +153,13 @@ function covers({ first, last }: RangeRemoval, { since }: PopRange): boolean {
 
 /** Replaces the ranges of a record, and drops the removals that apply to none of them. */
 function withRanges({ removals }: SourceRecord, ranges: readonly PopRange[]): SourceRecord {
-  return { ranges, removals: removals.filter((removal) => ranges.some((range) => covers(removal, range))) };
+  let at = 0;
+  const applies = (removal: RangeRemoval): boolean => {
+    if (at > 0 && ranges[at - 1]!.since >= removal.first) at = 0;
+    while (at < ranges.length && ranges[at]!.since < removal.first) at++;
+    return at < ranges.length && covers(removal, ranges[at]!);
+  };
+  return { ranges, removals: removals.filter(applies) };
 }
 
 /** Moves the ranges of a record. A deleted range stays only to mark the end of an earlier one. */
@@ -150,6 +175,6 @@ function withPlaces(record: SourceRecord, origin: Place, change: (place: Place) 
   return withRanges(record, ranges);
 }
 
-function sizeOf(record: SourceRecord): number {
-  return JSON.stringify(record).length;
+function sum<Item>(items: readonly Item[], sizeOf: (item: Item) => number): number {
+  return items.reduce((total, item) => total + sizeOf(item), 0);
 }

@@ -15,16 +15,20 @@ export interface PopRange {
 }
 
 /** A removal that applies to the ranges whose `since` is between `first` and `last`. */
-export interface RangeRemoval {
+export interface RangeRemoval extends Removal {
   readonly first: number;
   readonly last: number;
-  readonly removal: Removal;
 }
 
 /** The pops from one key, and the removals since, both in ascending order. */
 export interface SourceRecord {
   readonly ranges: readonly PopRange[];
   readonly removals: readonly RangeRemoval[];
+}
+
+/** Whether a record has no removals and no range that has moved, like all records before engine version 11. */
+export function isPlain({ ranges, removals }: SourceRecord): boolean {
+  return removals.length === 0 && ranges.every(({ place }) => place === undefined);
 }
 
 const empty: SourceRecord = { ranges: [], removals: [] };
@@ -39,7 +43,7 @@ export class SourceRecords {
   /** The records that the running transaction has replaced. */
   readonly #replaced = new Map<Place, SourceRecord>();
 
-  /** `save` is called for each change, but not for an undo. */
+  /** `save` is called for each change, but not for an undo. A transaction saves a record that is not plain once, at its commit. */
   constructor(context: ApplyContext, save?: (origin: Place, record: SourceRecord) => void) {
     this.#context = context;
     this.#save = save;
@@ -57,7 +61,7 @@ export class SourceRecords {
   set(origin: Place, record: SourceRecord): void {
     if (this.#context.isUndoable && !this.#replaced.has(origin)) this.#replaced.set(origin, this.get(origin));
     this.#put(origin, record);
-    this.#save?.(origin, record);
+    if (!this.#context.isUndoable || isPlain(record)) this.#save?.(origin, record);
   }
 
   /** The records that may have ranges at `place`, or all records. The order differs between members. */
@@ -68,12 +72,15 @@ export class SourceRecords {
   }
 
   commit(): void {
-    if (this.#replaced.size > 0) this.#replaced.clear();
+    if (this.#replaced.size === 0) return;
+    for (const origin of this.#replaced.keys())
+      if (!isPlain(this.get(origin))) this.#save?.(origin, this.get(origin));
+    this.#replaced.clear();
   }
 
   undo(): void {
     for (const [origin, record] of this.#replaced) this.#put(origin, record);
-    this.commit();
+    this.#replaced.clear();
   }
 
   /** Replaces all records. */

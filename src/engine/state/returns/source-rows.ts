@@ -2,7 +2,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import type { Place } from "./place.ts";
-import type { PopRange, SourceRecord } from "./source-records.ts";
+import { isPlain, type PopRange, type SourceRecord } from "./source-records.ts";
 
 const rangeBytes = 24;
 /** Precedes a value that is JSON. No range starts with these bytes, because pops have positive numbers. */
@@ -10,14 +10,13 @@ const jsonMark = "\0".repeat(8);
 
 /**
  * Stores a replicated record as a row, whose key is its place. The value has three little-endian doubles per range,
- * or is JSON if the record has removals or a range has moved.
+ * or is JSON if the record is not plain.
  */
 export function saveSource(store: Tables, origin: Place, record: SourceRecord): void {
   const key = spanOfText(origin);
   const { ranges, removals } = record;
   if (ranges.length === 0) store.delete(tables.sourceKeys, key);
-  else if (removals.length === 0 && ranges.every(({ place }) => place === undefined))
-    store.set(tables.sourceKeys, key, encode(ranges));
+  else if (isPlain(record)) store.set(tables.sourceKeys, key, encode(ranges));
   else store.set(tables.sourceKeys, key, spanOfText(jsonMark + JSON.stringify({ ranges, removals })));
 }
 

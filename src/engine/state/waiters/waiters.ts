@@ -22,6 +22,7 @@ import {
   groupClaimers,
   groupOf,
   isServed,
+  keyOf,
   placeAt,
   type QueuedWaiter,
   type Waiter,
@@ -234,8 +235,8 @@ export class Waiters {
     this.#markKeysReady(waiter);
   }
 
-  #markKeysReady({ db, args, firstKey, endKey }: Waiter): void {
-    for (let key = firstKey; key < endKey; key++) this.#ready.push(awaitedKey(db, args.text(key)));
+  #markKeysReady(waiter: Waiter): void {
+    for (let key = waiter.firstKey; key < waiter.endKey; key++) this.#ready.push(keyOf(waiter, key));
   }
 
   // Held replies
@@ -303,7 +304,7 @@ export class Waiters {
   #markReservationsReady(waiter: Waiter, { shares }: Reserved): void {
     this.presence.addOlderData();
     for (const key of shares.keys())
-      this.#ready.push({ ...awaitedKey(waiter.db, waiter.args.text(key)), reservationsOf: groupOf(waiter) });
+      this.#ready.push({ ...keyOf(waiter, key), reservationsOf: groupOf(waiter) });
   }
 
   // Lookups
