@@ -153,6 +153,8 @@ const margins: Limits<readonly number[]> = {
   waitersMax: [256],
   waiterBytesMax: [1_024],
   returnedElementsMax: [1_024],
+  poppedRemovalsMax: [16],
+  poppedRemovalBytesMax: [1_024],
   movedElementDepthMax: [64],
   deletedLibrariesBytesMax: [1_024],
   leasesMax: [256],

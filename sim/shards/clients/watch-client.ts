@@ -2,47 +2,50 @@ import { ReplyError } from "../../../src/protocol/reply.ts";
 import type { Connection } from "./connection.ts";
 import { RedisClient } from "./redis-client.ts";
 
-/** Ways to change a key, with `K` in its place. The last leaves a missing key missing. */
-const changes = [["SET K 1"], ["APPEND K 1"], ["SET K 1", "DEL K"]];
-
 /**
  * Checks invariant 40 while keys move: EXEC does not execute after a failed WATCH, or after another connection has
- * changed the watched key.
+ * changed the watched key. Each round has a new key, which the late writes of earlier rounds cannot change.
  */
 export class WatchClient extends RedisClient {
+  #keyCount = 0;
+
   protected async work(): Promise<void> {
-    const key = this.#pickKey();
+    const key = this.#newKey();
     await this.connected(key, (connection) => this.#round(connection, key));
   }
 
   async #round(connection: Connection, key: string): Promise<void> {
     const { random } = this;
+    if (random.chance(0.4)) await this.call(connection, key, ["SET", key, "1"]);
     const watched = await this.call(connection, key, ["WATCH", key]);
     await this.pause(random.pick([0, 0, 20, 200]));
-    const isChanged = random.chance(0.5) && (await this.#change(key));
+    let change = random.chance(0.6) && (await this.#write(["SET", key, "2"])) ? "was set" : "";
+    // A member notices that a missing key was created and deleted again only if it has applied that, as it has after a read.
+    if (change !== "" && random.chance(0.5) && (await connection.send(["GET", key])) === "2") {
+      await this.#write(["DEL", key]);
+      change = "was set, read and deleted";
+    }
     await this.pause(random.pick([0, 0, 20, 200]));
     // The transaction may belong to another shard, or to none.
-    const command = random.pick([["DEL", key], ["GET", key], ["DEL", this.#pickKey()], ["PING"]]);
+    const command = random.pick([["DEL", key], ["GET", key], ["DEL", this.#newKey()], ["PING"]]);
     const [begun, , result] = await connection.pipeline([["MULTI"], command, ["EXEC"]]);
     if (begun !== "OK") connection.close();
-    if (!Array.isArray(result) || (watched === "OK" && !isChanged)) return;
-    const cause =
-      watched instanceof ReplyError ? `WATCH ${key} got ${watched.message}` : `${key} has changed`;
-    this.parts.failed(
-      `${connection.address} has executed EXEC with ${command.join(" ")}, although ${cause}.`,
-    );
+    const cause = watched instanceof ReplyError ? `got ${watched.message}` : change;
+    if (Array.isArray(result) && cause !== "")
+      this.parts.failed(
+        `${connection.address} has executed ${command.join(" ")} in EXEC, although the watched ${key} ${cause}.`,
+      );
   }
 
-  /** Changes a key at a random node. Returns whether that was acknowledged. */
-  async #change(key: string): Promise<boolean> {
+  /** Sends a write to a random node. Returns whether it was acknowledged. */
+  async #write(words: readonly string[]): Promise<boolean> {
     const writer = this.dial(this.pickNode().client);
-    const commands = this.random.pick(changes).map((line) => line.replace("K", key).split(" "));
-    const [reply] = (await this.use(writer, () => writer.pipeline(commands))) ?? [];
+    const reply = await this.use(writer, () => writer.send(words));
     writer.close();
     return reply !== undefined && !(reply instanceof ReplyError);
   }
 
-  #pickKey(): string {
-    return `${this.parts.workload.pickTag(this.random)}${this.name}`;
+  #newKey(): string {
+    return `${this.parts.workload.pickTag(this.random)}${this.name}.${this.#keyCount++}`;
   }
 }
