@@ -1,13 +1,12 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
 import { test } from "node:test";
-import { Worker } from "node:worker_threads";
+import { promisify } from "node:util";
 import { limits } from "../../src/base/limits.ts";
-import { scenario } from "../mutants/scenarios/baseline.ts";
 import { wholeNodeLimits } from "../shards/plan.ts";
-import { features } from "./feature-clients.ts";
 import { drawnLimits } from "./low-limits.ts";
-import type { RunOptions } from "./options.ts";
+import type { RunSize } from "./options.ts";
 
 /** The limits that `drawLimits` does not lower, by reason. */
 const fixed: Readonly<Record<string, string>> = {
@@ -32,12 +31,10 @@ const fixed: Readonly<Record<string, string>> = {
 };
 const listed = Object.values(fixed).flatMap((names) => names.trim().split(/\s+/));
 
-/** Uses a thread, because a node that is killed while it starts leaves a real timer that would keep this process alive. */
-async function limitsReadBy(options: RunOptions): Promise<string[]> {
-  const worker = new Worker(new URL("./limit-reads-worker.js", import.meta.url), { workerData: options });
-  const [read] = await once(worker, "message");
-  await worker.terminate();
-  return read;
+async function limitsReadBy(size: RunSize): Promise<string[]> {
+  const script = join(import.meta.dirname, "limit-reads-main.js");
+  const { stdout } = await promisify(execFile)(process.execPath, [script, JSON.stringify(size)]);
+  return stdout.split(" ");
 }
 
 test("each listed limit exists, and is not drawn", () => {
@@ -52,7 +49,7 @@ for (const [kind, size] of [
   ["shards", { seconds: 1, voters: 1, shards: 2 }],
 ] as const)
   test(`each limit that a run with ${kind} reads is lowered by some seeds, or has a reason not to be`, async () => {
-    const read = await limitsReadBy(scenario(size, { features }));
+    const read = await limitsReadBy(size);
     assert.ok(read.length > 100, `${read.length} limits were read`);
     const known = [...drawnLimits, ...Object.keys(wholeNodeLimits), ...listed];
     assert.deepEqual(

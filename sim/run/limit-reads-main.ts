@@ -1,6 +1,7 @@
-// A thread that performs the run in `workerData`, and posts the names of the limits that production code has read.
-import { parentPort, workerData } from "node:worker_threads";
+// Performs a run of the size in the JSON argument, and prints the names of the limits that production code has read.
 import { limits } from "../../src/base/limits.ts";
+import { scenario } from "../mutants/scenarios/baseline.ts";
+import { features } from "./feature-clients.ts";
 import { runOf } from "./run-of.ts";
 
 const read = new Set<string>();
@@ -16,5 +17,6 @@ for (const name of Object.keys(values))
       values[name] = value;
     },
   });
-await runOf(1, workerData).run();
-parentPort!.postMessage([...read]);
+await runOf(1, scenario(JSON.parse(process.argv[2]!), { features })).run();
+// A node that is killed while it starts leaves a real timer that would keep the process alive.
+process.stdout.write([...read].join(" "), () => process.exit());
