@@ -93,9 +93,10 @@ function undoWithLaterPops(
   // Starting with the last pop restores the order of a list.
   for (const waiter of [...held, ...later].sort((a, b) => b.state.revision - a.state.revision)) {
     const isUndone = executor.undo(waiter);
-    if (!ids.has(waiter.id)) {
-      if (isUndone) state.waiters.withdraw(waiter);
-    } else if (!isUndone) {
+    if (isUndone) {
+      if (!ids.has(waiter.id)) state.waiters.withdraw(waiter);
+    } else if (ids.has(waiter.id) || state.rules.guardedReturns) {
+      // A later pop ends too, because a second attempt could put back an element that LREM has dropped.
       sendHeld(state, waiter);
       answered.add(waiter);
     }

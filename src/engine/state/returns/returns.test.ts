@@ -73,13 +73,22 @@ test("a snapshot contains where a key has moved, and what was removed from it", 
   );
 });
 
-test("LREM drops no more equal elements than its count", () => {
-  const { run, block } = start();
-  const leaves = [1, 2, 3].map(() => block("BLPOP q 0"));
-  for (const line of ["RPUSH q a a a", "LREM q 2 a"]) run(line);
-  for (const leave of leaves.reverse()) leave();
-  assert.equal(run("LRANGE q 0 -1"), '["a"]');
-});
+for (const [push, remove, left] of [
+  ["RPUSH q a a a", "LREM q 2 a", '["a"]'],
+  ["RPUSH q a b c d", "LREM q 1 b", '["a", "c", "d"]'],
+] as const)
+  for (const order of [
+    [0, 1, 2],
+    [2, 1, 0],
+    [0, 2, 1],
+  ])
+    test(`after ${push} and ${remove}, workers that disconnect in the order ${order} leave ${left}`, () => {
+      const { run, block } = start();
+      const leaves = order.map(() => block("BLPOP q 0"));
+      for (const line of [push, remove]) run(line);
+      for (const worker of order) leaves[worker]!();
+      assert.equal(run("LRANGE q 0 -1"), left);
+    });
 
 for (const [lines, left] of [
   [["ZREMRANGEBYSCORE q -inf 5"], '["a"]'],
