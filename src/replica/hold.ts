@@ -37,6 +37,7 @@ export const holdReasons = {
   subscription: "never",
   throttle: "never",
   tracking: "never",
+  watchedKeys: "never",
 } as const;
 
 export type HoldReason = keyof typeof holdReasons;

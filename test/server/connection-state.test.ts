@@ -120,6 +120,13 @@ test("EXEC fails if a watched key was created and deleted again", async () => {
     await other(remove);
     assert.equal((await send("MULTI; PING; EXEC")).at(-1), expected, create);
   }
+  // The follower has not applied these writes when it gets EXEC.
+  await send("WATCH k; MULTI; PING");
+  const { member } = cluster.nodes.get(leader === "n1" ? "n2" : "n1")!.durable;
+  cluster.delays = () => [20];
+  await other("SET k 1; DEL k");
+  assert.ok(member!.store.revision < otherNode.server.replica.store.revision);
+  assert.deepEqual(await send("EXEC"), ["null"]);
   const { events } = node.server.replica.store;
   assert.equal(events.isHeard, false);
   await leaving("WATCH k; QUIT");

@@ -20,11 +20,8 @@ export class WatchClient extends RedisClient {
     const watched = await this.call(connection, key, ["WATCH", key]);
     await this.pause(random.pick([0, 0, 20, 200]));
     let change = random.chance(0.6) && (await this.#write(["SET", key, "2"])) ? "was set" : "";
-    // A member notices that a missing key was created and deleted again only if it has applied that, as it has after a read.
-    if (change !== "" && random.chance(0.5) && (await connection.send(["GET", key])) === "2") {
-      await this.#write(["DEL", key]);
-      change = "was set, read and deleted";
-    }
+    if (change !== "" && random.chance(0.5) && (await this.#write(["DEL", key])))
+      change = "was set and deleted";
     await this.pause(random.pick([0, 0, 20, 200]));
     // The transaction may belong to another shard, or to none.
     const command = random.pick([["DEL", key], ["GET", key], ["DEL", this.#newKey()], ["PING"]]);

@@ -178,6 +178,8 @@ export class Transaction {
   branch: "" | "if" | "else" = "";
   /** Whether a WATCH has failed, or a command was rejected while being queued. If so, EXEC executes nothing. */
   isBroken = false;
+  /** Whether this member has applied the writes that were acknowledged before EXEC, or the error that prevented that. */
+  caughtUp: boolean | string = false;
 
   constructor(db: number) {
     this.db = db;

@@ -34,6 +34,12 @@ export class Watches {
     return [...this.#keys.values()];
   }
 
+  /** Whether a key was missing at WATCH, and this member has not seen it since. */
+  get hasMissingKey(): boolean {
+    for (const { revision } of this.#keys.values()) if (revision === 0) return true;
+    return false;
+  }
+
   /** Whether every WATCH since the last `clear` is in force. Repeating one does not cover the changes in between. */
   get isComplete(): boolean {
     return !this.isLastMissing && !this.#isEarlierMissing;
