@@ -43,6 +43,8 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/shards/departure.",
     // Replication and replay
     "sim/costs/",
+    "sim/run/determinism.",
+    "sim/run/low-limits.",
     "src/engine/determinism.",
     "test/museum/",
     "test/raft/storm.",
