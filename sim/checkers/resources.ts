@@ -73,7 +73,9 @@ export function boundsAtRest(nodes: number): Bounds {
     ...each("LeaseHolders.recent LeaseHolders.older", limits.leaseHoldersKept),
     "LagHistory.marks": defaults.lagMarks,
     "Pauses.periods": limits.pausesMax,
-    ...each("PendingWork.msBySignature ScriptGrowth.bytesBySignature", limits.signaturesMax + 1),
+    // The limit is checked before each batch or script adds its signatures.
+    "PendingWork.msBySignature": limits.signaturesMax + commands.length,
+    "ScriptGrowth.bytesBySignature": limits.signaturesMax + 1,
     "CommitTimes.samples": limits.commitTimesMax,
     "RecentSpans.uses": limits.slotSpansMax,
     // One sample per tick of 100 ms.
@@ -123,7 +125,11 @@ export function boundsWithShards(nodes: number, shards: number): Bounds {
     ...each("RequestPool.outgoing RequestPool.outgoing[] RequestPool.incoming", nodes),
     ...each("PubSubBridge.links PubSubBridge.gateways", nodes),
     ...each("PeerDecoder.head PeerDecoder.length FrameStream.neededBytes FieldReader.bytes", 256),
-    timers: 8 + 2 * nodes,
+    // A few kinds of log lines may await their summaries.
+    timers: 16 + 2 * nodes,
+    // The last observation of each other member.
+    "MemberBarrier.silent": nodes,
+    "HealthMonitor.received[].alarms": 4 * nodes,
 
     // The map of shards, and estimates of their sizes.
     ...each("Directory.others Directory.map ShardState.locations tables.shardRecords", shards),
