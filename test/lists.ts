@@ -13,6 +13,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/http/dashboard-api.",
     "test/http/monitoring.",
     "test/security/",
+    "test/server/full-store.",
     "test/server/json.",
     "test/server/opening.",
     "test/shards/routing.",

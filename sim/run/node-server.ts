@@ -42,7 +42,7 @@ export function serverOf(
     get: () => {
       if (!nodeProcess.node.hasMemoryLimit) return 0;
       const reservedBytes = engine.etcdDatabase === 0 ? 0 : engine.etcdKeyspace.usedBytes;
-      return engine.recordBytes - reservedBytes + engine.eviction.looseBytes;
+      return engine.recordBytes - reservedBytes;
     },
   });
   void server.listen(nodeProcess.id, clientPort);

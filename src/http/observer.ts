@@ -108,7 +108,7 @@ function nodeMetricsOf(server: ServerContext): NodeMetrics {
     appliedIndex: replica.appliedIndex ?? store.revision,
     lastIndex: status?.lastIndex ?? store.revision,
     keys: ownKeyCount(replica),
-    dataBytes: store.residentBytes,
+    dataBytes: server.budget.dataBytes,
     usedBytes: server.usedBytes(),
     usedBytesMax: settings.maxmemoryBytes === 0 ? 0 : settings.maxmemoryBytes + server.budget.etcdBytes,
     clients: clients.size,

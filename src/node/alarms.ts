@@ -64,15 +64,13 @@ export class LocalAlarms {
    * Returns the memory alarm, if any. A full cache raises none as long as eviction frees memory for writes.
    */
   #memoryAlarm(): Alarm | undefined {
-    const { settings, budget, evictor, replica, stats, clock } = this.#server;
+    const { settings, budget, evictor, stats, clock } = this.#server;
     const oomErrors = stats.errors.get("OOM") ?? 0;
     if (oomErrors > this.#oomErrors) this.#lastOomMs = clock.monotonicMs();
     this.#oomErrors = oomErrors;
     const { maxmemoryBytes, maxmemoryPolicy } = settings;
     if (maxmemoryBytes === 0) return undefined;
-    // Memory that deleted keys have freed is still allocated, but new keys can use it.
-    const isNearlyFull =
-      budget.countedBytes - replica.store.eviction.looseBytes > nearlyFull * maxmemoryBytes;
+    const isNearlyFull = budget.countedBytes > nearlyFull * maxmemoryBytes;
     const advice = settings.hasDefaultLimit
       ? containerAdvice
       : "Raise maxmemory on all members, or delete keys.";

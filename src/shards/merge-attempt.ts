@@ -70,7 +70,7 @@ export class MergeAttempt {
     const { own, server } = this.#parts;
     const { shard, first, last } = own.state.ownership;
     const { countedBytes, programBytes } = server.budget;
-    const bytes = countedBytes - programBytes - server.replica.store.eviction.looseBytes;
+    const bytes = countedBytes - programBytes;
     const fields = { ticket: this.plan.ticket, shard, first, last, bytes, sequence: ++this.#sequence };
     for (; ; await sleep(server.clock, 2 * retryMs)) {
       const { isOpen, isSwept } = await this.#ask("begin-import", fields);

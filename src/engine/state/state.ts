@@ -339,7 +339,7 @@ export class State {
    */
   maintain(): boolean {
     if (this.isWritingInSlices) return true;
-    const hadGarbage = this.tables.collectGarbage();
+    const hadGarbage = this.tables.compact();
     const hadCompacted = this.history.maintain();
     return this.databases.maintain() || hadGarbage || hadCompacted;
   }

@@ -76,6 +76,7 @@ test("memory of an evicted collection that a snapshot retains does not cause fur
   const image = new SnapshotImage(c.engine);
   const before = c.engine.eviction.looseBytes;
   c.run("KVORUM", "EVICT", "ALLKEYS", "k");
+  while (c.engine.eviction.collectGarbage());
   const credited = c.engine.eviction.looseBytes - before;
   image.close();
   assert.ok(credited > 200_000, `${credited} bytes`);

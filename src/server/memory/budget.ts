@@ -29,7 +29,17 @@ export class MemoryBudget {
 
   tick(): void {
     if (this.#settings.hasDefaultLimit) this.#surplus.tick();
+    this.updatePressure();
     this.wasExhausted = this.isExhausted;
+  }
+
+  /** Makes the engine release the memory of deleted data sooner, from when the store is nearly full until it is half empty. */
+  updatePressure(): void {
+    const { eviction } = this.#replica.store;
+    const { maxmemoryBytes } = this.#settings;
+    const share = maxmemoryBytes === 0 ? 0 : this.#residentBytes / maxmemoryBytes;
+    eviction.isTight = share > (eviction.isTight ? relaxedShare : tightShare);
+    if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
   }
 
   /** See `SplitSurplus`. A split does not change an explicit maxmemory. */
@@ -53,14 +63,37 @@ export class MemoryBudget {
     return Math.min(this.#stats.emptyProcessBytes, limits.programBytesMax);
   }
 
+  /** The memory that counts toward maxmemory. That of deleted data does not, even before it is released. */
   get countedBytes(): number {
+    const surplusBytes = this.#surplusBytes;
+    return this.#residentBytes - Math.max(0, this.#replica.store.eviction.looseBytes - surplusBytes);
+  }
+
+  /** The memory of the current data, whether or not it counts toward maxmemory. */
+  get dataBytes(): number {
+    const { residentBytes, eviction } = this.#replica.store;
+    return residentBytes - eviction.looseBytes;
+  }
+
+  /** `countedBytes`, and the memory of deleted data that is not released yet. */
+  get #residentBytes(): number {
+    const { residentBytes } = this.#replica.store;
+    return this.programBytes + residentBytes - this.etcdBytes - this.#excessBytes - this.#surplusBytes;
+  }
+
+  /** The bytes that can be added before the memory of deleted data has to be released, to protect the container or machine. */
+  get headroomBytes(): number {
+    const { maxmemoryBytes, memoryBytes } = this.#settings;
     return (
-      this.programBytes +
-      this.#replica.store.residentBytes -
-      this.etcdBytes -
-      this.#excessBytes -
-      this.#surplusBytes
+      maxmemoryBytes +
+      Math.max(memoryBytes, limits.containerBytesSafe) * unreleasedShare -
+      this.#residentBytes
     );
+  }
+
+  /** Like `freeBytes`, but releases no memory, so it is allowed during a command. */
+  get availableBytes(): number {
+    return Math.min(this.#settings.maxmemoryBytes - this.countedBytes, this.headroomBytes);
   }
 
   /** Whether leases have used up their share of maxmemory. */
@@ -148,14 +181,40 @@ export class MemoryBudget {
   }
 
   /**
-   * Returns the free bytes below maxmemory, negative if it is exceeded. In that case, spare empty pages are
-   * released first.
+   * Returns the bytes that writes may add, negative if the store is full. In that case, it first releases the memory of
+   * deleted data, for a limited time. Must not be called during a command.
    */
   freeBytes(): number {
-    const freeBytes = this.#settings.maxmemoryBytes - this.countedBytes;
+    const freeBytes = this.availableBytes;
     if (freeBytes >= 0) return freeBytes;
-    this.#replica.store.eviction.dropSpares();
-    return this.#settings.maxmemoryBytes - this.countedBytes;
+    if (this.#releaseWhile(() => this.availableBytes < 0)) return this.availableBytes;
+    // A write that has done its share of the defragmentation does not wait for the rest.
+    return Math.min(0, this.#settings.maxmemoryBytes - this.countedBytes);
+  }
+
+  /** Releases the memory of deleted data while `headroomBytes` is negative, for a limited time. Must not be called during a command. */
+  restoreHeadroom(): void {
+    this.#releaseWhile(() => this.headroomBytes < 0);
+  }
+
+  /** Returns false if it has run out of time. */
+  #releaseWhile(isNeeded: () => boolean): boolean {
+    const { store, availability } = this.#replica;
+    const { eviction } = store;
+    for (let steps = 0; steps < releaseStepsMax; steps++) {
+      if (!isNeeded() || !availability.hasData) return true;
+      eviction.isTight = true;
+      if (eviction.spareBytes > 0) eviction.dropSpares();
+      else if (!eviction.collectGarbage() && !eviction.compact()) return true;
+    }
+    return false;
+  }
+
+  /** Frees deleted collections, for a limited time, so that `dataBytes` no longer includes them. */
+  collectGarbage(): void {
+    const { store, availability } = this.#replica;
+    for (let steps = 0; steps < garbageStepsMax && availability.hasData; steps++)
+      if (!store.eviction.collectGarbage()) return;
   }
 
   /**
@@ -189,6 +248,15 @@ export class MemoryBudget {
   }
 }
 
+/** The fraction of the container or machine by which the memory of deleted data may exceed maxmemory. */
+const unreleasedShare = 1 / 32;
+/** The most steps of 10 to 30 µs for which one write waits until that memory is released. */
+const releaseStepsMax = 1_000;
+/** The most steps for which INFO waits until deleted collections are freed. They free 400 MB in about 20 ms. */
+const garbageStepsMax = 100;
+/** The fractions of maxmemory above which memory becomes tight, and below which that ends. */
+const tightShare = 0.9;
+const relaxedShare = 0.5;
 /** Maximum fraction of the memory available for data that the history may use. */
 const historyShare = 0.1;
 /** The same for leases, and again for sessions and cached scripts together. Eviction cannot free any of them. */

@@ -15,7 +15,10 @@ type MemorySettings = Pick<
   Partial<Pick<Settings, "isMaxmemoryDefault">>;
 
 /** What the evictor needs from the memory budget. */
-type Budget = Pick<MemoryBudget, "countedBytes" | "overdueBytes" | "overdueChanges">;
+type Budget = Pick<
+  MemoryBudget,
+  "countedBytes" | "updatePressure" | "restoreHeadroom" | "overdueBytes" | "overdueChanges"
+>;
 
 /**
  * Keeps the data below maxmemory by evicting keys, if `maxmemory-policy` allows it. The member that receives
@@ -84,7 +87,7 @@ export class Evictor {
     this.#applySettings();
     this.#creditBytes = 0;
     this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
-    this.#updateMemoryPressure();
+    this.#budget.updatePressure();
     // New writes must not overtake the held ones.
     this.isBehind = this.#held.size > 0;
     if (this.isBehind) this.#clock.nextTurn(() => this.#release());
@@ -214,7 +217,7 @@ export class Evictor {
     this.#members = Math.max(1, status?.configuration.members.length ?? 1);
     this.#creditBytes = 0;
     this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
-    this.#updateMemoryPressure();
+    this.#budget.updatePressure();
     if (!this.#replica.availability.hasLeader) return;
     const queue = this.#queue;
     // After a failure, an empty command probes whether the log accepts commands again.
@@ -248,15 +251,10 @@ export class Evictor {
     return replica.leads && (!this.isCatchingUp || replica.status?.configuration.members.length === 1);
   }
 
-  /**
-   * The bytes by which the data exceeds maxmemory. History that is about to be trimmed is excluded. So is
-   * fragmented memory, since evicting keys would only increase it.
-   */
+  /** The bytes by which the data exceeds maxmemory. History that is about to be trimmed is excluded. */
   get #overBytes(): number {
     const { countedBytes, overdueBytes } = this.#budget;
-    return (
-      countedBytes - overdueBytes - this.#replica.store.eviction.looseBytes - this.#settings.maxmemoryBytes
-    );
+    return countedBytes - overdueBytes - this.#settings.maxmemoryBytes;
   }
 
   get #windowBytes(): number {
@@ -269,6 +267,7 @@ export class Evictor {
 
   /** Evicts enough for the writes in flight plus some headroom, and stores the headroom in `#creditBytes`. */
   #evictForWrites(): void {
+    this.#budget.restoreHeadroom();
     this.#trimHistory();
     const { comingBytes, goingBytes } = this.#queue;
     const deficitBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
@@ -298,7 +297,7 @@ export class Evictor {
     // empty the cache.
     if (eviction.hasGarbage) eviction.tidy();
     if (eviction.hasGarbage) return 0;
-    this.#updateMemoryPressure();
+    this.#budget.updatePressure();
     const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
     const victims = eviction.choose(wanted, limits.evictedPerCommand);
     const scope = Buffer.from(eviction.policy?.isVolatile ? "VOLATILE" : "ALLKEYS");
@@ -359,14 +358,6 @@ export class Evictor {
     });
   }
 
-  /** Makes defragmentation more aggressive near the limit, and releases spare memory above it. */
-  #updateMemoryPressure(): void {
-    const { eviction } = this.#replica.store;
-    const share = this.isOn ? this.#budget.countedBytes / this.#settings.maxmemoryBytes : 0;
-    eviction.isTight = share > tightShare;
-    if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
-  }
-
   #applySettings(): void {
     const { eviction } = this.#replica.store;
     const { maxmemoryPolicy, maxmemorySamples, lfuLogFactor, lfuDecayMinutes } = this.#settings;
@@ -391,5 +382,3 @@ const stepBytesMax = 262_144;
 const policyMsMax = 1_000;
 /** The time allowed for replicating a write of unpredictable size, in server ticks of 100 ms. */
 const growthTicksMax = 50;
-/** The fraction of maxmemory above which defragmentation becomes more aggressive. */
-const tightShare = 0.9;

@@ -35,15 +35,18 @@ export class Releaser {
     return this.#isPurging || this.#isDefragmenting;
   }
 
-  tick(): void {
+  /** `isUrgent` means that the memory of deleted data threatens to exhaust the container. */
+  tick(isUrgent: boolean): void {
     if (!this.#replica.availability.hasData) return;
     releaseScratch();
     const { eviction } = this.#replica.store;
     const nowMs = this.#clock.monotonicMs();
     // Defragmentation is paced by writes, and would take minutes without them.
-    for (let steps = 0; steps < tidyStepsMax; steps++) {
+    const factor = isUrgent ? urgentFactor : 1;
+    for (let steps = 0; steps < factor * tidyStepsMax; steps++) {
       this.#isDefragmenting = eviction.tidy();
-      if (!this.#isDefragmenting || this.#clock.monotonicMs() - nowMs >= tidyMsMax) break;
+      if (isUrgent) eviction.dropSpares();
+      if (!this.#isDefragmenting || this.#clock.monotonicMs() - nowMs >= factor * tidyMsMax) break;
     }
     if (nowMs < this.#dueMs && (!this.#isPurging || eviction.hasGarbage)) return;
     this.#dueMs = nowMs + intervalMs;
@@ -64,3 +67,4 @@ const freedBytesMin = 8_388_608;
 /** The limits of the background work in a tick of 100 ms. A step moves up to 64 records. */
 const tidyStepsMax = 200;
 const tidyMsMax = 2;
+const urgentFactor = 12;

@@ -11,7 +11,7 @@ interface Parts {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
-  readonly budget: Pick<MemoryBudget, "freeBytes" | "countedBytes" | "isExhausted">;
+  readonly budget: Pick<MemoryBudget, "freeBytes" | "availableBytes" | "isExhausted">;
   readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
 }
 
@@ -31,7 +31,7 @@ export class Reservations implements ScriptMemory {
   #reservedBytes = 0;
   /** The cached limit for `#reservedBytes`; 0 if it has to be recomputed. */
   #shareBytes = 0;
-  /** The memory in use at a revision. Summing it for each script of a pipeline would be slow. */
+  /** The free memory at a revision. Summing it for each script of a pipeline would be slow. */
   #counted: { readonly revision: number; readonly bytes: number } | undefined;
   #members = 1;
   #isWaiting = false;
@@ -59,10 +59,10 @@ export class Reservations implements ScriptMemory {
 
   /** The free memory below maxmemory, computed once for each revision and event loop iteration. */
   get freeBytes(): number {
-    const { settings, budget, replica } = this.#parts;
+    const { budget, replica } = this.#parts;
     const { revision } = replica.store;
-    if (this.#counted?.revision !== revision) this.#counted = { revision, bytes: budget.countedBytes };
-    return settings.maxmemoryBytes - this.#counted.bytes;
+    if (this.#counted?.revision !== revision) this.#counted = { revision, bytes: budget.availableBytes };
+    return this.#counted.bytes;
   }
 
   allowance(): readonly [softBytes: number, hardBytes: number] {

@@ -28,7 +28,6 @@ function evict(x: Execution): void {
     const handle = peekKey(x, i);
     if (handle === 0 || state.shard.isFrozenForMerge || !state.eviction.mayGo(keyspace, handle, isVolatile))
       continue;
-    state.eviction.goes(keyspace, handle);
     removeRecord(x, handle);
     removed++;
   }

@@ -5,7 +5,6 @@ import { clusterTimeOf } from "../../storage/keys/deadline.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
   bytesOf,
-  createdOf,
   deadlineOf,
   isEtcdKey,
   keyLength,
@@ -16,7 +15,7 @@ import {
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { treeBytesOf } from "../../types/size.ts";
-import type { ActiveSnapshot, State } from "../state.ts";
+import type { State } from "../state.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 
@@ -46,8 +45,6 @@ export class Eviction {
   readonly accesses: Accesses;
   readonly #state: State;
   #seed = 1;
-  /** Bytes of evicted collections that stay in memory until the snapshot in progress ends. */
-  readonly #retainedBytes = new WeakMap<ActiveSnapshot, number>();
 
   constructor(state: State, accesses: Accesses) {
     this.#state = state;
@@ -69,16 +66,14 @@ export class Eviction {
     this.accesses.begin(kind, this.#state.now);
   }
 
-  /** Bytes within maxmemory that eviction cannot free: fragmentation, and data retained only for a snapshot or a read. */
+  /** The resident bytes that hold no current data, except in a reserved etcd database: fragmentation, and data retained only for a snapshot or a read. */
   get looseBytes(): number {
     const { image, etcdDatabase: db, etcdKeyspace, history } = this.#state;
     let { gapBytes } = this.#state;
     if (db !== 0) gapBytes -= etcdKeyspace.gapBytes + history.residentBytesOf(db) - history.bytesOf(db);
     for (const { db: each, nodes } of this.#state.keyspaces)
-      if (!this.#state.isReservedForEtcd(each)) gapBytes += nodes.heldBytes;
-    return image === undefined
-      ? gapBytes
-      : gapBytes + image.residentBytes + (this.#retainedBytes.get(image) ?? 0);
+      if (!this.#state.isReservedForEtcd(each)) gapBytes += nodes.heldBytes + nodes.savedBytes;
+    return gapBytes + (image?.residentBytes ?? 0);
   }
 
   /**
@@ -95,17 +90,6 @@ export class Eviction {
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
 
-  /**
-   * Call before evicting a key. If the snapshot in progress will retain the key's tree nodes, adds their size
-   * to `looseBytes`.
-   */
-  goes(keyspace: Keyspace, handle: number): void {
-    const { arena, saver } = keyspace;
-    const { image } = this.#state;
-    if (image === undefined || saver === undefined || createdOf(arena, handle) > saver.revision) return;
-    this.#retainedBytes.set(image, (this.#retainedBytes.get(image) ?? 0) + treeBytesOf(keyspace, handle));
-  }
-
   /** Whether tree nodes of removed collections are still waiting to be freed. */
   get hasGarbage(): boolean {
     return this.#state.keyspaces.some(({ nodes }) => nodes.hasGarbage);
@@ -114,6 +98,20 @@ export class Eviction {
   /** Frees some tree nodes of removed collections, or runs one defragmentation step. Returns whether there was work. */
   tidy(): boolean {
     return this.#state.maintain();
+  }
+
+  /** Frees some tree nodes of removed collections. Unlike `compact`, it is allowed during a command. Returns whether there were any. */
+  collectGarbage(): boolean {
+    const nodes = this.#state.keyspaces.find((keyspace) => keyspace.nodes.hasGarbage)?.nodes;
+    nodes?.collectGarbage(limits.nodesFreedPerTick);
+    return nodes !== undefined;
+  }
+
+  /** Does one step that releases memory, in any database that has such work. Returns false if there is none, or if a write is running. */
+  compact(): boolean {
+    const { isWritingInSlices, isInTransaction, keyspaces, tables } = this.#state;
+    if (isWritingInSlices || isInTransaction) return false;
+    return keyspaces.some((keyspace) => keyspace.compact()) || tables.compact();
   }
 
   /** The bytes that `dropSpares` would release. */
@@ -146,7 +144,11 @@ export class Eviction {
     this.#state.segments.dropSpares();
   }
 
-  /** Whether memory is nearly used up, so that defragmentation starts sooner. */
+  /** See `ApplyContext.isTight`. */
+  get isTight(): boolean {
+    return this.#state.context.isTight;
+  }
+
   set isTight(isTight: boolean) {
     this.#state.context.isTight = isTight;
   }

@@ -14,7 +14,7 @@ export class Removals {
   readonly #context: ApplyContext;
 
   constructor(pages: PagePool, context: ApplyContext) {
-    this.#side = new SideTree(pages, removalShape);
+    this.#side = new SideTree(pages, removalShape, context);
     this.#context = context;
   }
 

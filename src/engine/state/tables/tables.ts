@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { Item, type Shape, Span } from "../../storage/trees/item.ts";
@@ -90,7 +89,7 @@ export class Tables {
   readonly #item: Item = new Item();
 
   constructor(pages: PagePool, context: ApplyContext) {
-    this.#side = new SideTree(pages, rowShape);
+    this.#side = new SideTree(pages, rowShape, context);
     this.#context = context;
   }
 
@@ -158,9 +157,9 @@ export class Tables {
     return this.#side.undo();
   }
 
-  /** Frees a few tree nodes that are no longer needed. Returns whether there were any. */
-  collectGarbage(): boolean {
-    return this.#side.collectGarbage(limits.nodesFreedPerWrite);
+  /** See `SideTree.compact`. */
+  compact(): boolean {
+    return this.#side.compact();
   }
 
   clear(): void {

@@ -29,7 +29,7 @@ export interface ApplyContext {
   quietUntil: number;
   /** The revision assigned to the current write if it changes anything. */
   revision: number;
-  /** Whether memory is nearly used up, so that defragmentation starts sooner. */
+  /** Whether memory is nearly used up, so that defragmentation starts sooner and shortened values move to smaller slots. It is local to a member. */
   isTight: boolean;
   /** Whether a transaction is running. Records that it replaces or removes stay in memory, so that it can be undone. */
   isUndoable: boolean;

@@ -9,6 +9,7 @@ import {
 } from "../trees/deadline-order.ts";
 import { countOf, isTree, kinds, openTree, smallHeadBytes, smallShapes } from "../trees/head.ts";
 import { Item, Span } from "../trees/item.ts";
+import type { MoveNodes } from "../trees/node-defragmenter.ts";
 import { Pack } from "../trees/pack.ts";
 import { Tree } from "../trees/tree.ts";
 import { endsAt } from "./apply-context.ts";
@@ -42,6 +43,10 @@ export class ExpiringHashes {
   constructor(keyspace: Keyspace) {
     this.#keyspace = keyspace;
     this.clear();
+  }
+
+  moveNodes(move: MoveNodes): void {
+    this.#tree.root = move(this.#tree.root, this.#tree.height, deadlineShape);
   }
 
   /** The earliest deadline, in cluster time; Infinity if there is none. */

@@ -26,8 +26,12 @@ export class KeyOrder {
 
   constructor(keyspace: Keyspace, pages: PagePool) {
     this.#keyspace = keyspace;
-    this.#side = new SideTree(pages, keyShape);
+    this.#side = new SideTree(pages, keyShape, keyspace.context);
     this.#tree = this.#side.tree;
+  }
+
+  get gapBytes(): number {
+    return this.#side.residentBytes - this.#side.usedBytes;
   }
 
   get residentBytes(): number {
@@ -108,6 +112,11 @@ export class KeyOrder {
     if (!this.#keyspace.context.isUndoable || !this.#side.beforeChange()) return;
     this.#fromBefore = this.#from;
     this.#keyspace.hasUncommitted = true;
+  }
+
+  /** See `SideTree.compact`. */
+  compact(): boolean {
+    return this.#side.compact();
   }
 
   /** Commits the running transaction. */

@@ -24,7 +24,8 @@ import {
   valueStart,
   wordsOf,
 } from "../memory/record.ts";
-import { dropNodes, mayHaveFieldTtls } from "../trees/head.ts";
+import { dropNodes, mayHaveFieldTtls, moveNodesOf } from "../trees/head.ts";
+import type { MoveNodes } from "../trees/node-defragmenter.ts";
 import { Nodes } from "../trees/nodes.ts";
 import type { Accesses, Uses } from "./accesses.ts";
 import { type ApplyContext, hasExpired } from "./apply-context.ts";
@@ -93,7 +94,9 @@ export class Keyspace {
     this.#finder = this.store.finder;
     this.#index = this.store.index;
     this.#undoLog = new UndoLog(this.store, this);
-    this.nodes = new Nodes(shared.pages, this);
+    this.nodes = new Nodes(shared.pages, this, shared.context, (cursor, move) =>
+      this.#visitTrees(cursor, move),
+    );
     this.expiring = new ExpiringHashes(this);
     this.observer = shared.observerOf(this);
   }
@@ -125,7 +128,7 @@ export class Keyspace {
 
   /** Bytes of `residentBytes` that are free for new records and tree nodes. */
   get gapBytes(): number {
-    return this.arena.residentBytes + this.nodes.residentBytes - this.usedBytes;
+    return this.arena.residentBytes + this.nodes.residentBytes - this.usedBytes + (this.order?.gapBytes ?? 0);
   }
 
   /** The per-key LRU or LFU statistics. */
@@ -324,7 +327,7 @@ export class Keyspace {
   /** Changes the length of a collection's value again in the same command, after `touchCollection`. */
   resizeCollection(handle: number, size: number, capacity: number): number {
     const moved = this.store.reallocate(handle, size, capacity);
-    setFlagsAndLength(this.arena, moved, collectionFlag, size);
+    this.#setLength(moved, collectionFlag, size);
     return moved;
   }
 
@@ -483,6 +486,7 @@ export class Keyspace {
    */
   defragment(): number {
     if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerWrite);
+    this.store.trim();
     return this.store.defragmenter.step();
   }
 
@@ -493,11 +497,22 @@ export class Keyspace {
   maintain(): boolean {
     // Only sampling removes the hashes of deleted keys, and an empty database is not sampled.
     if (this.records === 0) this.candidates = undefined;
-    if (this.order?.isComplete === false) this.order.build(keysOrderedPerStep);
-    else if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerTick);
-    else if (this.store.defragmenter.isBusy) this.store.defragmenter.tick();
-    else return false;
+    if (this.order?.isComplete !== false) return this.compact();
+    this.order.build(keysOrderedPerStep);
     return true;
+  }
+
+  /** The part of `maintain` that releases memory. */
+  compact(): boolean {
+    if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerTick);
+    else if (this.store.defragmenter.isBusy) this.store.defragmenter.tick();
+    else return this.nodes.defragment() || this.order?.compact() === true;
+    return true;
+  }
+
+  #visitTrees(cursor: number, move: MoveNodes): number {
+    if (cursor === 0) this.expiring.moveNodes(move);
+    return this.walk(cursor, keysVisitedPerStep, (handle) => moveNodesOf(this.arena, handle, move));
   }
 
   /**
@@ -518,7 +533,14 @@ export class Keyspace {
     if (this.observer.isActive) this.observer.updating(handle);
     bumpVersion(words, at, this.context.revision);
     words[at] = (word0 & ~(rawFlag | lengthMask)) | size;
+    if (this.context.isTight && size < (word0 & lengthMask)) this.store.shrunk(handle);
     return true;
+  }
+
+  #setLength(handle: number, flags: number, size: number): void {
+    const mustTrim = this.context.isTight && size < valueLength(this.arena, handle);
+    setFlagsAndLength(this.arena, handle, flags, size);
+    if (mustTrim) this.store.shrunk(handle);
   }
 
   /** Whether a transaction, a snapshot, a zero-copy reply or eviction must see each write. */
@@ -581,7 +603,7 @@ export class Keyspace {
     )
       return false;
     bumpVersion(words, at, this.context.revision);
-    setFlagsAndLength(arena, handle, flags, size);
+    this.#setLength(handle, flags, size);
     if (deadline !== 0) this.deadlines.change(handle, deadline);
     return true;
   }
@@ -597,6 +619,7 @@ export class Keyspace {
   ): number {
     const next = this.store.createNext(handle, flags, deadline, size, kept, capacity);
     this.store.relink(handle, next, deadline);
+    if (this.context.isTight && size < kept) this.store.shrunk(next);
     return next;
   }
 
@@ -664,3 +687,5 @@ export class Keyspace {
 
 /** Number of keys added to the ordered index per background step, which takes about 0.5 ms. */
 const keysOrderedPerStep = 300;
+/** The keys that one step of `NodeDefragmenter` checks for trees. */
+const keysVisitedPerStep = 64;

@@ -19,7 +19,6 @@ import {
   isEtcdKey,
   keyLength,
   keyStart,
-  lengthMask,
   recordBytes,
   recordLength,
   versionOf,
@@ -28,7 +27,7 @@ import {
   writeHistory,
   writeModified,
 } from "../memory/record.ts";
-import { mediumBytesMax } from "../memory/size-classes.ts";
+import { isOversized, mediumBytesMax, slabBytesMax } from "../memory/size-classes.ts";
 import type { ApplyContext } from "./apply-context.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { Index } from "./index.ts";
@@ -59,6 +58,8 @@ export class RecordStore {
   readonly index: Index;
   readonly deadlines: Deadlines;
   readonly defragmenter: Defragmenter;
+  /** The hashes of the keys that `trim` has to check. */
+  readonly #shrunk: number[] = [];
   readonly #context: ApplyContext;
   readonly #pages: PagePool;
 
@@ -223,19 +224,33 @@ export class RecordStore {
     this.defragmenter.reset();
   }
 
-  /** Moves a record to another page unchanged. Returns its size in bytes, or 0 if no other page has space. */
+  /** Notes a record whose value has become shorter in place, so that `trim` releases the rest of its slot. */
+  shrunk(handle: number): void {
+    if (this.#isOversized(handle)) this.#shrunk.push(this.finder.hashOf(handle));
+  }
+
+  /** Moves the records of `shrunk` to smaller slots. Like defragmentation, it invalidates handles. */
+  trim(): void {
+    while (this.#shrunk.length > 0) {
+      const hash = this.#shrunk.pop()!;
+      const handles: number[] = [];
+      this.index.scan(hash, 1, (handle, found) => found === hash && handles.push(handle));
+      for (const handle of handles) if (this.#isOversized(handle)) this.#relocate(handle);
+    }
+  }
+
+  #isOversized(handle: number): boolean {
+    return isOversized(this.arena.capacityOf(handle), recordLength(this.arena, handle));
+  }
+
+  /** Moves a record to a slot of its exact size. Returns that size, or 0 if no page is available. */
   #relocate(handle: number): number {
     const { arena } = this;
-    const shape = wordsOf(arena, handle)[firstWord(handle)]!;
-    const bytes = recordBytes(shape, keyLength(arena, handle), shape & lengthMask);
+    const bytes = recordLength(arena, handle);
     // When few pages are left, do not allocate one: commands already proposed to the Raft log may need it.
-    if (!arena.hasFreeSlot(bytes) && this.#pages.leastLeft <= pagesAmple(this.#pages)) return 0;
-    const moved = arena.allocate(bytes);
-    if (moved >>> 17 === handle >>> 17) {
-      arena.free(moved);
-      return 0;
-    }
-    this.#move(handle, moved, bytes);
+    const needsPage = bytes > slabBytesMax || !arena.hasFreeSlot(bytes);
+    if (needsPage && this.#pages.leastLeft <= pagesAmple(this.#pages)) return 0;
+    this.#move(handle, arena.allocate(bytes), bytes);
     return bytes;
   }
 

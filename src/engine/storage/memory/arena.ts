@@ -152,24 +152,68 @@ export class Arena {
     this.#pool.leave(this);
   }
 
-  /**
-   * Finds a page whose records fill less than `fraction` of it. Checks `count` pages per call and continues
-   * from there in the next call. Returns 0 if none of them is sparse.
-   */
-  sparsePage(fraction: number, count: number): number {
-    for (let i = 0; i < count; i++) {
-      this.#cursor = this.#cursor + 1 < this.bytes.length ? this.#cursor + 1 : 1;
-      const page = this.#pages[this.#cursor];
-      if (page === undefined || page.sizeClass < 0 || page.top < pageBytes / 2) continue;
-      const open = this.#open[page.sizeClass]!;
-      // Skip the page that is filled next.
-      if (open.length < 2 || open[open.length - 1] === this.#cursor) continue;
-      if (page.live * classBytes[page.sizeClass]! < page.top * fraction) return this.#cursor;
-    }
-    return 0;
+  /** One more than the highest page number. */
+  get pageCount(): number {
+    return this.bytes.length;
   }
 
-  #cursor = 0;
+  /**
+   * Starts to empty a page if its records fill less than `fraction` of it: it takes no new records until `reopen`. The page that
+   * is filled next has to be sparser, because its records may need a new one. Returns whether the page is sparse.
+   */
+  drainIfSparse(number: number, fraction: number): boolean {
+    const page = this.#pages[number];
+    if (page === undefined || page.sizeClass < 0 || !page.open) return false;
+    const open = this.#open[page.sizeClass]!;
+    if (!isSparse(page, open.at(-1) === number ? fraction * lastPageFactor : fraction)) return false;
+    open.splice(open.indexOf(number), 1);
+    page.isDraining = true;
+    return true;
+  }
+
+  /**
+   * Like `drainIfSparse`, for the sparsest pages of each size class whose records fit into the free slots of the others, or
+   * into `newBytes` of new pages in all. Returns whether there are any.
+   */
+  drainSparsest(fraction: number, newBytes: number): boolean {
+    let [newBytesLeft, isDraining] = [newBytes, false];
+    for (const open of this.#open) {
+      if (open.length === 0) continue;
+      const pages = open.map((number) => ({ number, page: this.#pages[number]! }));
+      let freeBytes = pages.reduce((sum, { page }) => sum + page.top - liveBytesOf(page), 0);
+      open.length = 0;
+      for (const { number, page } of pages.sort((a, b) => a.page.live - b.page.live)) {
+        const excessBytes = Math.max(0, page.top - freeBytes);
+        const limit = excessBytes > 0 ? fraction * lastPageFactor : fraction;
+        page.isDraining = freeBytes > 0 && excessBytes <= newBytesLeft && isSparse(page, limit);
+        if (!page.isDraining) {
+          open.push(number);
+          continue;
+        }
+        freeBytes -= page.top;
+        newBytesLeft -= excessBytes;
+        isDraining = true;
+      }
+    }
+    return isDraining;
+  }
+
+  /** Whether a slot is in a page that is being emptied. */
+  isDraining(handle: number): boolean {
+    return this.#pages[handle >>> 17]?.isDraining === true;
+  }
+
+  /** Lets a page that could not be emptied take new records again. */
+  reopen(number: number): void {
+    const page = this.#pages[number]!;
+    if (!page.isDraining) return;
+    page.isDraining = false;
+    this.#open[page.sizeClass]!.push(number);
+  }
+
+  reopenAll(): void {
+    for (let number = 1; number < this.#pages.length; number++) this.reopen(number);
+  }
 
   /**
    * Returns the first record of a page at or after the offset `unit` (in 8-byte units), or 0 if there is
@@ -186,16 +230,6 @@ export class Arena {
     return 0;
   }
 
-  /** Moves a page that is being emptied to the end of the allocation order, to keep new records out. */
-  avoid(number: number): void {
-    const page = this.#pages[number]!;
-    if (page.sizeClass < 0 || !page.open) return;
-    const open = this.#open[page.sizeClass]!;
-    const at = open.indexOf(number);
-    open.splice(at, 1);
-    open.unshift(number);
-  }
-
   #openPage(sizeClass: number): number {
     const number = this.#takeNumber();
     if (number === 0) return 0;
@@ -208,7 +242,7 @@ export class Arena {
 
   #closePage(number: number, page: PageInfo): void {
     const open = this.#open[page.sizeClass]!;
-    open.splice(open.indexOf(number), 1);
+    if (!page.isDraining) open.splice(open.indexOf(number), 1);
     this.residentBytes -= page.top;
     this.#pool.give(this.#pageOf(number));
     this.#retire(number, page);
@@ -261,6 +295,7 @@ export class Arena {
       top: 0,
       touchedBefore: page.touchedBytes,
       open: true,
+      isDraining: false,
       isLent: false,
     };
     this.#pool.recount();
@@ -269,6 +304,7 @@ export class Arena {
   #retire(number: number, page: PageInfo): void {
     page.sizeClass = -1;
     page.open = false;
+    page.isDraining = false;
     this.bytes[number] = noPage;
     this.words[number] = noWords;
     this.views[number] = noView;
@@ -294,10 +330,24 @@ interface PageInfo {
   top: number;
   /** Bytes of the page that were already resident when it was taken from the pool. */
   touchedBefore: number;
-  /** Whether the page is in `#open`, the lists of pages with free slots. */
+  /** Whether the page has free slots. It is then in `#open`, unless it is being emptied. */
   open: boolean;
+  isDraining: boolean;
   isLent: boolean;
 }
+
+function liveBytesOf({ live, sizeClass }: PageInfo): number {
+  return live * classBytes[sizeClass]!;
+}
+
+function isSparse(page: PageInfo, fraction: number): boolean {
+  return liveBytesOf(page) < Math.min(page.top * fraction, page.top - sparseBytesMin);
+}
+
+/** A page is not emptied for less than this gain. */
+const sparseBytesMin = 16 << 10;
+/** Lowers the threshold for a page whose records need a new page. */
+const lastPageFactor = 0.9;
 
 /** First word of a free slot. No record begins with it, since no value is that long. */
 const freeMark: number = 0x1fffffff;
@@ -318,5 +368,6 @@ const unusedPage: PageInfo = {
   top: 0,
   touchedBefore: 0,
   open: false,
+  isDraining: false,
   isLent: false,
 };

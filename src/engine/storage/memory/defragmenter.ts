@@ -1,15 +1,6 @@
 import type { Arena } from "./arena.ts";
+import { type Pressure, Waste } from "./waste.ts";
 
-/** Minimum bytes in free slots for defragmentation to start. */
-const wasteBytesMin = 8 << 20;
-/** Minimum fraction of resident memory in free slots for defragmentation to start. */
-const wasteFraction = 0.2;
-/** Replacements for `wasteBytesMin`, `wasteFraction` and `sparseFraction` when memory is nearly exhausted. */
-const tightWasteBytesMin = 1 << 20;
-const tightWasteFraction = 0.01;
-const tightSparseFraction = 0.97;
-/** A page is emptied when less than this fraction of it is in use. */
-const sparseFraction = 0.75;
 /** Maximum number of records moved, or pages checked, per step. A step also ends after `bytesPerStep`. */
 const movesPerStep = 4;
 const bytesPerStep = 1 << 14;
@@ -24,43 +15,49 @@ const bytesPerTick = 1 << 16;
  */
 export class Defragmenter {
   readonly #arena: Arena;
-  readonly #context: { readonly isTight: boolean };
+  readonly #waste: Waste;
   readonly #relocate: (handle: number) => number;
   /** The number of the page that is being emptied; 0: none. */
   #page = 0;
   /** The offset in the page at which the next step continues, in units of 8 bytes. */
   #unit = 0;
+  /** The last page that was checked, and how many were checked since a sparse one was found. */
+  #checked = 0;
+  #misses = 0;
 
   /**
-   * `relocate` moves a record to another page and returns its size in bytes, or 0 if no other page has space.
+   * `relocate` moves a record to another page and returns its size in bytes, or 0 if no page is available.
    */
-  constructor(arena: Arena, context: { readonly isTight: boolean }, relocate: (handle: number) => number) {
+  constructor(arena: Arena, pressure: Pressure, relocate: (handle: number) => number) {
     this.#arena = arena;
-    this.#context = context;
+    this.#waste = new Waste(arena, pressure);
     this.#relocate = relocate;
   }
 
   /** Whether a page is being emptied, or enough memory is in free slots to start on one. */
   get isBusy(): boolean {
-    if (this.#page !== 0) return true;
-    const { residentBytes, usedBytes } = this.#arena;
-    const waste = residentBytes - usedBytes;
-    if (this.#context.isTight)
-      return waste >= tightWasteBytesMin && waste >= residentBytes * tightWasteFraction;
-    return waste >= wasteBytesMin && waste >= residentBytes * wasteFraction;
+    return this.#page !== 0 || this.#waste.isHigh();
   }
 
   /** Moves a few records, or looks for a sparse page. Returns the bytes that were moved. */
   step(): number {
     if (this.#page !== 0) return this.#empty();
-    if (!this.isBusy) return 0;
-    this.#page = this.#arena.sparsePage(
-      this.#context.isTight ? tightSparseFraction : sparseFraction,
-      movesPerStep,
-    );
-    this.#unit = 0;
-    if (this.#page !== 0) this.#arena.avoid(this.#page);
+    if (this.#waste.isHigh()) this.#findPage();
     return 0;
+  }
+
+  #findPage(): void {
+    const arena = this.#arena;
+    for (let checks = 0; checks < movesPerStep; checks++) {
+      this.#checked = (this.#checked + 1) % arena.pageCount;
+      if (!arena.drainIfSparse(this.#checked, this.#waste.sparseFraction)) continue;
+      [this.#page, this.#unit, this.#misses] = [this.#checked, 0, 0];
+      return;
+    }
+    this.#misses += movesPerStep;
+    if (this.#misses < arena.pageCount) return;
+    this.#misses = 0;
+    this.#waste.accept();
   }
 
   tick(): void {
@@ -75,9 +72,14 @@ export class Defragmenter {
   #empty(): number {
     let moved = 0;
     for (let moves = 0; moves < movesPerStep && moved < bytesPerStep; moves++) {
-      const handle = this.#arena.nextInPage(this.#page, this.#unit);
+      // The page may have been released, and its number used again.
+      const handle = this.#arena.isDraining(this.#page << 17)
+        ? this.#arena.nextInPage(this.#page, this.#unit)
+        : 0;
       const bytes = handle === 0 ? 0 : this.#relocate(handle);
       if (bytes === 0) {
+        if (handle !== 0) this.#waste.accept();
+        this.#arena.reopen(this.#page);
         this.#page = 0;
         break;
       }

@@ -37,6 +37,11 @@ export function slotBytes(size: number): number {
   return size > slabBytesMax ? Math.ceil(size / largeStepBytes) * largeStepBytes : classBytes[classOf(size)]!;
 }
 
+/** Whether moving `size` bytes out of a slot of `capacity` bytes releases enough to be worthwhile when memory is tight. */
+export function isOversized(capacity: number, size: number): boolean {
+  return capacity - slotBytes(size) > capacity >>> 4;
+}
+
 function buildSizes(): Int32Array {
   const sizes: number[] = [];
   for (let size = 8; size <= fineBytesMax; size += 8) sizes.push(size);

@@ -2,6 +2,7 @@ import type { Keyspace } from "../keys/keyspace.ts";
 import type { Arena } from "../memory/arena.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
 import type { Shape } from "./item.ts";
+import type { MoveNodes } from "./node-defragmenter.ts";
 import type { Nodes } from "./nodes.ts";
 import type { Tree } from "./tree.ts";
 
@@ -249,4 +250,17 @@ export function dropNodes(keyspace: Keyspace, handle: number): void {
   if (kind === kinds.chunked) nodes.expedite(2 * countOf(arena, handle));
   const second = secondShapes[kind];
   if (second !== undefined) nodes.drop(view.getUint32(start + 11, true), view.getUint8(start + 10), second);
+}
+
+/** Lets `move` move the tree nodes of a record, if it has any. */
+export function moveNodesOf(arena: Arena, handle: number, move: MoveNodes): void {
+  if (!isTree(arena, handle)) return;
+  const view = viewOfPage(arena, handle);
+  const start = valueStart(arena, handle);
+  const kind = kindOf(arena, handle);
+  const moveTree = (at: number, shape: Shape | undefined): void => {
+    if (shape) view.setUint32(at + 1, move(view.getUint32(at + 1, true), view.getUint8(at), shape), true);
+  };
+  moveTree(start + savedTreeBytes(kind), treeShapes[kind]);
+  moveTree(start + 10, secondShapes[kind]);
 }

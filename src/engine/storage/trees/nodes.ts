@@ -1,10 +1,13 @@
 import { assert } from "../../../base/assert.ts";
 import { emptied, emptyList } from "../../../base/emptied.ts";
 import { Arena } from "../memory/arena.ts";
+import { pagesAmple } from "../memory/demand.ts";
 import type { PagePool } from "../memory/pages.ts";
 import { firstByte } from "../memory/record.ts";
+import type { Pressure } from "../memory/waste.ts";
 import { HeldNodes, type Hold } from "./held-nodes.ts";
 import type { Item, Shape } from "./item.ts";
+import { NodeDefragmenter, type VisitTrees } from "./node-defragmenter.ts";
 import { Pack, stride } from "./pack.ts";
 
 /**
@@ -148,8 +151,13 @@ export interface Readers {
 export class Nodes {
   /** The memory of the replaced nodes that only long-running reads still need. */
   heldBytes = 0;
+  /** The same for the snapshot in progress. */
+  savedBytes = 0;
   readonly #arena: Arena;
+  readonly #pages: PagePool;
   readonly #readers: Readers;
+  readonly #pressure: Pressure;
+  readonly #defragmenter: NodeDefragmenter;
   /** Nodes that the running transaction has written. */
   #made: Set<number> = new Set();
   /** Nodes that the running transaction does not need any more. */
@@ -163,9 +171,35 @@ export class Nodes {
   #garbage: number[] = [];
   #expedited = 0;
 
-  constructor(pages: PagePool, readers: Readers) {
+  constructor(pages: PagePool, readers: Readers, pressure: Pressure, visit: VisitTrees) {
+    this.#pages = pages;
     this.#arena = new Arena(pages);
     this.#readers = readers;
+    this.#pressure = pressure;
+    this.#defragmenter = new NodeDefragmenter(this, this.#arena, pressure, visit);
+  }
+
+  /** Does one step of `NodeDefragmenter`, unless something else refers to nodes. Returns whether there was work. */
+  defragment(): boolean {
+    const { context, saver } = this.#readers;
+    if (this.#arena.residentBytes === 0) return false;
+    if (!context.isUndoable && saver === undefined && !this.isHeld && this.#hasAmplePages)
+      return this.#defragmenter.step();
+    if (saver !== undefined || !this.#hasAmplePages) this.#defragmenter.stop();
+    return false;
+  }
+
+  /** Whether a node that has become smaller should move to a smaller slot. */
+  isOversized(node: Node): boolean {
+    return (
+      node.size * 2 < node.capacity ||
+      (this.#pressure.isTight && this.#hasAmplePages && this.#defragmenter.trims(node))
+    );
+  }
+
+  /** Whether pages are left beyond those that the commands in the Raft log may need. */
+  get #hasAmplePages(): boolean {
+    return this.#pages.leastLeft > pagesAmple(this.#pages);
   }
 
   get residentBytes(): number {
@@ -275,6 +309,7 @@ export class Nodes {
   imageEnded(): void {
     for (const handle of this.#heldBySnapshot) this.#garbage.push(handle, 0, 0);
     this.#heldBySnapshot = [];
+    this.savedBytes = 0;
   }
 
   get hasGarbage(): boolean {
@@ -307,9 +342,11 @@ export class Nodes {
 
   /** Frees all memory. No tree is valid after this. */
   clear(): void {
+    this.#defragmenter.stop();
     this.#arena.clear();
     this.#forgetTransaction();
     this.#heldBySnapshot = [];
+    this.savedBytes = 0;
     this.#held.clear();
     this.heldBytes = 0;
     this.#garbage = [];
@@ -318,8 +355,10 @@ export class Nodes {
   /** Frees a node, unless a snapshot or (if `mayBeRead`) a long-running read still needs it. */
   #free(handle: number, mayBeRead: boolean = this.isHeld): void {
     const { saver } = this.#readers;
-    if (saver !== undefined && this.revisionOf(handle) <= saver.revision) this.#heldBySnapshot.push(handle);
-    else if (mayBeRead && this.revisionOf(handle) <= this.#held.upTo) {
+    if (saver !== undefined && this.revisionOf(handle) <= saver.revision) {
+      this.savedBytes += this.#arena.capacityOf(handle);
+      this.#heldBySnapshot.push(handle);
+    } else if (mayBeRead && this.revisionOf(handle) <= this.#held.upTo) {
       this.heldBytes += this.#arena.capacityOf(handle);
       this.#held.add(handle);
     } else this.#arena.free(handle);

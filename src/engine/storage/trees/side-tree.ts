@@ -1,4 +1,6 @@
+import { limits } from "../../../base/limits.ts";
 import type { PagePool } from "../memory/pages.ts";
+import type { Pressure } from "../memory/waste.ts";
 import type { Shape } from "./item.ts";
 import { Nodes, type Readers } from "./nodes.ts";
 import { Tree } from "./tree.ts";
@@ -20,8 +22,11 @@ export class SideTree implements Readers {
   /** The root at the start of the running transaction; undefined while the tree is unchanged. */
   #before: Root | undefined;
 
-  constructor(pages: PagePool, shape: Shape) {
-    this.#nodes = new Nodes(pages, this);
+  constructor(pages: PagePool, shape: Shape, pressure: Pressure) {
+    this.#nodes = new Nodes(pages, this, pressure, (_, move) => {
+      this.tree.root = move(this.tree.root, this.tree.height, shape);
+      return -1;
+    });
     this.#shape = shape;
     this.#restore(emptyRoot);
   }
@@ -95,10 +100,10 @@ export class SideTree implements Readers {
     this.#nodes.imageEnded();
   }
 
-  /** Frees up to `limit` nodes that are no longer needed. Returns whether there were any. */
-  collectGarbage(limit: number): boolean {
-    if (!this.#nodes.hasGarbage) return false;
-    this.#nodes.collectGarbage(limit);
+  /** Frees a few nodes that are no longer needed, or defragments. Returns whether there was work. */
+  compact(): boolean {
+    if (!this.#nodes.hasGarbage) return this.#nodes.defragment();
+    this.#nodes.collectGarbage(limits.nodesFreedPerWrite);
     return true;
   }
 

@@ -169,7 +169,7 @@ export class Tree {
     this.#addToCounts(-removed);
     if (leaf.count === 0) this.#removeNode(0);
     else if (leaf.size < nodeBytesMax / 4) this.#mergeWithNext();
-    else if (leaf.size * 2 < leaf.capacity) this.#move(0, leaf.size);
+    else if (this.#nodes.isOversized(leaf)) this.#move(0, leaf.size);
     return removed;
   }
 

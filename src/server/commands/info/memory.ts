@@ -28,6 +28,7 @@ interface MemoryMetrics {
 
 function memoryMetricsOf(server: ServerContext): MemoryMetrics {
   const { replica, stats, parts, clientMemory, settings } = server;
+  server.budget.collectGarbage();
   const used = server.usedBytes();
   let keys = 0;
   for (let db = 0; db < replica.store.settings.databases; db++) keys += replica.store.keyspace(db).keys;
@@ -37,7 +38,7 @@ function memoryMetricsOf(server: ServerContext): MemoryMetrics {
     peak: Math.max(used, stats.peakBytes),
     empty: server.budget.programBytes,
     resident: parts.process.residentBytes(),
-    dataset: replica.store.residentBytes,
+    dataset: server.budget.dataBytes,
     clients: clientMemory.bytes,
     most: settings.maxmemoryBytes,
     etcd: server.budget.etcdBytes,

@@ -95,10 +95,11 @@ function count(clients: Iterable<ClientContext>, matches: (client: ClientContext
 
 function memoryFields(server: ServerContext): Field[] {
   const { parts, stats, settings, replica, clientMemory } = server;
+  server.budget.collectGarbage();
   const used = server.usedBytes();
   const peak = Math.max(used, stats.peakBytes);
   const resident = parts.process.residentBytes();
-  const dataset = replica.store.residentBytes;
+  const dataset = server.budget.dataBytes;
   const { scriptBytes, libraryBytes } = replica.store.scripting;
   return [
     ...bytesFields("used_memory", used),
