@@ -313,7 +313,10 @@ export class AccessControl {
       refusal = this.refusalOf(client, command, args);
       if (refusal !== "") return false;
       const isFull =
-        runsScript(command) && command.isWrite && this.#server.admission.isOverMemory(command, args);
+        runsScript(command) &&
+        command.isWrite &&
+        this.#server.admission.isOverMemory(command, args) &&
+        !transaction?.hasMemory;
       const named = this.named(client.state, command, args, isFull);
       if (named !== args) admitted ??= queued.copyOfFirst(index);
       admitted?.add(named.bytes, named.from, named.to);

@@ -172,6 +172,12 @@ export class Transaction {
   mayWrite = false;
   /** Whether any queued command has the denyoom flag. If so, EXEC is rejected above maxmemory. */
   denyOom = false;
+  /** Whether the first command can finish a job: it is a script, or a write to a stream that needs no memory. */
+  #beginsWithAcknowledgment = false;
+  /** The estimated bytes that the commands after IF add. It is Infinity if their requests do not bound that. */
+  branchGrowthBytes = 0;
+  /** Whether admission control has granted memory to the whole transaction, so that none of its scripts gets OOM. */
+  hasMemory = false;
   /** Whether any queued command concerns every shard, as DBSIZE does. */
   isShardWide = false;
   /** The branch of a conditional transaction (IF … ELSE) for the next queued command; "" before IF. */
@@ -189,7 +195,17 @@ export class Transaction {
     return this.queued.capacity;
   }
 
+  /**
+   * Whether the transaction may add data to a full store, within the `DrainAllowance`. That applies to one that
+   * acknowledges a job and then continues with IF. Redis has no IF, so the transactions of its clients get OOM.
+   */
+  get mayDrain(): boolean {
+    return this.#beginsWithAcknowledgment && this.branch !== "";
+  }
+
   queue(command: Command, args: Arguments, mayWrite: boolean): void {
+    if (this.count === 0) this.#beginsWithAcknowledgment = mayAcknowledge(command);
+    else if (this.mayDrain) this.branchGrowthBytes += growthOf(command, args);
     addQueued(this.queued, this.db, args.bytes, args.from, args.to);
     this.count++;
     this.isShardWide ||= shardScopeOf(command, this.db) === "shards";
@@ -211,4 +227,13 @@ export class Transaction {
   select(database: number | string): void {
     if (typeof database === "number") this.db = database;
   }
+}
+
+function mayAcknowledge({ inner: { isWrite, denyOom, script, group } }: Command): boolean {
+  return isWrite && !denyOom && (script !== undefined || group === "stream");
+}
+
+function growthOf({ inner: { denyOom, script, growth } }: Command, args: Arguments): number {
+  if (!denyOom && script === undefined) return 0;
+  return denyOom && growth === "request" ? args.to - args.from : Number.POSITIVE_INFINITY;
 }

@@ -79,9 +79,9 @@ export class Reservations implements ScriptMemory {
     return [softBytes, hasDefaultLimit ? freeBytes + marginBytes : unlimited];
   }
 
-  /** Whether a write that may allocate memory has to wait for the pending ones. */
-  areExhausted(): boolean {
-    return this.#reservedBytes > this.#shareBytes && this.#check();
+  /** Whether a write that may allocate memory has to wait for the pending ones. A full store admits one that `mayDrain`. */
+  areExhausted(mayDrain: boolean = false): boolean {
+    return this.#reservedBytes > this.#shareBytes && this.#check(mayDrain);
   }
 
   /** Called at the end of an event loop iteration, since the memory in use may have changed. */
@@ -96,14 +96,15 @@ export class Reservations implements ScriptMemory {
       this.#members = this.#parts.replica.status?.configuration.members.length || 1;
   }
 
-  #check(): boolean {
+  #check(mayDrain: boolean): boolean {
     const { settings, budget, evictor, replica } = this.#parts;
     if (this.#isWaiting) return true;
     if (settings.maxmemoryBytes > 0) {
       const freeBytes = budget.freeBytes();
       const evicts = evictor.isOn || evictor.awaitsLeader;
       // The write gets OOM, so it need not wait. A script can still add data, which a container must survive.
-      if (freeBytes < 0 && !evicts && (!settings.hasDefaultLimit || budget.isExhausted)) return false;
+      if (freeBytes < 0 && !evicts && !mayDrain && (!settings.hasDefaultLimit || budget.isExhausted))
+        return false;
       const minBytes =
         settings.maxmemoryBytes * (evicts ? limits.cacheWritesShare : limits.pendingWritesShare);
       // Half of the free memory is left as a margin for low estimates and for replication lag.
