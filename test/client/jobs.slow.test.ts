@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { KvClient, type WorkerOptions } from "../../src/client/index.ts";
+import { KvClient, type KvClientError, type WorkerOptions } from "../../src/client/index.ts";
 import { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -137,5 +137,47 @@ test("delays, retries, dead letters and finishing transactions work in every sha
     await until(async () => (await jobs.size()) === 0);
     const letters = await jobs.deadLetters.range().toArray();
     assert.deepEqual([name, letters.map(({ fields }) => fields.payload)], [name, ['"bad"']]);
+  }
+});
+
+test("workers drain full shards, and the writes of done add a bounded amount", async () => {
+  await using cluster = await ShardedCluster.start(1, { maxmemory: "8mb", "maxmemory-scope": "data" });
+  await cluster.split(0);
+  const { host, port } = cluster.addressOf("n1");
+  await using client = new KvClient(`${host}:${port}`);
+  const isFull = (error: KvClientError): false => (error.code === "OOM" ? false : assert.fail(error));
+  // The tags are in different shards.
+  for (const tag of ["{a}", "{b}"]) {
+    const jobs = client.jobs(tag);
+    let [added, calls, isInterrupted] = [0, 0, false];
+    while (await jobs.add("x".repeat(50_000)).catch(isFull)) added++;
+    const [concurrency, result] = [40, "x".repeat(200_000)];
+    const results = client.hash(`${tag}results`);
+    {
+      await using _ = startWorker(
+        client,
+        tag,
+        (job) => job.done((tx) => tx.add((keys) => keys.hash(`${tag}results`).set({ [job.id]: result }))),
+        { concurrency, backoff: [], onInterrupted: () => (isInterrupted = true) },
+      );
+      await until(() => isInterrupted);
+    }
+    const stored = await results.size();
+    assert.ok(stored < concurrency / 4, `${stored} results`);
+    await using _ = startWorker(
+      client,
+      tag,
+      (job) => ++calls && job.done((tx) => tx.increment(`${tag}sent`)),
+      {
+        concurrency: 10,
+        backoff: [],
+      },
+    );
+    await client.delete(`${tag}results`);
+    await until(async () => (await jobs.size()) === 0, 20, workloadTimeoutMs);
+    assert.deepEqual(
+      [calls, await client.get(`${tag}sent`), await jobs.deadLetters.size()],
+      [added - stored, String(added - stored), 0],
+    );
   }
 });

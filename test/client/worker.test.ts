@@ -146,7 +146,7 @@ const losses: Record<string, [cause: (run: VirtualJobs, job: Job<unknown>) => un
   "is aborted after a takeover": [takeOver, /^200 .*taken over/],
   "is aborted after a rejected finish and a takeover": [
     (run, job) => {
-      run.faults.XACKDEL = [unreachable];
+      run.faults.XACKDEL = [denied];
       return job.done().catch(() => takeOver(run, job));
     },
     /^200 .*taken over/,
@@ -206,7 +206,7 @@ test("a finish that was not applied is retried, and one with a failed command be
   run.faults.EXEC = [
     failWith("ERR", "", "no", { cause }),
     failWith("ERR", "", "yes"),
-    failWith("REPLY_NOT_KEPT", "", "yes", { cause }),
+    failWith("TOO_LARGE", "", "no"),
     () => Promise.reject(undefined),
   ];
   run.faults.reportFailedWrite = [unreachable];

@@ -34,6 +34,12 @@ export interface Command<T> {
    * its other commands would be executed even if the server lacked the script.
    */
   readonly cachedWords?: readonly RequestArgument[];
+  /**
+   * Called instead of failing with `error` when the write times out and may have been applied. If it returns true, the
+   * write is retried for another timeout with its sequence number, so that its result is not lost. A transaction uses
+   * the function of its first command.
+   */
+  readonly extendsTimeout?: ((error: KvClientError) => boolean) | undefined;
 }
 
 /** Preconditions on the key for a write. At most one can be given. */

@@ -159,6 +159,7 @@ export class ClientCore implements Coordinator, Listening {
       bulkForm: list.some(({ bulkForm }) => bulkForm === "bytes") ? "bytes" : "text",
       convert: (reply) => results(reply, list),
       revisionIn: (reply) => lastRevision(reply, list),
+      extendsTimeout: list[0]?.extendsTimeout,
     };
     return new Promise((resolve, reject) => {
       try {

@@ -24,9 +24,6 @@ export type KvClientEvent = keyof KvClientEvents;
 export type Listener<E extends KvClientEvent> = (event: KvClientEvents[E]) => void;
 type AnyListener<E extends KvClientEvent> = (event: KvClientEvents[E]) => unknown;
 
-/** Type of the process warnings that the client emits. */
-const type = "KvClientWarning";
-
 /**
  * The event names that `on` accepts. `error` is never emitted, but code written for other clients listens for
  * it.
@@ -49,7 +46,7 @@ export class Events {
   /** Adds a listener. Returns a function that removes it. */
   on<E extends KvClientEvent>(name: E, listener: Listener<E>): () => void {
     if (!names.includes(name))
-      process.emitWarning(`there is no event "${name}"; there are ${names.slice(0, -1).join(", ")}`, type);
+      emitWarning(`there is no event "${name}"; there are ${names.slice(0, -1).join(", ")}`);
     let listeners = this.#listeners.get(name);
     if (listeners === undefined) {
       listeners = new Set();
@@ -72,5 +69,10 @@ export class Events {
 }
 
 function warn(name: KvClientEvent, error: unknown): void {
-  process.emitWarning(`a listener of "${name}" threw: ${String(error)}`, type);
+  emitWarning(`a listener of "${name}" threw: ${String(error)}`);
+}
+
+/** Emits a process warning, which Node.js prints to stderr by default. */
+export function emitWarning(message: string): void {
+  process.emitWarning(message, "KvClientWarning");
 }

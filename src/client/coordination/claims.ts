@@ -35,6 +35,8 @@ export class Claims {
   readonly #held = new Set<Claim>();
   /** When each entry was abandoned, by ID and oldest first. The application may still be working on it. */
   readonly #abandoned = new Map<string, number>();
+  /** Whether `started` lacks entries that were abandoned more than twice `takeOver` ago. */
+  hasForgotten = false;
 
   constructor(client: Coordinator, takeOverMs: number) {
     this.#client = client;
@@ -100,6 +102,7 @@ export class Claims {
     for (const [id, abandonedMs] of this.#abandoned) {
       if (abandonedMs >= beforeMs) return;
       this.#abandoned.delete(id);
+      this.hasForgotten = true;
     }
   }
 }

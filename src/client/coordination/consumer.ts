@@ -2,8 +2,9 @@ import { type Command, type Key, list } from "../api/commands.ts";
 import { readEntries, type StreamEntry } from "../api/stream.ts";
 import type { KvClientError } from "../errors.ts";
 import type { Claim } from "./claims.ts";
-import { GroupMember, isRetryable, type MemberOptions, pollMs } from "./group-member.ts";
+import { GroupMember, type MemberOptions, pollMs } from "./group-member.ts";
 import { claimReturned, returnedConsumer } from "./group-scripts.ts";
+import { isRetryable } from "./interruptions.ts";
 import type { Coordinator } from "./keys.ts";
 
 export interface ConsumeOptions extends MemberOptions {
@@ -24,7 +25,7 @@ export interface ConsumeOptions extends MemberOptions {
 export interface Task<T> extends StreamEntry<T> {
   /**
    * Acknowledges the entry. If that does not happen within `takeOver` milliseconds, it is reassigned to
-   * another consumer.
+   * another consumer. During an outage, it waits until the cluster is available or the consumer is stopped.
    */
   done(): Promise<void>;
 }
@@ -69,7 +70,7 @@ export class Consumer<T> {
 
   async #acknowledge(claim: Claim): Promise<void> {
     const member = this.#member;
-    await member.write("XACK", member.stream, member.group, claim.id);
+    await member.retry(() => member.write("XACK", member.stream, member.group, claim.id));
     member.claims.finish(claim);
   }
 

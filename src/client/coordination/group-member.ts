@@ -2,14 +2,15 @@ import { systemRandom } from "../../platform/random.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { pairs } from "../api/collection.ts";
-import { evaluate, type Key, type Value } from "../api/commands.ts";
+import { type Command, evaluate, type Key, type Value } from "../api/commands.ts";
 import { prefixed } from "../api/prefix.ts";
 import type { OperationOptions } from "../api/runner.ts";
 import type { Script } from "../api/script.ts";
 import { readEntries, type StreamEntry } from "../api/stream.ts";
-import { isTransientError, type KvClientError } from "../errors.ts";
+import type { KvClientError } from "../errors.ts";
 import { Claims } from "./claims.ts";
-import { release } from "./group-scripts.ts";
+import { createGroup, release } from "./group-scripts.ts";
+import { Interruptions, isRetryable, lacksSpace } from "./interruptions.ts";
 import { type Coordinator, either, pauseAfter } from "./keys.ts";
 
 /** The options that both forms of `consume` have. */
@@ -17,7 +18,10 @@ export interface MemberOptions {
   readonly takeOver?: number;
   /** Aborting this signal stops the consumer without an error. */
   readonly signal?: AbortSignal;
-  /** Called once per interruption, when a request for entries has failed. The consumer resumes automatically. */
+  /**
+   * Called once per interruption, when the cluster is unavailable or too full for the consumer to proceed. The consumer
+   * resumes automatically. By default, only a lack of memory or disk space is reported, as a process warning.
+   */
   readonly onInterrupted?: ((error: KvClientError) => void) | undefined;
 }
 
@@ -37,11 +41,15 @@ export class GroupMember {
   readonly name: string = systemRandom.bytes(8).toString("hex");
   readonly takeOverMs: number;
   readonly claims: Claims;
+  /** When `fetch` last resumed after an interruption long enough to prevent a renewal, in monotonic milliseconds. */
+  resumedMs: number = Number.NEGATIVE_INFINITY;
   readonly #client: Coordinator;
   readonly #stop: AbortSignal;
-  readonly #onInterrupted: MemberOptions["onInterrupted"];
+  readonly #interruptions: Interruptions;
   /** Whether the group may still have to be created. */
   #lacksGroup = true;
+  /** The error with which a full store has refused to create the group, which may exist anyway. */
+  #groupRefusal: unknown;
   /** Whether a failed or canceled request may have assigned entries to this consumer. */
   #mayHaveUnseen = false;
   #readCanceler = new AbortController();
@@ -50,7 +58,7 @@ export class GroupMember {
 
   constructor(client: Coordinator, stream: Key, group: string, options: MemberOptions) {
     const { takeOver = 60_000, signal, onInterrupted } = options;
-    this.#onInterrupted = onInterrupted;
+    this.#interruptions = new Interruptions(group, onInterrupted);
     this.#client = client;
     this.stream = prefixed(client.prefix, stream);
     this.group = group;
@@ -75,7 +83,11 @@ export class GroupMember {
 
   /** Returns this consumer's entries to the group, except for those that the application has received. */
   release(): Promise<unknown> {
-    return this.evaluate(release, [], this.claims.started);
+    const { started, hasForgotten } = this.claims;
+    // An overdue entry is returned too, as after a long outage, unless the application may have received it.
+    const idleMsMax = hasForgotten ? this.takeOverMs : Number.MAX_SAFE_INTEGER;
+    const args = [this.group, this.name, idleMsMax, ...started];
+    return this.#client.run(evaluate(release, [this.stream], args), undefined);
   }
 
   /**
@@ -89,36 +101,56 @@ export class GroupMember {
    * with no entries if the consumer is stopped.
    */
   async fetch<T>(request: () => Promise<readonly T[]>): Promise<readonly T[]> {
+    const startMs = this.#client.monotonicMs();
     let isInterrupted = false;
-    for (let failures = 0; !this.isStopped; failures++) {
-      try {
-        if (this.#lacksGroup) await this.#createGroup();
-        if (this.#mayHaveUnseen) await this.release().catch(rethrowIfRetryable);
-        this.#mayHaveUnseen = false;
-        return await request();
-      } catch (error) {
-        if (this.isStopped) break;
-        if ((error as KvClientError).code === "NOGROUP") this.#lacksGroup = true;
-        else if (isRetryable(error)) {
-          this.#mayHaveUnseen = true;
-          if (!isInterrupted) this.#onInterrupted?.(error as KvClientError);
-          isInterrupted = true;
-        } else throw error;
-        await pauseAfter(this.#client, failures, this.#stop);
+    try {
+      for (let failures = 0; !this.isStopped; failures++) {
+        try {
+          if (this.#lacksGroup) await this.#createGroup();
+          if (this.#mayHaveUnseen) await this.release().catch(rethrowIfRetryable);
+          this.#mayHaveUnseen = false;
+          if (isInterrupted && this.#client.monotonicMs() - startMs >= this.takeOverMs / 3)
+            this.resumedMs = this.#client.monotonicMs();
+          return await request();
+        } catch (error) {
+          if (this.isStopped) break;
+          const lacksGroup = (error as KvClientError).code === "NOGROUP";
+          if (lacksGroup) this.#lacksGroup = true;
+          else if (isRetryable(error)) this.#mayHaveUnseen = true;
+          else throw error;
+          const cause = lacksGroup ? this.#groupRefusal : error;
+          isInterrupted ||= cause !== undefined;
+          if (cause !== undefined) this.#interruptions.report(request, cause as KvClientError);
+          await pauseAfter(this.#client, failures, this.#stop);
+        }
       }
+      return [];
+    } finally {
+      this.#interruptions.end(request);
     }
-    return [];
   }
 
-  /** Executes an idempotent request, and retries it after transient errors until the consumer is stopped. */
-  async retry(request: () => Promise<unknown>): Promise<void> {
-    for (let failures = 0; ; failures++) {
-      try {
-        return void (await request());
-      } catch (error) {
-        if (this.isStopped || !isRetryable(error)) throw error;
-        await pauseAfter(this.#client, failures, this.#stop);
+  /**
+   * Executes an idempotent request, and retries it until the consumer is stopped if the store is unavailable or full.
+   * `request` can use its argument as `Command.extendsTimeout`.
+   */
+  async retry<T>(request: (continuesAfter: (error: KvClientError) => boolean) => Promise<T>): Promise<T> {
+    const continuesAfter = (error: KvClientError): boolean => {
+      if (!this.isStopped) this.#interruptions.reportSafely(continuesAfter, error);
+      return !this.isStopped;
+    };
+    try {
+      for (let failures = 0; ; failures++) {
+        try {
+          return await request(continuesAfter);
+        } catch (error) {
+          if (this.isStopped || !isRetryable(error)) throw error;
+          continuesAfter(error as KvClientError);
+          await pauseAfter(this.#client, failures, this.#stop);
+        }
       }
+    } finally {
+      this.#interruptions.end(continuesAfter);
     }
   }
 
@@ -157,24 +189,41 @@ export class GroupMember {
   }
 
   write(...words: readonly RequestArgument[]): Promise<Reply> {
-    return this.#client.run({ kind: "write", words, convert: (reply) => reply }, undefined);
+    return this.#client.run(writeOf(words), undefined);
   }
 
   /** Creates the group, starting at the stream's first entry, unless it already exists. */
   async #createGroup(): Promise<void> {
-    await this.write("XGROUP", "CREATE", this.stream, this.group, "0", "MKSTREAM").catch(
-      (error: KvClientError) => {
-        // A full store rejects the command even if the group exists, and needs consumers to drain it.
-        if (error.code !== "BUSYGROUP" && error.code !== "OOM") throw error;
-      },
-    );
+    const words = ["XGROUP", "CREATE", this.stream, this.group, "0", "MKSTREAM"];
+    this.#groupRefusal = undefined;
+    await this.write(...words).catch(async (error: KvClientError) => {
+      if (error.code === "BUSYGROUP") return;
+      if (!lacksSpace(error)) throw error;
+      // A full store rejects the command even if the group exists, and needs consumers to drain it.
+      if (!(await this.#createGroupInFullStore(words))) this.#groupRefusal = error;
+    });
     this.#lacksGroup = false;
+  }
+
+  /**
+   * Tries a script and then, since scripts may be denied, a transaction in the form that finishes a job. Resolves with
+   * whether the group is known to exist.
+   */
+  async #createGroupInFullStore(create: readonly RequestArgument[]): Promise<boolean> {
+    const { stream, group } = this;
+    const exists = (creating: Promise<unknown>): Promise<boolean> =>
+      creating.then(
+        () => true,
+        (error: KvClientError) => error.code === "BUSYGROUP",
+      );
+    if (await exists(this.#client.run(evaluate(createGroup, [stream], [group]), undefined))) return true;
+    const transaction = [["XACK", stream, group, "0-0"], ["IF", stream, "VERSION", ">=", 0], create];
+    return exists(this.#client.runAll(transaction.map(writeOf), undefined));
   }
 }
 
-export function isRetryable(error: unknown): boolean {
-  const { code } = error as KvClientError;
-  return isTransientError(error) || code === "UNKNOWN_OUTCOME" || code === "REPLY_NOT_KEPT";
+function writeOf(words: readonly RequestArgument[]): Command<Reply> {
+  return { kind: "write", words, convert: (reply) => reply };
 }
 
 function rethrowIfRetryable(error: unknown): void {

@@ -7,6 +7,10 @@ import { Script } from "../api/script.ts";
 
 export const returnedConsumer = "kvorum:returned";
 
+/** Creates the group ARGV[1] in a full store, which rejects XGROUP CREATE itself. */
+export const createGroup: Script<unknown> = new Script(`#!lua flags=allow-oom
+return redis.pcall('XGROUP', 'CREATE', KEYS[1], ARGV[1], '0', 'MKSTREAM')`);
+
 /** The beginning of each script that `GroupMember.evaluate` executes. */
 const member = `
 local stream, group, me, takeOver = KEYS[1], ARGV[1], ARGV[2], tonumber(ARGV[3])
@@ -180,3 +184,9 @@ if not redis.acl_check_cmd('SET', KEYS[2], '1') then
   return redis.error_reply('NOPERM finishing a job in a transaction needs the permission for SET')
 end
 if redis.call('XACKDEL', KEYS[1], ARGV[1], 'ACKED', 'IDS', 1, ARGV[2])[1] > 0 then redis.call('SET', KEYS[2], 1) end`);
+
+/**
+ * `acknowledgeJob` for a transaction with further scripts. Above maxmemory, those could fail with OOM after the
+ * acknowledgment. The first line makes the server reject this script in that case, so that the job stays pending.
+ */
+export const acknowledgeJobIfWritable: Script<unknown> = new Script(`#!lua${acknowledgeJob.source}`);

@@ -5,11 +5,12 @@ import type { Decision } from "../api/conditional.ts";
 import { deadLetterKey } from "../api/job-stream.ts";
 import { parseJson } from "../api/json-text.ts";
 import { siblingKey } from "../api/sibling-key.ts";
-import { KvClientError } from "../errors.ts";
+import type { KvClientError } from "../errors.ts";
 import { wrongOption } from "../options/option-names.ts";
 import type { Claim } from "./claims.ts";
 import { GroupMember, type MemberOptions, pollMs } from "./group-member.ts";
 import { claimJobs, type Delivery, failJob, renew, reportFailedWrite } from "./group-scripts.ts";
+import { isFailedCommand, isRetryable } from "./interruptions.ts";
 import { type Job, JobFinisher, type JobWrites } from "./job.ts";
 import { type Coordinator, either } from "./keys.ts";
 
@@ -122,7 +123,9 @@ export class Worker<T> {
   async #poll(wanted: number): Promise<readonly Delivery[]> {
     const member = this.#member;
     const attemptsMax = this.#backoff.length + 1;
-    const seeksOverdue = this.#client.monotonicMs() >= this.#nextScanMs;
+    // No worker can renew its claims during an outage, so the others get time for that afterwards.
+    const scanMs = Math.max(this.#nextScanMs, member.resumedMs + member.takeOverMs / 2);
+    const seeksOverdue = this.#client.monotonicMs() >= scanMs;
     // Jobs die together with the one that kills their worker, so each of them gets its last attempt separately.
     const acceptsLast = ![...this.#running].some(([, attempt]) => attempt >= attemptsMax);
     const args = [wanted, attemptsMax, Number(seeksOverdue), Number(acceptsLast), ...member.claims.running];
@@ -188,12 +191,21 @@ export class Worker<T> {
       // An error of `done` fails the attempt, even if the handler has ignored the error.
       if (finishing !== undefined) return void (await finishing);
     } catch (error) {
+      const [finished] = await Promise.allSettled([finishing]);
+      // `done` passes on a refusal or an outage if the worker has been stopped. The attempt does not count then.
+      if (finished.status === "rejected" && this.#member.isStopped && isRetryable(finished.reason)) {
+        this.#member.claims.finish(claim);
+        return void (await this.#member.release());
+      }
       const failing = this.#fail(claim, attempt, this.#backoff[attempt - 1], describe(error));
       return failing.finally(() => this.#onError?.(error, job));
     }
     // The next job is fetched while this one is acknowledged.
     this.#vacate(delivery);
-    await this.#member.retry(() => job.done());
+    const acknowledge = this.#finisher.prepare(id, undefined);
+    claim.isFinishing = true;
+    await this.#member.retry(() => acknowledge(undefined));
+    this.#member.claims.finish(claim);
   }
 
   /** See `Job.done`. */
@@ -203,13 +215,25 @@ export class Worker<T> {
     writes: JobWrites<R> | undefined,
   ): Promise<Decision<R, readonly []>> {
     const member = this.#member;
-    claim.isFinishing = true;
+    const finish = this.#finisher.prepare(id, writes);
+    /** The error of an earlier request that may have finished the job. */
+    let doubt: unknown;
     try {
-      const decision = await this.#finisher.finish(id, writes);
+      const decision = await member.retry(async (continuesAfter) => {
+        claim.isFinishing = true;
+        try {
+          return await finish(continuesAfter);
+        } catch (error) {
+          if ((error as KvClientError | undefined)?.applied !== "no") doubt ??= error;
+          claim.isFinishing = false;
+          throw error;
+        }
+      });
       member.claims.finish(claim);
+      // `held: false` would claim that the writes were not applied.
+      if (!decision.held && doubt !== undefined) throw doubt;
       return decision;
     } catch (error) {
-      claim.isFinishing = false;
       // A transaction has no rollback, so a retry would apply its other commands twice.
       if (isFailedCommand(error))
         await member
@@ -240,12 +264,6 @@ function payloadOf(text: string | null): unknown {
   } catch {
     return undefined;
   }
-}
-
-/** Whether a transaction was executed, and the server replied to one of its commands with an error. */
-function isFailedCommand(error: unknown): boolean {
-  if (!(error instanceof KvClientError)) return false;
-  return error.applied === "yes" && error.code !== "REPLY_NOT_KEPT" && error.cause !== undefined;
 }
 
 function describe(error: unknown): string {

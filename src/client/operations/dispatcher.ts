@@ -180,12 +180,12 @@ export class Dispatcher implements Owner {
     if (noLeader !== undefined) operation.lastError = noLeader;
     const lastError = noLeader ?? failure;
     const reason = lastError === undefined ? "" : `; last error: ${lastError.message}`;
-    if (appliedTo(operation) === "maybe")
-      this.#unknown(
-        operation,
-        `the write timed out and may have been applied: check before you repeat it${reason}`,
-      );
-    else {
+    if (appliedTo(operation) === "maybe") {
+      const message = `the write timed out and may have been applied: check before you repeat it${reason}`;
+      const error = unknownOutcome(operation, message);
+      if (!operation.extendsTimeout(error)) operation.fail(error);
+      else if (!operation.isOver) this.#deadlines.add(operation, this.#parts.settings.timeoutMs);
+    } else {
       const message = `the operation timed out: check that the cluster is available, or increase the timeout${reason}`;
       operation.fail(new KvClientError("TIMEOUT", message, "no", { cause: lastError }));
     }
@@ -447,11 +447,12 @@ export class Dispatcher implements Owner {
   }
 
   #unknown(operation: Operation, message: string): void {
-    const cause = operation.lastError;
-    operation.fail(
-      new KvClientError("UNKNOWN_OUTCOME", message, "maybe", cause === undefined ? {} : { cause }),
-    );
+    operation.fail(unknownOutcome(operation, message));
   }
+}
+
+function unknownOutcome({ lastError: cause }: Operation, message: string): KvClientError {
+  return new KvClientError("UNKNOWN_OUTCOME", message, "maybe", cause === undefined ? {} : { cause });
 }
 
 /** Returns "maybe" if an operation that fails now may have been applied, and "no" otherwise. */

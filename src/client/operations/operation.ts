@@ -118,6 +118,11 @@ export class Operation extends Expirable implements PendingRequest, NumberedWrit
     return this.#command.runsScript === true && !this.changesNothing;
   }
 
+  /** See `Command.extendsTimeout`. */
+  extendsTimeout(error: KvClientError): boolean {
+    return this.#command.extendsTimeout?.(this.named(error)) === true;
+  }
+
   /** Switches a script call from EVALSHA to EVAL. Returns false if there is no source left to send. */
   useSource(): boolean {
     if (this.words === this.#command.words) return false;
