@@ -56,4 +56,13 @@ export const liveness: readonly Mutant[] = [
     right: "!this.#queue.accepts(wanted, signature)",
     wrong: "!this.#queue.accepts(wanted, signature) && !this.#waiting.departures.report()",
   },
+  {
+    name: "eviction-repeated-in-flight",
+    bug: "A key is chosen for eviction again while its first eviction is uncommitted.",
+    rule: "Nothing is proposed again while it is in flight.",
+    foundBy: ["simulator"],
+    file: "engine/state/eviction/eviction.js",
+    right: "pending.has(hash ^ db)",
+    wrong: "false",
+  },
 ];

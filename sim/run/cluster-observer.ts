@@ -34,8 +34,8 @@ const uncommittedBytes = "bytes of uncommitted entries";
 const uncommittedEntries = "uncommitted entries";
 /** Far more than the clients of a run have in flight. A member that proposes entries in a loop exceeds it. */
 const uncommittedEntriesMax = 1_000;
-const repeatedEntries = "consecutive uncommitted entries that report the same disconnects";
-/** A member repeats a report of disconnects only with a write or after a failure, so more identical uncommitted ones are a loop. */
+const repeatedEntries = "consecutive uncommitted entries with the same internal commands";
+/** A member repeats an internal command only with a write or after a failure, so more identical uncommitted ones are a loop. */
 const repeatedEntriesMax = 30;
 /**
  * How long a leader may go without sending a chunk of a snapshot: the time for which it retries a failed disk
@@ -462,14 +462,14 @@ function entryHash({ kind, payload }: Entry): string {
 
 /**
  * Counts the leading batches that have the same commands, ignoring their times and sequence numbers. They must begin with
- * a report of disconnected clients. Clients may repeat other commands in flight, and so may the evictor.
+ * an internal command, because a client may repeat its own without waiting for a reply.
  */
 function countRepeated(batches: readonly Buffer[]): number {
   const reader = new BatchReader();
   const commandsOf = (batch: Buffer): Buffer | undefined => {
     reader.begin(batch);
-    const isReport = reader.next() && /^kvorum\|(unblock|doubt)$/.test(reader.command.fullName);
-    return isReport ? batch.subarray(reader.args.from) : undefined;
+    const isInternal = reader.next() && reader.command.fullName.startsWith("kvorum|");
+    return isInternal ? batch.subarray(reader.args.from) : undefined;
   };
   const first = commandsOf(batches[0]!);
   if (first === undefined) return 0;

@@ -112,6 +112,20 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
       workload: writers,
     },
   ),
+  // Data without a TTL fills the cache, so the few evictable keys never cover the excess.
+  "few-evictable-keys": scenario(
+    { seconds: 3 },
+    {
+      knobs: {
+        ...laggingNetwork,
+        ...fastDisk,
+        clock: { turnMs: 0.5, latenessMs: 1 },
+        cache: { bytes: 1_000, policy: "volatile-lru" },
+      },
+      workload: { clients: 2, readShare: 0.2, elementBytes: 2_000, ttlsMs: [400] },
+      limits: { cacheWritesShare: 100 },
+    },
+  ),
   "expired-reads": scenario(
     { seconds: 5, clients: 0 },
     { knobs: slowDisk, raft: slowElections, features: ["expiry"] },

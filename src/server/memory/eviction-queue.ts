@@ -1,8 +1,10 @@
 import { assert } from "../../base/assert.ts";
+import type { Victims } from "../../engine/state/eviction/eviction.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { Call, encodeCall } from "../../replica/caller.ts";
 import { LATER, type Replica } from "../../replica/contract.ts";
 import { HOLD } from "../../replica/hold.ts";
+import { argumentsOf, type Compaction } from "../../watches/history-limit.ts";
 
 /**
  * Submits the evictor's commands to the replica, and tracks how much memory the commands in flight will
@@ -17,6 +19,8 @@ export class EvictionQueue {
   unmarkedBytes = 0;
   /** Bytes of the keys whose eviction is in flight. */
   goingBytes = 0;
+  /** The `Victims.ids` of these keys. They must not be chosen again, since their bytes would be counted twice. */
+  readonly goingKeys: Set<number> = new Set();
   /** Whether the replication layer is applying backpressure. `onProgress` is called when that ends. */
   isFull = false;
   /**
@@ -27,6 +31,8 @@ export class EvictionQueue {
   readonly #replica: Replica;
   readonly #onProgress: () => void;
   #inFlight = 0;
+  /** The database and arguments of each compaction in flight. */
+  readonly #compactions = new Set<string>();
   /** Bytes of the writes that precede an eviction command that is still in flight. */
   #markedBytes = 0;
 
@@ -45,16 +51,39 @@ export class EvictionQueue {
     return this.#inFlight > 0;
   }
 
+  /** Submits the removal of keys. With `isVolatile`, those that have lost their TTL meanwhile are kept. */
+  evict({ db, keys, ids, bytes }: Victims, isVolatile: boolean): void {
+    const release = (): void => {
+      for (const id of ids) this.goingKeys.delete(id);
+    };
+    if (this.#offer(["evict", isVolatile ? "VOLATILE" : "ALLKEYS", ...keys], db, bytes, release))
+      for (const id of ids) this.goingKeys.add(id);
+  }
+
+  /** Submits a compaction of the change history, unless the same one is in flight. */
+  compact(compaction: Compaction): void {
+    const args = argumentsOf(compaction);
+    const id = `${compaction.db} ${args}`;
+    if (this.#compactions.has(id)) return;
+    if (this.#offer(["forget", ...args], compaction.db, 0, () => this.#compactions.delete(id)))
+      this.#compactions.add(id);
+  }
+
+  /** Submits a report of key accesses. An empty one serves only as a marker. */
+  report(accesses: Buffer): void {
+    this.#offer(["used", accesses], 0, 0);
+  }
+
   /**
-   * Submits an internal KVORUM subcommand: "evict" removes keys, "used" reports key accesses, and "forget"
-   * trims the change history. `goingBytes` estimates the memory it frees. It is dropped under backpressure.
+   * Submits an internal KVORUM subcommand that frees about `goingBytes`, or drops it under backpressure. Returns
+   * whether it is in flight. If so, `onReply` is called later.
    */
-  offer(name: "evict" | "used" | "forget", db: number, args: readonly Buffer[], goingBytes: number): void {
-    if (this.isFull) return;
+  #offer(words: readonly (string | Buffer)[], db: number, goingBytes: number, onReply?: () => void): boolean {
+    if (this.isFull) return false;
     const comingBytes = this.unmarkedBytes;
     let isInFlight = false;
     const options = { db, writeQuorum: majority };
-    const call = new Call(this.#replica, encodeCall(["kvorum", name, ...args]), options, (reply) => {
+    const call = new Call(this.#replica, encodeCall(["kvorum", ...words]), options, (reply) => {
       const { availability } = this.#replica;
       // A disk failure counts as "lost", so that the client's write gets the disk error instead of OOM.
       const isLost = isInFlight || availability.writeError !== undefined;
@@ -62,6 +91,7 @@ export class EvictionQueue {
       else this.outcome = "applied";
       if (!isInFlight) return;
       this.#account(-1, comingBytes, goingBytes);
+      onReply?.();
       this.#onProgress();
     });
     call.onRetry = () => {
@@ -76,6 +106,7 @@ export class EvictionQueue {
       this.#account(1, comingBytes, goingBytes);
     }
     if (!this.isFull) this.unmarkedBytes = 0;
+    return isInFlight;
   }
 
   /** Adds a command to those in flight (`sign` 1), or removes it (-1). */

@@ -3,7 +3,6 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { type HeldClient, type HOLD, WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
-import { argumentsOf } from "../../watches/history-limit.ts";
 import type { MemoryBudget } from "./budget.ts";
 import { EvictionQueue } from "./eviction-queue.ts";
 
@@ -224,8 +223,7 @@ export class Evictor {
     const hasFailed = queue.outcome !== "applied";
     if (queue.isFull || (hasFailed && queue.isWaiting)) return;
     const accessReport = eviction.accesses.takeNews();
-    if (hasFailed || (this.#members > 1 && accessReport.length > 0))
-      queue.offer("used", 0, [accessReport], 0);
+    if (hasFailed || (this.#members > 1 && accessReport.length > 0)) queue.report(accessReport);
     this.#step();
   }
 
@@ -234,8 +232,7 @@ export class Evictor {
     const { accesses } = this.#replica.store.eviction;
     if (!accesses.hasNews || !this.#isOpen || this.#queue.isWaiting) return;
     const report = accesses.takeNews();
-    if ((this.#replica.status?.configuration.members.length ?? 1) > 1)
-      this.#queue.offer("used", 0, [report], 0);
+    if ((this.#replica.status?.configuration.members.length ?? 1) > 1) this.#queue.report(report);
   }
 
   close(): void {
@@ -282,10 +279,7 @@ export class Evictor {
    */
   #trimHistory(): void {
     if (this.#budget.overdueBytes === 0) return;
-    for (const compaction of this.#budget.overdueChanges()) {
-      const args = argumentsOf(compaction).map((each) => Buffer.from(each));
-      this.#queue.offer("forget", compaction.db, args, 0);
-    }
+    for (const compaction of this.#budget.overdueChanges()) this.#queue.compact(compaction);
   }
 
   /** Runs one bounded eviction step toward freeing `bytes`. Returns the total size of the keys chosen. */
@@ -299,9 +293,8 @@ export class Evictor {
     if (eviction.hasGarbage) return 0;
     this.#budget.updatePressure();
     const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
-    const victims = eviction.choose(wanted, limits.evictedPerCommand);
-    const scope = Buffer.from(eviction.policy?.isVolatile ? "VOLATILE" : "ALLKEYS");
-    for (const each of victims) this.#queue.offer("evict", each.db, [scope, ...each.keys], each.bytes);
+    const victims = eviction.choose(wanted, limits.evictedPerCommand, this.#queue.goingKeys);
+    for (const each of victims) this.#queue.evict(each, eviction.policy?.isVolatile === true);
     const freedBytes = victims.reduce((sum, each) => sum + each.bytes, 0);
     this.#isExhausted = victims.length === 0 && eviction.isExhausted;
     this.#backlogBytes = Math.max(0, this.#backlogBytes - freedBytes / 2);
@@ -311,7 +304,7 @@ export class Evictor {
   /** Decides whether writes have to wait, counting a write of `nextBytes` that is about to be submitted. */
   #pace(nextBytes: number): void {
     const queue = this.#queue;
-    if (queue.unmarkedBytes > this.#windowBytes / 2) queue.offer("used", 0, [Buffer.alloc(0)], 0);
+    if (queue.unmarkedBytes > this.#windowBytes / 2) queue.report(Buffer.alloc(0));
     const isEvicting = this.#isFarOver && (!this.#isExhausted || queue.isWaiting);
     const isBehind = queue.isFull || queue.comingBytes + nextBytes > this.#windowBytes || isEvicting;
     // While the log is failing, let writes proceed so that clients get its error.
@@ -342,8 +335,9 @@ export class Evictor {
     const shouldEvict = isResponsible || this.#held.size > 0;
     if (shouldEvict && deficitBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
       this.#trimHistory();
-      this.#evict(deficitBytes);
-      if (!this.#isExhausted) this.#scheduleStep();
+      // If all candidates are in flight, their replies schedule the next step.
+      const isWaiting = this.#evict(deficitBytes) === 0 && queue.goingBytes > 0;
+      if (!this.#isExhausted && !isWaiting) this.#scheduleStep();
     }
     if (shouldEvict || queue.isWaiting) this.#pace(0);
     else this.#release();

@@ -23,6 +23,8 @@ import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 export interface Victims {
   readonly db: number;
   readonly keys: Buffer[];
+  /** Identifies each key for the `pending` argument of `Eviction.choose`. */
+  readonly ids: number[];
   /** The approximate memory usage of these keys, in bytes. */
   bytes: number;
 }
@@ -155,9 +157,9 @@ export class Eviction {
 
   /**
    * Samples keys and returns the best eviction candidates: at most `maxKeys` keys, which free about `bytes`
-   * together. If the result is empty, check `isExhausted`.
+   * together. Skips the keys in `pending`, whose eviction is in flight. If the result is empty, check `isExhausted`.
    */
-  choose(bytes: number, maxKeys: number): Victims[] {
+  choose(bytes: number, maxKeys: number, pending: ReadonlySet<number> = new Set()): Victims[] {
     const { policy } = this;
     this.isExhausted = true;
     if (policy === undefined) return [];
@@ -171,19 +173,20 @@ export class Eviction {
     const perKey = this.samples * samplesFactor;
     const needed = Math.ceil(bytes / (recordBytes / records + entryBytes));
     const count = Math.min(needed, maxKeys, Math.floor(limits.evictionCandidatesMax / perKey));
-    const found = this.#sample(keyspaces, policy, Math.max(candidatesMin, count * perKey));
+    const found = this.#sample(keyspaces, policy, Math.max(candidatesMin, count * perKey), pending);
     const chosen = new Map<number, Victims>();
     let left = bytes;
-    for (const { keyspace, handle } of coldest(found, count)) {
+    for (const { keyspace, handle, hash } of coldest(found, count)) {
       if (left <= 0) break;
       const { arena, db } = keyspace;
       const size = recordLength(arena, handle) + treeBytesOf(keyspace, handle) + entryBytes;
-      const victims = chosen.get(db) ?? { db, keys: [], bytes: 0 };
+      const victims = chosen.get(db) ?? { db, keys: [], ids: [], bytes: 0 };
       chosen.set(db, victims);
       const start = keyStart(arena, handle);
       victims.keys.push(
         Buffer.from(bytesOf(arena, handle).subarray(start, start + keyLength(arena, handle))),
       );
+      victims.ids.push(hash ^ db);
       victims.bytes += size;
       left -= size;
     }
@@ -191,7 +194,12 @@ export class Eviction {
   }
 
   /** Finds about `wanted` random evictable keys. */
-  #sample(keyspaces: readonly Keyspace[], policy: EvictionPolicy, wanted: number): Candidate[] {
+  #sample(
+    keyspaces: readonly Keyspace[],
+    policy: EvictionPolicy,
+    wanted: number,
+    pending: ReadonlySet<number>,
+  ): Candidate[] {
     const rules = this.#rules(policy);
     for (const keyspace of keyspaces) {
       if (keyspace.candidates?.rule !== rules[keyspace.db]!.name) keyspace.candidates = undefined;
@@ -206,7 +214,7 @@ export class Eviction {
     const excess = rules.map(() => 0);
     for (let rounds = roundsMax; rounds > 0 && found.length < wanted; rounds--) {
       const total = populationOf(keyspaces, policy);
-      if (found.length >= total) break;
+      if (seen.size >= total) break;
       const keyspace = this.#drawKeyspace(keyspaces, policy, total);
       const { db, candidates } = keyspace;
       const { name, allows } = rules[db]!;
@@ -216,7 +224,8 @@ export class Eviction {
         const id = handle * rules.length + db;
         if (!isEvictable || seen.has(id)) return;
         seen.add(id);
-        found.push({ keyspace, handle, coldness: this.#coldness(policy, keyspace, handle, hash) });
+        if (pending.has(hash ^ db)) return;
+        found.push({ keyspace, handle, hash, coldness: this.#coldness(policy, keyspace, handle, hash) });
       };
       if (candidates !== undefined) candidates.sample(this.#random(2 ** 31), perRound, visit);
       else keyspace.store.sample(policy.isVolatile, this.#random(2 ** 31), perRound, visit);
@@ -279,6 +288,7 @@ interface Rule {
 interface Candidate {
   readonly keyspace: Keyspace;
   readonly handle: number;
+  readonly hash: number;
   /** The higher, the sooner the key is evicted. */
   readonly coldness: number;
 }
