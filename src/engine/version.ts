@@ -182,6 +182,8 @@ const replayRules = {
    * follow their key if it is renamed or moved. They are dropped if they were removed by name, or if their key was overwritten.
    */
   guardedReturns: 11,
+  /** Snapshots include the LRU or LFU statistics of the member that writes them. */
+  savedAccesses: 11,
 } as const;
 
 /**

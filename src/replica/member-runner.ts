@@ -213,11 +213,11 @@ export class MemberRunner implements SnapshotInstaller {
 
   /**
    * Answers all accepted commands and ends the background tasks. With `takesSnapshot`, takes a final snapshot
-   * if the log has newer entries.
+   * if the log has newer entries, or lacks the latest key accesses.
    */
   async close(takesSnapshot: boolean): Promise<void> {
     const { snapshotter, guard } = this;
-    const { persistence } = this.#parts;
+    const { persistence, engine } = this.#parts;
     this.#timer.cancel();
     await this.member.close();
     guard.check.cancel();
@@ -229,7 +229,8 @@ export class MemberRunner implements SnapshotInstaller {
       snapshotter.refusal === undefined &&
       !this.member.consensus.isLoadingSnapshot &&
       !this.#parts.condition.isDiscarded;
-    if (!takesSnapshot || !maySave || persistence.entriesSinceSave <= 0) return;
+    const hasChanged = persistence.entriesSinceSave > 0 || engine.accesses.hasNews;
+    if (!takesSnapshot || !maySave || !hasChanged) return;
     reached("saved-at-end");
     await snapshotter.save(true).catch(() => {});
     await this.history.prune();

@@ -301,6 +301,7 @@ async function writeLimitedScripts(run: DurableRun): Promise<void> {
 async function writeGolden(folder: string): Promise<void> {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 4_096 });
+  run.engine.eviction.setPolicy("allkeys-lfu");
   const client = run.client();
   let ticket: string | undefined;
   for (const [commands, isSaved] of [
@@ -381,8 +382,11 @@ test("the layout of records in a snapshot is unchanged", async () => {
   const engine = new Engine(meta.hashKey);
   engine.beginLoading(meta.revision, meta.timeMs, meta.keys, meta.engineVersion);
   for (const chunk of chunks) loadChunk(engine, chunk);
+  const [keyspace, key] = [engine.keyspaces[0]!, Buffer.from("leased twice")];
+  const hash = keyspace.hashElement(key, 0, key.length);
+  assert.equal(engine.accesses.frequency(keyspace, hash, engine.now), 6);
   const image = new SnapshotImage(engine);
-  image.next(Number.POSITIVE_INFINITY);
+  while (image.next(Number.POSITIVE_INFINITY));
   const again: Buffer[] = [];
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) again.push(Buffer.concat(chunk));
   assert.deepEqual(Buffer.concat(again), Buffer.concat(chunks));

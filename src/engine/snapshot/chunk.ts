@@ -23,6 +23,7 @@ import {
 import { isTree, kindOf, savedTreeBytes, treeBit } from "../storage/trees/head.ts";
 import { appendElements, restoreTree } from "../structures/collections/load.ts";
 import { isSavedValue } from "../types/index.ts";
+import { accessKind, checkAccessChunk, loadAccessChunk } from "./access-chunk.ts";
 import { loadHistoryRows } from "./history-rows.ts";
 import { journalKind, loadJournalChunk, readJournalChunk } from "./journal-chunk.ts";
 
@@ -33,7 +34,7 @@ import { journalKind, loadJournalChunk, readJournalChunk } from "./journal-chunk
  * and meaning:
  *
  *     chunk    0  u8   kind: 1 records, 2 sessions, 4 elements of a collection, 5 rows, 6 a part of a long argument,
- *                      7 changes in the history (journal-chunk.ts); 3 users is reserved
+ *                      7 changes in the history (journal-chunk.ts), 8 LRU or LFU statistics (access-chunk.ts); 3 users is reserved
  *                      A chunk of records has the high 4 bits of their database numbers in the high 4 bits of this byte.
  *              1  …    contents, up to the end of the chunk
  *
@@ -170,6 +171,7 @@ export function* loadSteps(state: State, chunk: Buffer): Iterable<void> {
   if (chunk[0] === rowsKind) return loadRows(state, chunk);
   if (chunk[0] === journalKind) return loadJournalChunk(state.history, chunk);
   if (chunk[0] === partKind) return loadPart(state.longArguments, chunk);
+  if (chunk[0] === accessKind) return loadAccessChunk(state, chunk);
   forEachIn(
     chunk,
     revision,
@@ -286,6 +288,8 @@ function forEachIn(
     readJournalChunk(chunk);
   } else if (chunk[0] === partKind) {
     readPart(chunk);
+  } else if (chunk[0] === accessKind) {
+    checkAccessChunk(chunk);
   } else {
     refuse(0, `a chunk of kind ${chunk[0]}, which this version does not know`);
   }

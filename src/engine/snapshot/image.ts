@@ -8,6 +8,7 @@ import type { Saver } from "../storage/keys/saver.ts";
 import { modifiedOf, recordLength } from "../storage/memory/record.ts";
 import { isTree } from "../storage/trees/head.ts";
 import { TreeWalk } from "../structures/collections/load.ts";
+import { accessChunks } from "./access-chunk.ts";
 import { partKind } from "./chunk.ts";
 import { type Chunk, ChunkQueue } from "./chunk-queue.ts";
 import { RowsPart } from "./rows-part.ts";
@@ -44,7 +45,7 @@ export class SnapshotImage {
   readonly now: number;
   /**
    * Whether the image is for the background check that all members have the same state. If so, starting
-   * another image closes it, and its memory does not count toward maxmemory.
+   * another image closes it, its memory does not count toward maxmemory, and it omits the LRU or LFU statistics.
    */
   readonly isBackground: boolean;
 
@@ -54,8 +55,8 @@ export class SnapshotImage {
   readonly #rows: RowsPart;
   readonly #chunks = new ChunkQueue();
   readonly #longArguments: readonly LongArgument[];
-  /** Yields the chunks of long arguments (large values replicated in parts), one per call of `next`. */
-  readonly #longParts: Iterator<Chunk>;
+  /** Yields the chunks of long arguments (large values replicated in parts) and of access statistics, one per call of `next`. */
+  readonly #lastChunks: Iterator<Chunk>;
   /** Number of keyspaces (`#parts`) that the cursor has finished. */
   #done = 0;
   /**
@@ -76,7 +77,11 @@ export class SnapshotImage {
     this.#sessions = new SessionPart(state.sessions, this.#chunks);
     this.#rows = new RowsPart(state, this.#chunks);
     this.#longArguments = state.longArguments.all();
-    this.#longParts = partsOf(this.#longArguments);
+    const hasAccesses = state.rules.savedAccesses && !isBackground;
+    this.#lastChunks = concatenate([
+      ...this.#longArguments.map((each) => partChunks(partKind, each, each.length, each.deadline)),
+      accessChunks(state.accesses, hasAccesses ? [...state.keyspaces] : []),
+    ]);
     state.image = this;
   }
 
@@ -101,9 +106,9 @@ export class SnapshotImage {
     }
     if (this.#done < this.#parts.length || !this.#sessions.advance(left) || !this.#rows.advance(left))
       return true;
-    const part = this.#longParts.next();
-    if (part.done !== true) {
-      this.#chunks.addWhole(part.value);
+    const last = this.#lastChunks.next();
+    if (last.done !== true) {
+      this.#chunks.addWhole(last.value);
       return true;
     }
     this.#chunks.endChunk();
@@ -164,12 +169,8 @@ export class SnapshotImage {
   }
 }
 
-/** Returns chunks for the bytes of long arguments received so far. Bytes that arrive later are excluded. */
-function partsOf(all: readonly LongArgument[]): Iterator<Chunk> {
-  const chunks = all.map((argument) => partChunks(partKind, argument, argument.length, argument.deadline));
-  return (function* () {
-    for (const each of chunks) yield* each;
-  })();
+function* concatenate(all: readonly Iterable<Chunk>[]): Iterator<Chunk> {
+  for (const each of all) yield* each;
 }
 
 /** The part of an image that comes from one keyspace. */

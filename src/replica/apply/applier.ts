@@ -58,6 +58,8 @@ export class Applier {
   readonly #readArgs = new Arguments();
   /** 1-based position of the current write in its entry. */
   #position = 0;
+  /** The term of the last entry with a time. */
+  #term = 0;
   readonly #skipped: readonly SkippedCommand[];
   /** Positions of the commands to skip in the current entry. */
   #skippedHere: readonly number[] = [];
@@ -79,6 +81,7 @@ export class Applier {
     this.#onSession = onSession;
     this.#waiting = waiting;
     this.#dropped.muted = true;
+    engine.accesses.pauseDecay(engine.now);
   }
 
   /** Drops the partly applied command, because a snapshot replaces the state. */
@@ -259,6 +262,7 @@ export class Applier {
 
   #begin(payload: Buffer, term: number, isTime: boolean): void {
     this.#reader.begin(payload);
+    if (term !== this.#term) this.#beginTerm(term);
     this.#position = 0;
     this.#stepsLeft = limits.entryWorkMsMax * stepsPerMs;
     this.isInterrupted = false;
@@ -272,6 +276,14 @@ export class Applier {
       throw new ApplyError(error);
     }
     presence.beginCommands(this.#reader.session, this.#engine.revision);
+  }
+
+  /** The time between two terms may be downtime, so LFU counters do not decay in it. */
+  #beginTerm(term: number): void {
+    const { accesses, now } = this.#engine;
+    this.#term = term;
+    accesses.pauseDecay(now);
+    accesses.resumeDecay(this.#reader.timeMs);
   }
 
   /**

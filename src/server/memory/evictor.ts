@@ -223,7 +223,9 @@ export class Evictor {
     const hasFailed = queue.outcome !== "applied";
     if (queue.isFull || (hasFailed && queue.isWaiting)) return;
     const accessReport = eviction.accesses.takeNews();
-    if (hasFailed || (this.#members > 1 && accessReport.length > 0)) queue.report(accessReport);
+    // A sole member also logs its reads, for its next start and for members that join later.
+    const hasLog = this.#replica.persistence !== undefined;
+    if (hasFailed || (hasLog && accessReport.length > 0)) queue.report(accessReport);
     this.#step();
   }
 
@@ -356,6 +358,7 @@ export class Evictor {
     const { eviction } = this.#replica.store;
     const { maxmemoryPolicy, maxmemorySamples, lfuLogFactor, lfuDecayMinutes } = this.#settings;
     eviction.samples = maxmemorySamples;
+    eviction.accesses.isConfigured = true;
     eviction.accesses.logFactor = lfuLogFactor;
     eviction.accesses.decayMinutes = lfuDecayMinutes;
     eviction.setPolicy(maxmemoryPolicy);

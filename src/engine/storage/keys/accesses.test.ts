@@ -110,3 +110,26 @@ test("a read under heavy load is recorded, and leaves other keys idle", () => {
   assert.equal(accesses.lastReadMs(keys, 2, startMs), startMs);
   assert.equal(accesses.lastReadMs(keys, 3, startMs), Number.NEGATIVE_INFINITY);
 });
+
+test("LRU order holds when the cells wrap around after two years", () => {
+  const accesses = new Accesses();
+  const keys = someKeys();
+  accesses.begin("lru", startMs);
+  const wrapMs = accesses.epochMs + 16 * 2 ** 32;
+  accesses.used(keys, 1, wrapMs - 1_000);
+  accesses.used(keys, 2, wrapMs + 1_000);
+  assert.ok(accesses.coldness(keys, 1, wrapMs + 2_000) > accesses.coldness(keys, 2, wrapMs + 2_000));
+});
+
+test("LFU counters do not decay in a pause, which counts once if an access ends it before a log entry does", () => {
+  const accesses = new Accesses();
+  const keys = someKeys();
+  const restartMs = startMs + 3_600_000;
+  accesses.begin("lfu", startMs);
+  accesses.brought(keys, 1, -1, 20, startMs);
+  accesses.pauseDecay(startMs);
+  assert.equal(accesses.frequency(keys, 1, restartMs), 20);
+  accesses.pauseDecay(startMs);
+  accesses.resumeDecay(restartMs + 1);
+  assert.equal(accesses.frequency(keys, 1, restartMs + 180_001), 17);
+});

@@ -23,8 +23,8 @@ interface Keys {
  *     lru   time of the last access, in units of 16 ms
  *     lfu   counter 8 bits | minute of the last access 24 bits
  *
- * The LFU counter is logarithmic and decays while a key is idle, as in Redis. The cells are local to this
- * member and are not replicated.
+ * The LFU counter is logarithmic and decays while a key is idle, as in Redis. The cells are not replicated
+ * state, but snapshots include them (snapshot/access-chunk.ts).
  *
  * Under other policies only OBJECT IDLETIME needs access times, so they are kept in `RecentReads`, which takes no
  * memory per key. Cells are allocated only for TOUCH, or once OBJECT IDLETIME gets an approximate time.
@@ -36,6 +36,8 @@ export class Accesses {
   logFactor = 10;
   /** Idle minutes after which the LFU counter is decremented: Redis' lfu-decay-time. */
   decayMinutes = 1;
+  /** Whether `kind` follows a server's settings. In an offline tool it follows the snapshot, whose statistics are then preserved. */
+  isConfigured = false;
 
   /**
    * Whether accesses are reported to the other members. Set during reads, because no other member executes
@@ -64,6 +66,9 @@ export class Accesses {
   #reportBytes = 0;
   /** The epoch of the timestamps in the cells, in ms. If -Infinity, the first known time initializes it. */
   #sinceMs = Number.NEGATIVE_INFINITY;
+  /** The start of the current pause in LFU decay (Infinity if there is none), and the end of the last one. */
+  #pausedMs = Number.POSITIVE_INFINITY;
+  #resumedMs = Number.NEGATIVE_INFINITY;
   #seed = 0x9e3779b9;
 
   get residentBytes(): number {
@@ -79,9 +84,37 @@ export class Accesses {
     this.#sinceMs = nowMs - backdateMs;
     this.#reportBytes = 0;
     this.knownSinceMs = nowMs;
+    this.#pausedMs = Number.POSITIVE_INFINITY;
     this.#recent = undefined;
     this.#hasReadCells = false;
     this.#readMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** The cluster time to which the cells are relative. */
+  get epochMs(): number {
+    return this.#sinceMs;
+  }
+
+  /** Prepares for the cells of a snapshot. Returns false if the policy needs another kind, or none. */
+  adopt(kind: "lru" | "lfu", epochMs: number): boolean {
+    if (this.isConfigured && kind !== this.kind) return false;
+    this.begin(kind, epochMs + backdateMs);
+    return true;
+  }
+
+  /**
+   * Stops the decay of LFU counters at `nowMs`, until `resumeDecay` or the next access. Cluster time skips the downtime
+   * of a sole voter and the age of a restored backup, which would otherwise reset all counters.
+   */
+  pauseDecay(nowMs: number): void {
+    if (this.kind === "lfu" && Number.isFinite(nowMs)) this.#pausedMs = Math.max(nowMs, this.#resumedMs);
+  }
+
+  resumeDecay(nowMs: number): void {
+    if (nowMs <= this.#pausedMs) return;
+    this.#sinceMs += nowMs - this.#pausedMs;
+    this.#pausedMs = Number.POSITIVE_INFINITY;
+    this.#resumedMs = nowMs;
   }
 
   /** Records that a command has looked up the key with this hash, under any policy. */
@@ -177,13 +210,13 @@ export class Accesses {
   /** The eviction priority of a key: the higher, the longer it has been idle or the less it is used. */
   coldness(keys: Keys, hash: number, nowMs: number): number {
     const cell = this.#cellOf(keys, hash);
-    return this.kind === "lfu" ? 255 - this.#decayed(cell, nowMs) : this.#step(nowMs) - cell;
+    if (this.kind === "lfu") return 255 - this.#decayed(cell, nowMs);
+    return ((this.#step(nowMs) - cell + aheadStepsMax) >>> 0) - aheadStepsMax;
   }
 
   /** Milliseconds since a key with this hash was used, for OBJECT IDLETIME under an LRU policy. */
   idleMs(keys: Keys, hash: number, nowMs: number): number {
-    const steps = this.coldness(keys, hash, nowMs);
-    return (((steps + aheadStepsMax) >>> 0) - aheadStepsMax) * stepMs;
+    return this.coldness(keys, hash, nowMs) * stepMs;
   }
 
   /** The LFU counter of the key with this hash, for OBJECT FREQ. */
@@ -207,6 +240,7 @@ export class Accesses {
   }
 
   #minute(nowMs: number): number {
+    this.resumeDecay(nowMs);
     return Math.floor(this.#elapsedMs(nowMs) / 60_000) + 1;
   }
 
