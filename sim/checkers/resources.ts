@@ -1,6 +1,6 @@
 import { limits } from "../../src/base/limits.ts";
 import { pageBytes } from "../../src/engine/storage/memory/pages.ts";
-import { nodeBytesMax } from "../../src/engine/storage/trees/nodes.ts";
+import { nodeBytesMax } from "../../src/engine/storage/trees/node.ts";
 import { commands } from "../../src/protocol/commands/table.ts";
 import { type Census, pathOf } from "./census.ts";
 

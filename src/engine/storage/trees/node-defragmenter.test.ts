@@ -7,7 +7,7 @@ import { firstSeed } from "../../../../test/support/seed.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { encodeCall } from "../../../replica/caller.ts";
+import { encodeArguments } from "../../executor/transaction.ts";
 import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
@@ -72,7 +72,11 @@ test("a read that runs in slices returns the same while its nodes are moved", ()
   const client = sparseStore();
   const { executor, eviction } = client.engine;
   const words = ["SUNION", "14", "19", "34", "39"];
-  const [expected, args, out] = [client.reply(...words), encodeCall(words), new ReplyWriter()];
+  const [expected, args, out] = [
+    client.reply(...words),
+    encodeArguments(words.map((word) => Buffer.from(word))),
+    new ReplyWriter(),
+  ];
   const slice = executor.execute(commandOf(args), args, 0, out)!;
   eviction.isTight = true;
   let steps = 0;

@@ -3,7 +3,7 @@ import { firstByte } from "../memory/record.ts";
 import { isOversized } from "../memory/size-classes.ts";
 import { type Pressure, Waste } from "../memory/waste.ts";
 import type { Shape } from "./item.ts";
-import { Node, type Nodes } from "./nodes.ts";
+import { Node } from "./node.ts";
 import { innerShapes } from "./separator.ts";
 
 /** Moves some nodes of a tree, and returns its root, which the caller must store. */
@@ -11,6 +11,10 @@ export type MoveNodes = (root: number, height: number, shape: Shape) => number;
 
 /** Calls `move` for a few trees from `cursor` on. Returns the next cursor, or -1 after the last tree. The first cursor is 0. */
 export type VisitTrees = (cursor: number, move: MoveNodes) => number;
+
+interface NodeSource {
+  open(node: Node, handle: number, shape: Shape): void;
+}
 
 /** A step ends after this much work, which takes about 30 µs. Moving a node counts its size. */
 const bytesPerStep = 1 << 16;
@@ -26,7 +30,7 @@ const trimWasteFraction = 1 / 32;
  * A pass also moves the leaves to smaller slots for which `trims` has postponed that.
  */
 export class NodeDefragmenter {
-  readonly #nodes: Nodes;
+  readonly #nodes: NodeSource;
   readonly #arena: Arena;
   readonly #waste: Waste;
   readonly #visit: VisitTrees;
@@ -44,7 +48,7 @@ export class NodeDefragmenter {
   #bytesLeft = 0;
   #isCutOff = false;
 
-  constructor(nodes: Nodes, arena: Arena, pressure: Pressure, visit: VisitTrees) {
+  constructor(nodes: NodeSource, arena: Arena, pressure: Pressure, visit: VisitTrees) {
     this.#nodes = nodes;
     this.#arena = arena;
     this.#waste = new Waste(arena, pressure);

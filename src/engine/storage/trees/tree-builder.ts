@@ -1,5 +1,6 @@
 import { Item, type Shape } from "./item.ts";
-import { childrenMin, Node, type Nodes, nodeBytesMax, nodeHeaderBytes } from "./nodes.ts";
+import { childrenMin, Node, nodeBytesMax, nodeHeaderBytes } from "./node.ts";
+import type { Nodes } from "./nodes.ts";
 import { innerShapes, Separator } from "./separator.ts";
 
 /**

@@ -1,6 +1,7 @@
 import { copyRange } from "../../../base/words.ts";
 import { Item, type Shape } from "./item.ts";
-import { childrenMin, Node, type Nodes, nodeBytesMax, nodeHeaderBytes } from "./nodes.ts";
+import { childrenMin, Node, nodeBytesMax, nodeHeaderBytes } from "./node.ts";
+import type { Nodes } from "./nodes.ts";
 import { innerShapes, Separator } from "./separator.ts";
 
 /**

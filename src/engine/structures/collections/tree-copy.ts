@@ -3,7 +3,8 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { isTree, kindOf, savedTreeBytes, secondShapes, treeShapes } from "../../storage/trees/head.ts";
 import type { Shape } from "../../storage/trees/item.ts";
-import { Node, type Nodes } from "../../storage/trees/nodes.ts";
+import { Node } from "../../storage/trees/node.ts";
+import type { Nodes } from "../../storage/trees/nodes.ts";
 import { innerShapes } from "../../storage/trees/separator.ts";
 
 /** One tree of a collection. `at` is the offset of its height and root in the collection's header. */

@@ -10,7 +10,7 @@ import {
   writeTrees,
 } from "../../storage/trees/head.ts";
 import { Item } from "../../storage/trees/item.ts";
-import { nodeHeaderBytes } from "../../storage/trees/nodes.ts";
+import { nodeHeaderBytes } from "../../storage/trees/node.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 import type { CommandContext } from "../command-context.ts";
 import { chunkBytes, chunkNodeBytes } from "./string-reader.ts";

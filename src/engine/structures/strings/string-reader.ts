@@ -4,7 +4,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { isChunked, openTree, stringLength } from "../../storage/trees/head.ts";
 import { Item, Span } from "../../storage/trees/item.ts";
-import { nodeHeaderBytes } from "../../storage/trees/nodes.ts";
+import { nodeHeaderBytes } from "../../storage/trees/node.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 
 /** The memory of one chunk, which is a leaf of its own. */
