@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import type { Stream, StreamHandler } from "../platform/net/net.ts";
+import type { Idleness, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { StartupGate } from "./startup.ts";
 
 /** The start of the HTTP/2 connection preface. No HTTP/1.1 request starts with these bytes. */
@@ -31,6 +31,11 @@ export class HttpVersionDetector implements StreamHandler {
   /** Whether the connection has its handler. */
   get hasBegun(): boolean {
     return this.#handler !== undefined;
+  }
+
+  get idleness(): Idleness {
+    if (this.#handler !== undefined) return this.#handler.idleness;
+    return this.#first.length < http2.length ? "unused" : undefined;
   }
 
   received(buffer: Buffer, length: number): boolean {

@@ -327,6 +327,7 @@ export class EtcdServer implements CallHost {
   }
 
   #flushAll(): void {
+    if (this.#server.parts.net.arrivals?.delay(() => this.#flushAll())) return;
     this.#isFlushing = true;
     for (const connection of this.#toFlush.splice(0)) connection.flush();
     this.#isFlushing = false;

@@ -41,7 +41,8 @@ export class HttpServer {
   readonly #http: Server;
   readonly #metricsPort: MetricsPort | undefined;
   readonly #dashboard: Dashboard | undefined;
-  readonly #streams = new Map<object, Stream>();
+  /** The open connections by the socket of their requests, oldest first. */
+  readonly #connections = new Map<object, { readonly stream: Stream; readonly bridge: Bridge }>();
   #listener: Listener | undefined;
 
   /** With `metricsPort`, the server has neither the dashboard nor its API. */
@@ -85,36 +86,38 @@ export class HttpServer {
     this.#dashboard?.observer.close();
     await this.#listener?.close();
     this.#http.close();
-    for (const stream of this.#streams.values()) stream.destroy();
+    for (const { stream } of this.#connections.values()) stream.destroy();
   }
 
   #accept(stream: Stream): StreamHandler {
     const bridge = new Bridge(stream);
     const { duplex } = bridge;
-    this.#streams.set(duplex, stream);
-    duplex.on("close", () => this.#streams.delete(duplex));
-    if (this.#streams.size > limits.httpConnectionsMax) this.#evictConnection();
+    if (this.#connections.size >= limits.httpConnectionsMax) this.#makeRoomFor(stream);
+    this.#connections.set(duplex, { stream, bridge });
+    duplex.on("close", () => this.#connections.delete(duplex));
     this.#http.emit("connection", duplex);
     return bridge;
   }
 
   /**
-   * Closes the oldest connection of the host that has the most connections. Rejecting new connections instead
+   * Closes a connection of the host that has the most, if possible an idle one. Rejecting new connections instead
    * would let one host make all health checks fail.
    */
-  #evictConnection(): void {
-    const counts = new Map<string, number>();
-    for (const { remoteAddress } of this.#streams.values()) {
-      const host = hostOf(remoteAddress);
+  #makeRoomFor(newStream: Stream): void {
+    const all = [...this.#connections.values()];
+    const counts = new Map([[hostOf(newStream.remoteAddress), 1]]);
+    for (const { stream } of all) {
+      const host = hostOf(stream.remoteAddress);
       counts.set(host, (counts.get(host) ?? 0) + 1);
     }
     const maxCount = Math.max(...counts.values());
-    for (const [duplex, stream] of this.#streams) {
-      if (counts.get(hostOf(stream.remoteAddress)) !== maxCount) continue;
-      this.#streams.delete(duplex);
-      stream.destroy();
-      return;
-    }
+    const candidates = all.filter(({ stream }) => counts.get(hostOf(stream.remoteAddress)) === maxCount);
+    const idle = candidates.filter(({ bridge }) => bridge.idleness !== undefined);
+    const unused = idle.filter(({ bridge }) => bridge.idleness === "unused");
+    // A few unused connections are probably about to send their first request.
+    const { stream, bridge } = (unused.length > idle.length / 4 ? unused[0] : idle[0]) ?? candidates[0]!;
+    this.#connections.delete(bridge.duplex);
+    stream.destroy();
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -184,7 +187,7 @@ export class HttpServer {
       response.setHeader("access-control-allow-origin", origin);
       response.setHeader("vary", "origin");
     }
-    const stream = this.#streams.get(request.socket);
+    const stream = this.#connections.get(request.socket)?.stream;
     if (stream === undefined) return undefined;
     switch (`${request.method} ${path}`) {
       case "GET /api/overview": {
@@ -234,7 +237,7 @@ export class HttpServer {
   }
 
   async #accessOf(request: IncomingMessage): Promise<Access> {
-    const stream = this.#streams.get(request.socket);
+    const stream = this.#connections.get(request.socket)?.stream;
     return stream === undefined ? "unknown" : accessOf(this.#server, request, stream);
   }
 }

@@ -61,7 +61,7 @@ export class InnerStream implements Stream {
     if (this.#markClosed()) this.#server.clock.nextTurn(() => this.#handler.closed(undefined));
   }
 
-  /** Closes the connection and tells the node at once, before it executes another command. Call it only for a socket event. */
+  /** Closes the connection and tells the node at once, before it executes another command. Never call it during one. */
   disconnect(): void {
     if (this.#markClosed()) this.#handler.closed(undefined);
   }

@@ -70,11 +70,11 @@ function aboutProcess(text: MetricsText, server: ServerContext): void {
 }
 
 function aboutClients(text: MetricsText, server: ServerContext): void {
-  const { clients, settings, stats, clientMemory, messages } = server;
+  const { clients, stats, clientMemory, messages } = server;
   const blocked = [...clients.values()].filter(({ isBlocked }) => isBlocked).length;
   text
     .gauge("kvorum_clients", "Connected clients.", [clients.size])
-    .gauge("kvorum_clients_max", "Maximum number of connected clients (maxclients).", [settings.maxclients])
+    .gauge("kvorum_clients_max", "Maximum number of connected clients (maxclients).", [server.clientsMax])
     .gauge("kvorum_clients_blocked", "Clients waiting in a blocking command such as BLPOP.", [blocked])
     .gauge("kvorum_clients_memory_bytes", "Memory used by in-flight requests and replies.", [
       clientMemory.bytes,

@@ -112,7 +112,7 @@ function nodeMetricsOf(server: ServerContext): NodeMetrics {
     usedBytes: server.usedBytes(),
     usedBytesMax: settings.maxmemoryBytes === 0 ? 0 : settings.maxmemoryBytes + server.budget.etcdBytes,
     clients: clients.size,
-    clientsMax: settings.maxclients,
+    clientsMax: server.clientsMax,
     logBytes: persistence?.logBytes ?? 0,
     disk: persistence?.diskState ?? "none",
     snapshotMs: persistence?.lastSaveMs ?? 0,

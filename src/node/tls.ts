@@ -236,6 +236,7 @@ export class NodeTls {
 
 function withTls(net: Net, tls: TlsPortOptions): Net {
   return {
+    arrivals: net.arrivals,
     listenUnix: net.listenUnix?.bind(net),
     listen: (options) =>
       net.listen({

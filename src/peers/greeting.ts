@@ -48,7 +48,9 @@ export interface HandshakeFailure {
 export class HandshakeConnection implements ConnectHandler {
   readonly #parts: HandshakeConnectionParts;
   readonly #handshake: Handshake;
-  readonly #timer: Timer;
+  #timer: Timer;
+  /** The monotonic time at which the connection was established or the last line was processed. */
+  #progressMs: number | undefined;
   #stream: Stream | undefined;
   /** Handshake text to send once the stream is connected. */
   #unsent = "";
@@ -59,10 +61,8 @@ export class HandshakeConnection implements ConnectHandler {
 
   constructor(role: "dialer" | "acceptor", parts: HandshakeConnectionParts) {
     this.#parts = parts;
-    const { own, secrets, clock } = parts;
-    this.#timer = clock.after(limits.peerGreetingMsMax, () =>
-      this.#fail(`the handshake did not complete within ${limits.peerGreetingMsMax} ms`),
-    );
+    const { own, secrets } = parts;
+    this.#timer = this.#startTimer(limits.peerGreetingMsMax);
     this.#handshake = new Handshake(role, {
       own,
       secrets,
@@ -85,6 +85,7 @@ export class HandshakeConnection implements ConnectHandler {
   }
 
   connected(): void {
+    this.#progressMs = this.#parts.clock.monotonicMs();
     this.#stream!.write(Buffer.from(this.#unsent));
     this.#unsent = "";
   }
@@ -118,6 +119,16 @@ export class HandshakeConnection implements ConnectHandler {
     );
   }
 
+  /** Each step needs an event loop iteration on both sides, so a busy node may take longer as long as it makes progress. */
+  #startTimer(delayMs: number): Timer {
+    const { clock } = this.#parts;
+    return clock.after(delayMs, () => {
+      const leftMs = (this.#progressMs ?? -Infinity) + limits.peerGreetingMsMax - clock.monotonicMs();
+      if (leftMs >= 1) this.#timer = this.#startTimer(leftMs);
+      else this.#fail(`the handshake made no progress for ${limits.peerGreetingMsMax} ms`);
+    });
+  }
+
   async #processLines(): Promise<void> {
     this.#isProcessing = true;
     const handshake = this.#handshake;
@@ -127,6 +138,7 @@ export class HandshakeConnection implements ConnectHandler {
       const line = this.#pending.toString("utf8", 0, end);
       this.#pending = this.#pending.subarray(end + 1);
       await handshake.take(line);
+      this.#progressMs = this.#parts.clock.monotonicMs();
     }
     this.#isProcessing = false;
     if (this.#isFinished) return;

@@ -102,6 +102,7 @@ export class SentinelServer implements SentinelHost {
       flag: "--sentinel-listen",
       ...settings.keepAliveOptions(),
       accept: (stream) => this.#accept(stream),
+      refuse: () => this.server.refuse(),
     });
     const own = { host, port: this.#listener.port };
     this.address = announced ?? (isWildcardHost(host) ? undefined : own);

@@ -158,6 +158,10 @@ export interface ServerContext {
   readonly port: number;
   readonly clientPort: ClientPort;
   readonly clusterClients: ClusterClients;
+  /** The limit on `clients` that is in effect: `maxclients`, or fewer if memory is short. */
+  readonly clientsMax: number;
+  /** Set by the REST port. Removes one of its idle connections from `clients`, and returns false if there is none. */
+  releaseIdleClient: (() => boolean) | undefined;
 
   /** Returns the total memory use in bytes: process baseline, store and client buffers. */
   usedBytes(): number;
@@ -166,6 +170,8 @@ export interface ServerContext {
    * limits for their clients.
    */
   accept(stream: Stream): StreamHandler;
+  /** Counts a connection that exceeds the open file limit, and returns its error in RESP. */
+  refuse(): string;
 }
 
 /** What the server needs from src/shards, which passes it to `Server.attachShards`. */

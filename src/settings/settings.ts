@@ -113,6 +113,15 @@ export class Settings extends Values {
     return Math.max(value < 0 ? (this.memoryBytes * -value) / 100 : value, limits.clientsBytesMin);
   }
 
+  /**
+   * The limit on Redis clients: `maxclients`, or fewer if they would use too much memory while idle. They
+   * may use as much as the default of `maxmemory-clients`, or its value if that is higher.
+   */
+  get clientsMax(): number {
+    const bytes = Math.max(this.clientBytesMax, (this.memoryBytes * -defaults.maxmemoryClients) / 100);
+    return Math.min(this.maxclients, Math.floor(bytes / limits.clientBytes));
+  }
+
   /** Whether the slow log or LATENCY requires timing even small, fast commands. */
   get timesFastCommands(): boolean {
     const wantsQuick = this.slowlogMicros >= 0 && this.slowlogMicros < quickMicros;

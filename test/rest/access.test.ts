@@ -41,7 +41,7 @@ async function start(t: TestContext, settings: Partial<ServerSettings> = {}, isI
       await open().call("POST /", { ...secret, connection: "close" }, JSON.stringify(line.split(" "))),
       /^200 /,
     );
-  return { engine, server, rest, time, open, admin };
+  return { engine, server, rest, net, time, open, admin };
 }
 
 test("a token encodes any name and password, and any other text is the default user's password", () => {
@@ -279,4 +279,20 @@ test("a draining port completes running requests, and executes no others", async
     [result(null), "closed", "closed"],
   );
   assert.deepEqual([engine.keyspaces[0]!.count(), server.clients.size], [0, 0]);
+});
+
+test("an idle connection gives its place to a Redis client, and stays open", async (t) => {
+  const { open, server, net, time } = await start(t, { maxclients: 2 });
+  const [idle, blocked] = [open(), open()];
+  assert.equal(await idle.call("GET /get/k"), result(null));
+  blocked.send("GET /blpop/list/0");
+  await time.step(0);
+  const redis = new MemoryHttp(net, redisPort);
+  await time.step(0);
+  assert.deepEqual([server.clients.size, server.stats.rejectedClients], [2, 0]);
+  assert.match(await idle.call("GET /get/k"), /^503 /);
+  redis.stream.end();
+  await time.step(0);
+  assert.equal(await idle.call("GET /rpush/list/a"), result(1));
+  assert.equal(await blocked.response(), result(["list", "a"]));
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { ConnectionRoom } from "../../src/server/access/connection-room.ts";
 import { Chance } from "../support/chance.ts";
 import { Conversation, late, local } from "../support/server/conversation.ts";
 import { testSize } from "../support/test-size.ts";
@@ -110,8 +111,8 @@ test("who asked for NO-EVICT is spared as long as there are others", async () =>
   conversation.take({ client: 1, sends: halfOf(200 * kib) });
   assert.deepEqual(
     clients.map(({ isClosed }) => isClosed),
-    [true, false, true, true],
-    "but not without end",
+    [true, false, true, false],
+    "but not without end, and not at the cost of idle clients",
   );
 });
 
@@ -170,4 +171,30 @@ test("a long command leaves no long buffer behind", async () => {
   assert.ok(client!.countedBytes < 100 * kib, `${client!.countedBytes} bytes for half a GET`);
   conversation.take({ client: 0, sends: next.subarray(10) });
   assert.equal(conversation.clients[0]!.received.length, 5 + 5_000_000 + 12);
+});
+
+test("idle connections have their own limit, and take no memory from established clients", async () => {
+  const conversation = new Conversation(local, "calm", { maxmemoryClients: -10 });
+  const { server, clients } = conversation;
+  server.settings.memoryBytes = 10 * 40 * limits.clientBytes;
+  await conversation.open(42);
+  conversation.take({ client: 0, sends: halfOf(200 * kib) });
+  conversation.take({ client: 1, sends: encodeRequest(["INFO", "clients"]) });
+  assert.match(clients[1]!.received.toString(), /^maxclients:40\r$/m);
+  assert.equal(clients[40]!.received.toString(), "-ERR max number of clients reached\r\n");
+  assert.deepEqual([server.clients.size, server.stats.evictedClients], [40, 0]);
+  server.settings.update({ maxmemoryClients: -20 });
+  assert.equal(server.clientsMax, 80);
+});
+
+test("a process without free memory accepts only as many connections as it has had", () => {
+  let residentBytes = 90;
+  const process = { residentBytes: () => residentBytes };
+  const room = new ConnectionRoom({ settings: { memoryBytes: 100 }, parts: { process } });
+  assert.equal(room.admits(2_000, 5_000), true);
+  residentBytes = 99;
+  assert.deepEqual([room.admits(2_001, 5_000), room.admits(2_000, 5_000)], [false, true]);
+  assert.deepEqual([room.limit(5_000), room.limit(10)], [2_001, 10]);
+  residentBytes = 90;
+  assert.equal(room.limit(5_000), 5_000);
 });

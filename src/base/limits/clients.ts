@@ -12,6 +12,28 @@ export const clientLimits = {
    * reached" error, and for clients whose last replies are still being sent.
    */
   connectionsKept: 32,
+  /** A port accepts this many connections even above `containerRefuseShare`, so that ordinary clients and operators get in. */
+  connectionsGuaranteed: 1_000,
+  /**
+   * The length of a port's queue of connections to accept. A client that finds it full tries again only after a second. The
+   * system may lower it: on Linux to `net.core.somaxconn`.
+   */
+  listenBacklog: 16_384,
+  /**
+   * While connections are waiting, a node accepts at least this many before it replies to established clients again, like
+   * max-new-connections-per-cycle in Redis.
+   */
+  acceptsMin: 10,
+  /**
+   * A busy node continues to accept for this multiple of the time that it spent on established clients, up to
+   * `acceptMsMax`. That is enough for over 100 connections.
+   */
+  acceptTimeFactor: 4,
+  acceptMsMax: 20,
+  /** Replies are not delayed for longer than this, even if fewer were accepted. Clients commonly time out after 3 to 5 s. */
+  acceptDelayMsMax: 500,
+  /** Maximum number of TLS handshakes started per event loop iteration. Each takes 1 to 2 ms, and one connection arrives per iteration. */
+  tlsHandshakesPerTurn: 2,
   /** Maximum bytes per socket read. All connections share one receive buffer of this size. */
   receiveBytes: 65_536, // 64 KiB
   /**

@@ -130,7 +130,7 @@ export const memberLimits = {
    */
   httpSamplesMax: 900,
   httpEventsMax: 200,
-  /** Timeout for the whole peer handshake, which may include a write to a slow disk. */
+  /** Timeout for a step of the peer handshake, which may include a write to a slow disk. */
   peerGreetingMsMax: 3_000,
   /**
    * How long a leader that is shutting down waits for its leadership transfer. It takes a few ms, unless the

@@ -64,6 +64,8 @@ export const storageLimits = {
   containerResponseShare: 0.85,
   /** Above this fraction, even a response that is being read counts toward `maxmemory-clients`. */
   containerEvictShare: 0.89,
+  /** Above this fraction, a port accepts no more connections than it has had before. */
+  containerRefuseShare: 0.95,
 
   /** Target size of one snapshot chunk. A larger record gets a chunk of its own. */
   chunkBytes: 131_072, // 128 KiB

@@ -88,6 +88,14 @@ export class RestConnection extends Bridge implements CountedClient {
     if (isIdle && settings.idleMsMax > 0) this.closeWhenIdle();
   }
 
+  /** Closes the in-process client if there is one and no request needs it. The next request logs in again. */
+  releaseIdleClient(): boolean {
+    if (this.#client === undefined || this.#requests > 0) return false;
+    this.#client.disconnect();
+    this.#closeClient();
+    return true;
+  }
+
   keepAlive(): void {
     if (this.#receiver instanceof Responder) this.#receiver.keepAlive();
   }

@@ -25,6 +25,10 @@ export class RestServer {
     this.#server = server;
     this.#isInsecure = isInsecure;
     this.#guard = new PortGuard(server);
+    server.releaseIdleClient = () => {
+      for (const connection of this.#connections.values()) if (connection.releaseIdleClient()) return true;
+      return false;
+    };
     this.#http = createServer(
       {
         headersTimeout: limits.httpRequestMsMax,
@@ -51,6 +55,7 @@ export class RestServer {
       protocols: ["http/1.1", "http/1.0"],
       ...settings.keepAliveOptions(),
       accept: (stream) => this.#accept(stream),
+      refuse: () => finalHttpResponse(503, JSON.stringify({ error: this.#server.refuse().slice(1, -2) })),
     });
     this.#timers.push(
       clock.every(1_000, () => {

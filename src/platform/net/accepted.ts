@@ -1,11 +1,19 @@
 import { limits } from "../../base/limits.ts";
+import type { Idleness } from "./net.ts";
 
-/**
- * Maximum number of accepted connections for a given open files limit. Some descriptors are reserved, because
- * the log cannot accept writes if it cannot open its next segment.
- */
+/** Some descriptors are reserved, because the log cannot accept writes if it cannot open its next segment. */
+function reservedFiles(openFilesMax: number): number {
+  return Math.min(limits.filesKept, Math.ceil(openFilesMax / 2));
+}
+
+/** Maximum number of accepted connections for a given open files limit. */
 export function acceptedMax(openFilesMax: number): number {
-  return openFilesMax - Math.min(limits.filesKept, Math.ceil(openFilesMax / 2));
+  return openFilesMax - reservedFiles(openFilesMax);
+}
+
+/** The number of connections that members may open beyond `acceptedMax`, so that clients cannot lock them out. */
+export function acceptedSpare(openFilesMax: number): number {
+  return Math.floor(reservedFiles(openFilesMax) / 4);
 }
 
 interface Closable {
@@ -18,22 +26,34 @@ export class AcceptedConnections {
   readonly #open = new Map<Closable, object | undefined>();
   /** Connections that have sent all their replies and are waiting to close, oldest first. */
   readonly #finished = new Set<Closable>();
+  /** The connections of HTTP ports, oldest first. */
+  readonly #http = new Map<Closable, () => Idleness>();
+
+  get size(): number {
+    return this.#open.size;
+  }
 
   /**
-   * Returns whether another connection fits within `max`. At the limit, it closes the oldest finished
-   * connection, if any, since that one is only waiting for the client to close its side.
+   * Returns whether another connection fits within `max`. At the limit, it closes connections that lose nothing: those
+   * that only wait for the client to close its side, then unused HTTP connections. For a port with another protocol, it
+   * also closes HTTP connections between two requests.
    */
-  tryFreeSlot(max: number): boolean {
-    if (this.#open.size < max) return true;
-    const [oldest] = this.#finished;
-    if (oldest === undefined) return false;
-    this.remove(oldest);
-    oldest.destroy();
+  tryFreeSlot(max: number, isForHttp: boolean = false): boolean {
+    while (this.#open.size >= max) {
+      const [finished] = this.#finished;
+      const victim =
+        finished ?? this.#oldest("unused") ?? (isForHttp ? undefined : this.#oldest("keepAlive"));
+      if (victim === undefined) return false;
+      this.remove(victim);
+      victim.destroy();
+    }
     return true;
   }
 
-  add(connection: Closable, owner?: object): void {
+  /** `idleness` is given for a connection to an HTTP port. */
+  add(connection: Closable, owner?: object, idleness?: () => Idleness): void {
     this.#open.set(connection, owner);
+    if (idleness !== undefined) this.#http.set(connection, idleness);
   }
 
   /** Closes the connections that were added with this owner. */
@@ -49,5 +69,11 @@ export class AcceptedConnections {
   remove(connection: Closable): void {
     this.#open.delete(connection);
     this.#finished.delete(connection);
+    this.#http.delete(connection);
+  }
+
+  #oldest(wanted: Idleness): Closable | undefined {
+    for (const [connection, idleness] of this.#http) if (idleness() === wanted) return connection;
+    return undefined;
   }
 }

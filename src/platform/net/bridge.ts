@@ -1,16 +1,18 @@
 import { Duplex } from "node:stream";
-import type { Stream, StreamHandler } from "./net.ts";
+import type { Idleness, Stream, StreamHandler } from "./net.ts";
 
 /** Adapts a connection to the Duplex stream that the Node.js HTTP server expects. */
 export class Bridge implements StreamHandler {
   readonly duplex: Duplex;
   #sent: (() => void) | undefined;
+  #hasResponded = false;
 
   constructor(stream: Stream) {
     this.duplex = new Duplex({
       allowHalfOpen: true,
       read: () => stream.resume(),
       write: (bytes: Buffer, _encoding, done) => {
+        this.#hasResponded = true;
         // Node.js ends each HTTP response with an empty write, which would cost a system call.
         if (bytes.length === 0 || stream.write(bytes)) done();
         else this.#sent = done;
@@ -25,6 +27,12 @@ export class Bridge implements StreamHandler {
         done(null);
       },
     });
+  }
+
+  get idleness(): Idleness {
+    // Node.js sets this internal field from the end of a request's headers until its response has been sent.
+    if ((this.duplex as { _httpMessage?: unknown })._httpMessage) return undefined;
+    return this.#hasResponded ? "keepAlive" : "unused";
   }
 
   received(buffer: Buffer, length: number): boolean {

@@ -1,4 +1,5 @@
 import { formatAddress } from "../../base/address.ts";
+import { limits } from "../../base/limits.ts";
 import type { Logger } from "../logger.ts";
 import { verificationFailure } from "./certificate-checks.ts";
 import type { MemberCertificates } from "./certificates.ts";
@@ -23,11 +24,14 @@ export function memberVerification(names: MemberNames, logger: Logger): MemberVe
       // The returned line is sent to the rejected peer, which logs it even if it runs an earlier release.
       return `${rejectionPrefix}: ${reason}\n`;
     },
-    handshakeFailed(address, { code, message }) {
+    handshakeFailed(address, { code, message }, elapsedMs) {
+      // A member rejects a certificate as soon as it has received it.
+      const cause =
+        elapsedMs < limits.peerGreetingMsMax / 2
+          ? "it rejected this node's certificate; see its log"
+          : "it timed out; check the load of both nodes and the network";
       const reason =
-        code === "ECONNRESET"
-          ? "it closed the connection, probably because it rejected this node's certificate; see its log"
-          : (code ?? message);
+        code === "ECONNRESET" ? `it closed the connection, probably because ${cause}` : (code ?? message);
       logger.info(`the TLS handshake with ${address} failed: ${reason}`);
     },
   };

@@ -5,18 +5,29 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../clock.ts";
 import { systemProcess } from "../process.ts";
-import { AcceptedConnections, acceptedMax } from "./accepted.ts";
-import type { Listener, ListenOptions, Net, Stream, StreamHandler, UnixListenOptions } from "./net.ts";
-import { certifiedName, TlsPort } from "./tls-port.ts";
+import { AcceptedConnections, acceptedMax, acceptedSpare } from "./accepted.ts";
+import { Arrivals } from "./arrivals.ts";
+import type {
+  Idleness,
+  Listener,
+  ListenOptions,
+  Net,
+  Stream,
+  StreamHandler,
+  UnixListenOptions,
+} from "./net.ts";
+import { certifiedName, TlsPort, tcpSocketOf } from "./tls-port.ts";
 import { bindUnixSocket } from "./unix-socket.ts";
 
-/** The Net that uses real operating system sockets. */
-export const systemNet: Net = { listen, listenUnix };
-
 const accepted: AcceptedConnections = new AcceptedConnections();
+const arrivals: Arrivals = new Arrivals(systemClock);
+
+/** The Net that uses real operating system sockets. */
+export const systemNet: Net = { listen, listenUnix, arrivals };
 
 /** Like `systemNet`, but its ports and connections can be closed all at once, as when a process exits. */
 export class ClosableNet implements Net {
+  readonly arrivals: Arrivals = arrivals;
   readonly #listeners: Pick<Listener, "close">[] = [];
 
   async listen(options: ListenOptions): Promise<Listener> {
@@ -40,8 +51,8 @@ export class ClosableNet implements Net {
 }
 
 async function listen(options: ListenOptions, owner?: ClosableNet): Promise<Listener> {
-  const max = acceptedMax(systemProcess.openFilesMax ?? Number.POSITIVE_INFINITY);
-  const tlsPort = options.tls && new TlsPort(options.tls, open, open);
+  const entrance = new Entrance(options, owner);
+  const tlsPort = options.tls && new TlsPort(options.tls, arrivals, open, open);
   const server = net.createServer(
     {
       allowHalfOpen: true,
@@ -49,28 +60,24 @@ async function listen(options: ListenOptions, owner?: ClosableNet): Promise<List
       pauseOnConnect: true,
     },
     (socket) => {
-      if (!accepted.tryFreeSlot(max)) {
-        socket.destroy();
-        return;
-      }
+      arrivals.accepted();
       const keepAliveMs = options.currentKeepAliveMs?.() ?? options.keepAliveMs;
       if (keepAliveMs > 0) socket.setKeepAlive(true, Math.min(keepAliveMs, limits.keepAliveMsMax));
       if (tlsPort === undefined || options.tls?.isDisabled) open(socket);
-      else {
-        accepted.add(socket, owner);
-        socket.once("close", () => accepted.remove(socket));
-        tlsPort.take(socket);
-      }
+      else if (entrance.admitHandshake(socket)) tlsPort.take(socket);
     },
   );
   function open(socket: net.Socket, first?: Buffer): void {
-    accepted.remove(socket);
-    serve(new SocketStream(socket), options, owner, first);
+    accepted.remove(tcpSocketOf(socket));
+    entrance.serve(new SocketStream(socket), first);
   }
   await new Promise<void>((resolve, reject) => {
     server.once("error", (error: NodeJS.ErrnoException) => reject(listenError(error, options)));
     const { host, port, isIpv6Only = false } = options;
-    server.listen({ host, port, ipv6Only: isIpv6Only && net.isIPv6(host), backlog: 1024 }, resolve);
+    server.listen(
+      { host, port, ipv6Only: isIpv6Only && net.isIPv6(host), backlog: limits.listenBacklog },
+      resolve,
+    );
   }).catch((error: unknown) => {
     tlsPort?.close();
     throw error;
@@ -90,10 +97,10 @@ async function listen(options: ListenOptions, owner?: ClosableNet): Promise<List
 }
 
 async function listenUnix(options: UnixListenOptions, owner?: ClosableNet): Promise<Pick<Listener, "close">> {
-  const max = acceptedMax(systemProcess.openFilesMax ?? Number.POSITIVE_INFINITY);
+  const entrance = new Entrance(options, owner);
   const server = net.createServer({ allowHalfOpen: true, pauseOnConnect: true }, (socket) => {
-    if (accepted.tryFreeSlot(max)) serve(new SocketStream(socket, options.path), options, owner);
-    else socket.destroy();
+    arrivals.accepted();
+    entrance.serve(new SocketStream(socket, options.path));
   });
   await bindUnixSocket(server, options.path, options.mode);
   // An accept error affects only one connection.
@@ -101,14 +108,50 @@ async function listenUnix(options: UnixListenOptions, owner?: ClosableNet): Prom
   return { close: async () => void server.close() };
 }
 
-function serve(
-  stream: SocketStream,
-  options: Pick<ListenOptions, "accept">,
-  owner: ClosableNet | undefined,
-  first?: Buffer,
-): void {
-  accepted.add(stream, owner);
-  stream.start(options.accept(stream), first);
+type EntranceOptions = Pick<ListenOptions, "accept" | "refuse" | "protocols" | "isForMembers">;
+
+/** Passes the connections of one listener to its service, within the process' open file limit. */
+class Entrance {
+  readonly #options: EntranceOptions;
+  readonly #owner: ClosableNet | undefined;
+  readonly #isHttp: boolean;
+  readonly #openFilesMax = systemProcess.openFilesMax ?? Number.POSITIVE_INFINITY;
+
+  constructor(options: EntranceOptions, owner: ClosableNet | undefined) {
+    this.#options = options;
+    this.#owner = owner;
+    this.#isHttp = options.protocols !== undefined;
+  }
+
+  /** Counts a connection to a TLS port until it is served, or closes it and returns false. */
+  admitHandshake(socket: net.Socket): boolean {
+    // A client can read the error only after its handshake.
+    if (!this.#hasRoom(this.#options.refuse === undefined ? 0 : 0.5)) {
+      socket.destroy();
+      return false;
+    }
+    const idleness = (): Idleness => (socket.bytesRead === 0 ? "unused" : undefined);
+    accepted.add(socket, this.#owner, this.#isHttp ? idleness : undefined);
+    socket.once("close", () => accepted.remove(socket));
+    return true;
+  }
+
+  /** `first` holds any bytes that were already read from the socket. */
+  serve(stream: SocketStream, first?: Buffer): void {
+    const hasRoom = this.#hasRoom(0);
+    accepted.add(stream, this.#owner, this.#isHttp ? () => stream.idleness : undefined);
+    stream.start(hasRoom ? this.#options.accept(stream) : noHandler, first);
+    if (hasRoom) return;
+    stream.write(Buffer.from(this.#options.refuse?.() ?? ""));
+    stream.end();
+  }
+
+  /** Whether another connection fits, if it may use this fraction of the spare descriptors. Members may use all. */
+  #hasRoom(spareShare: number): boolean {
+    const max = acceptedMax(this.#openFilesMax);
+    const spare = acceptedSpare(this.#openFilesMax) * (this.#options.isForMembers ? 1 : spareShare);
+    return accepted.tryFreeSlot(max, this.#isHttp) || accepted.size < max + spare;
+  }
 }
 
 function listenError(error: NodeJS.ErrnoException, options: ListenOptions): KvorumError {
@@ -178,6 +221,10 @@ class SocketStream implements Stream {
     });
     if (first === undefined || deliverInChunks(first, (length) => handler.received(receiveBuffer, length)))
       socket.resume();
+  }
+
+  get idleness(): Idleness {
+    return this.#handler.idleness;
   }
 
   get unsentBytes(): number {

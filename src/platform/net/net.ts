@@ -1,4 +1,8 @@
+import type { Arrivals } from "./arrivals.ts";
 import type { TlsPortOptions } from "./tls-port.ts";
+
+/** The state of an HTTP connection: before its first request, between two requests, or undefined during one. */
+export type Idleness = "unused" | "keepAlive" | undefined;
 
 /** Receives the events of a byte stream. */
 export interface StreamHandler {
@@ -16,6 +20,8 @@ export interface StreamHandler {
   ended(): void;
   /** The stream is closed, and no other call follows. `error` is undefined after an orderly close. */
   closed(error: Error | undefined): void;
+  /** Set for an idle HTTP connection, which may be closed if the process runs out of file descriptors. */
+  readonly idleness?: Idleness;
 }
 
 export interface Stream {
@@ -69,7 +75,7 @@ export interface ListenOptions {
   readonly flag?: string;
   /** TLS settings. If absent, the port only accepts plaintext connections. */
   readonly tls?: TlsPortOptions | undefined;
-  /** ALPN protocol names in order of preference. If absent, no protocol is negotiated. */
+  /** The ALPN protocol names of an HTTP port, in order of preference. Absent for other ports. */
   readonly protocols?: readonly string[];
   /** Whether plaintext connections are accepted even if the other ports require TLS. */
   readonly allowsPlain?: boolean;
@@ -79,15 +85,21 @@ export interface ListenOptions {
   readonly answerProbe?: TlsPortOptions["answerProbe"];
   /** Returns the handler for a new stream. */
   accept(stream: Stream): StreamHandler;
+  /** Returns the error to send to a connection that exceeds the open file limit. If absent, it is closed without one. */
+  readonly refuse?: () => string;
+  /** Set for the peer port, which may use some of the reserved file descriptors. */
+  readonly isForMembers?: boolean;
 }
 
-export interface UnixListenOptions extends Pick<ListenOptions, "accept"> {
+export interface UnixListenOptions extends Pick<ListenOptions, "accept" | "refuse"> {
   readonly path: string;
   /** The permission bits of the socket file; 0 leaves them to the umask. */
   readonly mode: number;
 }
 
 export interface Net {
+  /** Lets servers delay work while connections are arriving. Absent if those are accepted immediately. */
+  readonly arrivals?: Pick<Arrivals, "delay" | "isDelaying"> | undefined;
   /** Listens for connections. Rejects with KvorumError if the address is in use or not allowed. */
   listen(options: ListenOptions): Promise<Listener>;
   /**

@@ -8,6 +8,7 @@ import {
 } from "node:tls";
 import { formatSocketEnd, isLoopback } from "../../base/address.ts";
 import { systemClock } from "../clock.ts";
+import type { Arrivals } from "./arrivals.ts";
 import { verificationFailure } from "./certificate-checks.ts";
 import type { Certificates } from "./certificates.ts";
 
@@ -48,8 +49,8 @@ export interface MemberVerification {
   refusalOf(certificate: PeerCertificate, host?: string): Error | undefined;
   /** Reports a rejected certificate. Returns the text to send to the peer before the connection is closed. */
   rejected(address: string, reason: string): string;
-  /** Reports a handshake that failed before the peer's certificate could be checked. */
-  handshakeFailed(address: string, error: NodeJS.ErrnoException): void;
+  /** Reports a handshake that failed before the peer's certificate could be checked, `elapsedMs` after this node replied. */
+  handshakeFailed(address: string, error: NodeJS.ErrnoException, elapsedMs: number): void;
 }
 
 /**
@@ -78,6 +79,9 @@ export class TlsPort {
   #clients: TlsPortOptions["clients"];
   /** Remote ports of the connections still waiting for their first byte or handshake, by remote host. */
   readonly #opening = new Map<string, Set<number>>();
+  /** The monotonic time at which each member's handshake started. */
+  readonly #startMs = new WeakMap<Socket, number>();
+  readonly #arrivals: Arrivals;
   readonly #stop: () => void;
   readonly #secured: (socket: TLSSocket) => void;
   readonly #plain: (socket: Socket, first: Buffer) => void;
@@ -88,10 +92,12 @@ export class TlsPort {
    */
   constructor(
     terms: TlsPortOptions,
+    arrivals: Arrivals,
     secured: (socket: TLSSocket) => void,
     plain: (socket: Socket, first: Buffer) => void,
   ) {
     this.#terms = terms;
+    this.#arrivals = arrivals;
     this.#secured = secured;
     this.#plain = plain;
     this.#clients = terms.clients;
@@ -132,7 +138,8 @@ export class TlsPort {
     server.on("secureConnection", (socket) => this.#handshakeDone(socket, clients));
     // Node.js leaves a connection open after its handshake has timed out.
     server.on("tlsClientError", (error, socket) => {
-      members?.handshakeFailed(addressOf(socket), error);
+      const elapsedMs = systemClock.monotonicMs() - (this.#startMs.get(tcpSocketOf(socket)) ?? 0);
+      members?.handshakeFailed(addressOf(socket), error, elapsedMs);
       this.#refuse(socket, "handshake");
     });
     return server;
@@ -145,29 +152,43 @@ export class TlsPort {
       this.#refuse(socket, "address");
       return;
     }
-    const handOver = (first: Buffer): void => {
+    const isMember = this.#terms.members !== undefined;
+    let isQueued = false;
+    const release = (): void => void socket.off("readable", onReadable).off("error", drop).off("end", drop);
+    const servePlain = (first: Buffer): void => {
       timer.cancel();
-      socket.off("readable", onReadable).off("error", drop).off("end", drop);
-      if (first[0] === handshakeByte) {
-        socket.unshift(first);
+      release();
+      this.#forget(socket);
+      this.#plain(socket, first);
+    };
+    const startHandshake = (first: Buffer): boolean => {
+      if (socket.destroyed) return false;
+      release();
+      socket.unshift(first);
+      if (isMember) {
         // A member that rejects our certificate just closes its side, which would go unnoticed until the handshake times out.
-        if (this.#terms.members !== undefined) socket.allowHalfOpen = false;
-        this.#currentServer().emit("connection", socket);
-      } else {
-        this.#forget(socket);
-        this.#plain(socket, first);
+        socket.allowHalfOpen = false;
+        this.#startMs.set(socket, systemClock.monotonicMs());
       }
+      this.#currentServer().emit("connection", socket);
+      return true;
     };
     const onReadable = (): void => {
-      const first = socket.read() as Buffer | null;
+      const first = isQueued ? null : (socket.read() as Buffer | null);
       if (first === null || socket.writableEnded) return;
-      if (this.#mayBePlain(socket) || first[0] === handshakeByte) handOver(first);
+      // This also caches the remote address for `addressOf`.
+      const mayBePlain = this.#mayBePlain(socket);
+      if (first[0] === handshakeByte) {
+        timer.cancel();
+        isQueued = true;
+        this.#arrivals.queueHandshake(() => startHandshake(first), isMember);
+      } else if (mayBePlain) servePlain(first);
       else socket.end(this.#terms.answerProbe?.(first) ?? this.#refusePlain());
     };
     // A TLS client sends its ClientHello immediately. A client that sends nothing is treated as plaintext, if
     // that is allowed, and the port's normal limits then apply.
     const timer = systemClock.after(this.#terms.handshakeMsMax, () =>
-      this.#mayBePlain(socket) && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
+      this.#mayBePlain(socket) && !socket.destroyed ? servePlain(Buffer.alloc(0)) : drop(),
     );
     socket.on("error", drop).on("end", drop).on("readable", onReadable);
     socket.once("close", () => timer.cancel());
@@ -248,11 +269,15 @@ function memberRefusal(socket: TLSSocket, members: MemberVerification): string |
   return verificationFailure(code) ?? code;
 }
 
+/** Returns the socket that a TLS socket wraps, which is internal to Node.js. Any other socket is returned as it is. */
+export function tcpSocketOf(socket: Socket): Socket {
+  return (socket as { _parent?: Socket | null })._parent ?? socket;
+}
+
 /** Returns the remote address of a connection, even after it has closed. */
 function addressOf(socket: TLSSocket): string {
-  // A closed TLS socket has no address, but its TCP socket (the internal `_parent`) has cached it since
-  // `take` read it.
-  const { remoteAddress, remotePort } = (socket as { _parent?: Socket })._parent ?? socket;
+  // A closed TLS socket has no address, but its TCP socket has cached it since `take` read it.
+  const { remoteAddress, remotePort } = tcpSocketOf(socket);
   return remoteAddress === undefined ? "a peer" : formatSocketEnd(remoteAddress, remotePort);
 }
 

@@ -4,6 +4,7 @@ import net from "node:net";
 import { dirname } from "node:path";
 import { isMainThread } from "node:worker_threads";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 
 /** The longest path that fits in a socket address. Node.js 20 would silently truncate a longer one. */
 const pathBytesMax: number = process.platform === "linux" ? 107 : 103;
@@ -23,7 +24,7 @@ export async function bindUnixSocket(server: net.Server, path: string, mode: num
     // connected. Only the main thread may set the umask.
     const umask = mode !== 0 && isMainThread ? process.umask(0o077) : undefined;
     try {
-      server.listen({ path, backlog: 1024 });
+      server.listen({ path, backlog: limits.listenBacklog });
     } finally {
       if (umask !== undefined) process.umask(umask);
     }

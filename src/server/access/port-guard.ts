@@ -1,6 +1,7 @@
 import type { Stream } from "../../platform/net/net.ts";
 import type { ServerContext } from "../context.ts";
 import { ConnectionLimits, type LimitedClient } from "./connection-limits.ts";
+import { ConnectionRoom } from "./connection-room.ts";
 
 interface GuardedClient extends LimitedClient {
   readonly isUnauthenticated: () => boolean;
@@ -13,10 +14,12 @@ interface GuardedClient extends LimitedClient {
 export class PortGuard {
   readonly #server: ServerContext;
   readonly #limits: ConnectionLimits<GuardedClient>;
+  readonly #room: ConnectionRoom;
   readonly #clients = new Map<Stream, GuardedClient>();
 
   constructor(server: ServerContext) {
     this.#server = server;
+    this.#room = new ConnectionRoom(server);
     this.#limits = new ConnectionLimits(server.settings, server.stats);
   }
 
@@ -28,7 +31,7 @@ export class PortGuard {
     const { settings, clock, stats } = this.#server;
     const { remoteAddress } = stream;
     const isWithinLimit = this.#limits.allows(remoteAddress);
-    if (!isWithinLimit || this.#clients.size >= settings.maxclients) {
+    if (!isWithinLimit || !this.#room.admits(this.#clients.size, settings.maxclients)) {
       stats.rejectedClients++;
       return `ERR max number of clients${isWithinLimit ? "" : " from your address"} reached`;
     }

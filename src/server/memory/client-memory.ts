@@ -23,7 +23,8 @@ interface Server {
  * Tracks the memory of all clients: incomplete commands, queued transactions, watched keys and unread
  * replies. Each connection reports at the end of an event loop iteration and when one of its buffers grows,
  * so a single command costs nothing. Above `maxmemory-clients`, the largest clients are disconnected, as in
- * Redis.
+ * Redis. What a connection needs while idle is exempt, because `Settings.clientsMax` limits that. Otherwise each new
+ * connection would take memory from the established ones.
  *
  * Buffers grow with the bytes received, not with the length that a client announces, so the total exceeds the
  * limit by at most the last growth of one buffer.
@@ -39,6 +40,8 @@ export class ClientMemory {
   readonly #server: Server;
   /** The clients whose memory is counted, on any port. */
   readonly #clients = new Set<CountedClient>();
+  /** The sum of `exemptBytesOf` for `#clients`. */
+  #exemptBytes = 0;
 
   constructor(server: Server) {
     this.#server = server;
@@ -80,7 +83,7 @@ export class ClientMemory {
 
   /** Sets the current memory use of `client`. */
   count(client: CountedClient, bytes: number): void {
-    if (client.countedBytes === 0) this.#clients.add(client);
+    if (client.countedBytes === 0) this.#add(client);
     this.bytes += bytes - client.countedBytes;
     client.countedBytes = bytes;
     if (this.bytes > this.#server.settings.clientBytesMax) this.enforce();
@@ -90,14 +93,14 @@ export class ClientMemory {
   release(client: CountedClient, bytes: number = client.countedBytes): void {
     this.bytes -= bytes;
     client.countedBytes -= bytes;
-    if (client.countedBytes === 0) this.#clients.delete(client);
+    if (client.countedBytes === 0 && this.#clients.delete(client)) this.#exemptBytes -= exemptBytesOf(client);
     assert(this.#clients.size > 0 || this.bytes === 0, "all counted memory belongs to a client");
   }
 
   /** Disconnects the clients that use the most memory until the total is within `maxmemory-clients`. */
   enforce(): void {
     const { clientBytesMax } = this.#server.settings;
-    while (this.bytes > clientBytesMax) {
+    while (this.bytes - this.#exemptBytes > clientBytesMax) {
       const victim = this.#largest();
       if (victim === undefined) return;
       const held = victim.countedBytes;
@@ -108,6 +111,11 @@ export class ClientMemory {
     }
   }
 
+  #add(client: CountedClient): void {
+    this.#clients.add(client);
+    this.#exemptBytes += exemptBytesOf(client);
+  }
+
   /**
    * Returns the client to disconnect: the one that uses the most memory. Clients with CLIENT NO-EVICT come
    * last.
@@ -115,10 +123,16 @@ export class ClientMemory {
   #largest(): CountedClient | undefined {
     let found: CountedClient | undefined;
     for (const client of this.#clients) {
-      if (!client.isGone && (found === undefined || comesBefore(client, found))) found = client;
+      if (client.isGone || client.countedBytes <= exemptBytesOf(client)) continue;
+      if (found === undefined || comesBefore(client, found)) found = client;
     }
     return found;
   }
+}
+
+/** Returns the memory of an idle client. The extra KiB is for a name, a subscription or a blocked command. */
+function exemptBytesOf({ state }: CountedClient): number {
+  return state === undefined ? 0 : limits.clientBytes + 1_024;
 }
 
 function comesBefore(a: CountedClient, b: CountedClient): boolean {

@@ -62,11 +62,11 @@ function serverFields(server: ServerContext): Field[] {
   ];
 }
 
-function clientFields({ clients, settings, tracking }: ServerContext): Field[] {
+function clientFields({ clients, clientsMax, tracking }: ServerContext): Field[] {
   return [
     ["connected_clients", clients.size],
     ["cluster_connections", 0],
-    ["maxclients", settings.maxclients],
+    ["maxclients", clientsMax],
     ["client_recent_max_input_buffer", largest(clients.values(), ({ memory }) => memory.inputCapacityBytes)],
     ["client_recent_max_output_buffer", largest(clients.values(), outputCapacityBytes)],
     ["blocked_clients", count(clients.values(), ({ isBlocked }) => isBlocked)],

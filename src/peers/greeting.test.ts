@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SteppedTime } from "../../test/support/stepped-time.ts";
+import { limits } from "../base/limits.ts";
+import type { Stream } from "../platform/net/net.ts";
+import { HandshakeConnection } from "./greeting.ts";
+import { ClusterSecrets } from "./secrets.ts";
+
+/** Runs a handshake in which everything sent takes `delayMs` to arrive. Returns the outcome on both sides. */
+async function shake(delayMs: number): Promise<string[]> {
+  const time = new SteppedTime();
+  const clock = time.newClock();
+  const outcomes: string[] = [];
+  const id = "0".repeat(16);
+  const sides: HandshakeConnection[] = (["dialer", "acceptor"] as const).map((role, i) => {
+    const write = (bytes: Buffer): void =>
+      void clock.after(delayMs, () => sides[1 - i]!.received(bytes, bytes.length));
+    return new HandshakeConnection(role, {
+      clock,
+      secrets: new ClusterSecrets("secret"),
+      own: {
+        ...{ protocol: 1, cluster: "", id: role, incarnation: id, boot: 1, run: id, purpose: "ask" },
+        ...{ peer: "127.0.0.1:1", client: "127.0.0.1:2", nonce: String(i).repeat(32) },
+      },
+      authorize: () => undefined,
+      opened: () => {
+        outcomes.push("opened");
+        return { received: () => true, drained() {}, ended() {}, closed() {} };
+      },
+      failed: ({ reason }) => void outcomes.push(reason),
+    }).use({ write, end() {} } as unknown as Stream);
+  });
+  sides[0]!.connected();
+  await time.step(100, 100);
+  return outcomes;
+}
+
+test("a slow handshake succeeds as long as it makes progress", async () => {
+  assert.deepEqual(await shake(limits.peerGreetingMsMax * 0.4), ["opened", "opened"]);
+  const failure = `the handshake made no progress for ${limits.peerGreetingMsMax} ms`;
+  assert.deepEqual(await shake(limits.peerGreetingMsMax * 2), [failure, failure]);
+});

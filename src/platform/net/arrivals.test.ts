@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { limits } from "../../base/limits.ts";
+import { Arrivals } from "./arrivals.ts";
+
+/** Returns an `Arrivals`, and a function that ends an event loop iteration of the given length. */
+function start() {
+  let nowMs = 0;
+  const tasks: (() => void)[] = [];
+  const arrivals = new Arrivals({ monotonicMs: () => nowMs, nextTurn: (task) => void tasks.push(task) });
+  const endIteration = (ms = 0): void => {
+    nowMs += ms;
+    for (const task of tasks.splice(0)) task();
+  };
+  return { arrivals, endIteration };
+}
+
+test("a task is delayed until an iteration has no new connection", () => {
+  const { arrivals, endIteration } = start();
+  let calls = 0;
+  const task = (): void => void calls++;
+  assert.equal(arrivals.delay(task), false);
+  arrivals.accepted();
+  assert.equal(arrivals.delay(task), true);
+  endIteration();
+  assert.equal(calls, 0);
+  endIteration();
+  assert.deepEqual([calls, arrivals.isDelaying], [1, false]);
+});
+
+for (const [firstMs, laterMs, accepts] of [
+  [0.125, 0.125, limits.acceptsMin],
+  [1, 0.125, 1 + limits.acceptTimeFactor * 8],
+  [100, 0.125, 1 + limits.acceptMsMax * 8],
+  [20, 20, limits.acceptsMin],
+  [limits.acceptDelayMsMax / 2, limits.acceptDelayMsMax / 2, 2],
+] as const)
+  test(`after an iteration of ${firstMs} ms and others of ${laterMs} ms, a task waits for ${accepts} connections`, () => {
+    const { arrivals, endIteration } = start();
+    for (let round = 0; round < 2; round++) {
+      let hasRun = false;
+      let count = 0;
+      for (; !hasRun && count < 1_000; count++) {
+        arrivals.accepted();
+        arrivals.delay(() => {
+          hasRun = true;
+        });
+        endIteration(count === 0 ? firstMs : laterMs);
+      }
+      assert.equal(count, accepts);
+    }
+  });
+
+test("few handshakes start per iteration, urgent ones first, and abandoned ones do not count", () => {
+  const { arrivals, endIteration } = start();
+  const started: string[] = [];
+  for (const name of ["a", "gone", "b", "c", "d", "member"])
+    arrivals.queueHandshake(() => name !== "gone" && started.push(name) > 0, name === "member");
+  const batches = Array.from({ length: 4 }, () => {
+    endIteration();
+    return started.splice(0);
+  });
+  assert.deepEqual(batches, [[], ["member", "a"], ["b", "c"], ["d"]]);
+  assert.equal(arrivals.isDelaying, false);
+});
