@@ -33,6 +33,7 @@ import { quorumP16 } from "./quorum-p16.ts";
 import { rateLimiter } from "./rate-limiter.ts";
 import { readRows } from "./reads.ts";
 import { readLinearizable, readStale } from "./reads-vs-etcd.ts";
+import { reconnect } from "./reconnect.ts";
 import { recovery } from "./recovery.ts";
 import { rest } from "./rest.ts";
 import { sameGuarantee } from "./same-guarantee.ts";
@@ -63,6 +64,7 @@ export const rows: readonly Row[] = [
   pause,
   pauseCollections,
   neighbours,
+  reconnect,
   costCurve,
   commandCost,
   idle,
