@@ -201,7 +201,8 @@ export class MemoryBudget {
   #releaseWhile(isNeeded: () => boolean): boolean {
     const { store, availability } = this.#replica;
     const { eviction } = store;
-    for (let steps = 0; steps < releaseStepsMax; steps++) {
+    const stepsMax = releaseStepsMin + Math.max(0, -this.headroomBytes) / bytesPerReleaseStep;
+    for (let steps = 0; steps < stepsMax; steps++) {
       if (!isNeeded() || !availability.hasData) return true;
       eviction.isTight = true;
       if (eviction.spareBytes > 0) eviction.dropSpares();
@@ -250,8 +251,12 @@ export class MemoryBudget {
 
 /** The fraction of the container or machine by which the memory of deleted data may exceed maxmemory. */
 const unreleasedShare = 1 / 32;
-/** The most steps of 10 to 30 µs for which one write waits until that memory is released. */
-const releaseStepsMax = 1_000;
+/**
+ * The steps of 5 to 30 µs for which one write may wait until that memory is released, and the excess that allows one more.
+ * A step visits only a few keys, so large writes would otherwise outrun defragmentation.
+ */
+const releaseStepsMin = 1_000;
+const bytesPerReleaseStep = 128;
 /** The most steps for which INFO waits until deleted collections are freed. They free 400 MB in about 20 ms. */
 const garbageStepsMax = 100;
 /** The fractions of maxmemory above which memory becomes tight, and below which that ends. */

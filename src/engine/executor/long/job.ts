@@ -7,7 +7,7 @@ import type { Budget, Steps } from "./budget.ts";
  * How a command that runs in time slices is isolated from concurrent commands:
  *
  *     snapshot  a read that sees the trees as of its start. Writes copy the nodes that it may still need
- *     retry     a read that restarts, with longer slices, if one of its keys changes
+ *     retry     a read that restarts, with longer slices, if one of its keys changes or tree nodes move
  *     none      a read that sees changes made between its slices, such as KEYS
  *     write     one transaction. Only reads run between its slices, and they see the old values
  *

@@ -198,11 +198,12 @@ class SlicedExecution implements Execution {
   }
 }
 
-/** Detects changes of the keys that a job reads. */
+/** Detects changes of the keys that a job reads, and moves of tree nodes, which invalidate its cursors. */
 class KeyRevisions {
   readonly #x: Execution;
   readonly #keys: readonly Buffer[];
   readonly #revisions: readonly number[];
+  readonly #nodeMoves: number;
   /** The revision of the store at the last check. */
   #checkedAt: number;
 
@@ -211,10 +212,12 @@ class KeyRevisions {
     this.#keys = Array.from({ length: endKey - firstKey }, (_, i) => x.args.copyOf(firstKey + i));
     this.#revisions = this.#keys.map((key) => x.state.revisionOf(x.db, key));
     this.#checkedAt = x.state.revision;
+    this.#nodeMoves = x.keyspace.nodes.moves;
   }
 
   haveChanged(): boolean {
     const { state, db, keyspace } = this.#x;
+    if (keyspace.nodes.moves !== this.#nodeMoves) return true;
     if (state.revision === this.#checkedAt) return false;
     this.#checkedAt = state.revision;
     if (state.keyspaces[db] !== keyspace) return true;

@@ -14,7 +14,7 @@ export class Removals {
   readonly #context: ApplyContext;
 
   constructor(pages: PagePool, context: ApplyContext) {
-    this.#side = new SideTree(pages, removalShape, context);
+    this.#side = new SideTree(pages, removalShape, { isTight: false });
     this.#context = context;
   }
 

@@ -68,22 +68,25 @@ test("no node is moved while a snapshot is being taken", () => {
 });
 
 test("a read that runs in slices returns the same while its nodes are moved", () => {
-  using _limits = lowerLimits({ elementsAtOnce: 2, elementsPerSlice: 2 });
-  const client = sparseStore();
-  const { executor, eviction } = client.engine;
-  const words = ["SUNION", "14", "19", "34", "39"];
-  const [expected, args, out] = [
-    client.reply(...words),
-    encodeArguments(words.map((word) => Buffer.from(word))),
+  using _limits = lowerLimits({ elementsAtOnce: 20, elementsPerSlice: 20 });
+  const client = newestClient();
+  const { executor, eviction, keyspaces } = client.engine;
+  // With short members, inner nodes share their pages with leaves.
+  for (let id = 0; id < 12_000; id += 100)
+    for (const key of "abxyz")
+      client.run("SADD", key, ...Array.from({ length: 100 }, (_, i) => String(id + i).padEnd(80, "m")));
+  client.run("DEL", "x", "y", "z");
+  const [args, out] = [
+    encodeArguments(["SUNION", "a", "b"].map((word) => Buffer.from(word))),
     new ReplyWriter(),
   ];
+  const expected = client.reply("SUNION", "a", "b");
   const slice = executor.execute(commandOf(args), args, 0, out)!;
   eviction.isTight = true;
-  let steps = 0;
-  for (let id = 0; !slice(); id++) {
-    if (eviction.compact()) steps++;
-    for (let i = 0; i < 10; i++) client.run("RPUSH", "other", id + padding);
-  }
-  assert.ok(steps > 10);
+  assert.ok(!slice());
+  while (eviction.compact());
+  for (let id = 0; id < 3_000; id++) client.run("RPUSH", "other", id + padding);
+  while (!slice());
+  assert.ok(keyspaces[0]!.nodes.moves > 0);
   assert.deepEqual(decode(out), [expected]);
 });

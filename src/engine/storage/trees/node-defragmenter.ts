@@ -19,6 +19,7 @@ interface NodeSource {
 /** A step ends after this much work, which takes about 30 µs. Moving a node counts its size. */
 const bytesPerStep = 1 << 16;
 const bytesPerVisit = 64;
+const skippedStepsMax = 100;
 /** The most memory that a pass takes for new pages before it releases the old ones. */
 const newBytesMax = 4 << 20;
 /** The fraction of the resident memory in free slots, besides `newBytesMax`, above which no node moves to a smaller slot. */
@@ -30,6 +31,7 @@ const trimWasteFraction = 1 / 32;
  * A pass also moves the leaves to smaller slots for which `trims` has postponed that.
  */
 export class NodeDefragmenter {
+  moves = 0;
   readonly #nodes: NodeSource;
   readonly #arena: Arena;
   readonly #waste: Waste;
@@ -40,6 +42,8 @@ export class NodeDefragmenter {
   #rank = 0;
   #residentBefore = 0;
   #usedBefore = 0;
+  /** The steps that were skipped since the last one. */
+  #skipped = 0;
   /** Whether the next pass has to look for oversized leaves, and whether the running one does. */
   #hasOversized = false;
   #isTrimming = false;
@@ -57,6 +61,7 @@ export class NodeDefragmenter {
 
   /** Does one step, and returns whether there was work. Nothing may refer to a node except its parent or `VisitTrees`. */
   step(): boolean {
+    this.#skipped = 0;
     if (this.#cursor < 0) return (this.#hasOversized || this.#waste.isHigh()) && this.#begin();
     this.#passed = 0;
     this.#bytesLeft = bytesPerStep;
@@ -83,7 +88,12 @@ export class NodeDefragmenter {
     return false;
   }
 
-  /** Abandons the pass, because the arena was cleared or is short of pages. */
+  /** Called instead of `step` while nodes must not move. A long pause ends the pass, because its pages take no new nodes. */
+  skipStep(): void {
+    if (++this.#skipped >= skippedStepsMax) this.stop();
+  }
+
+  /** Abandons the pass. */
   stop(): void {
     if (this.#cursor < 0) return;
     this.#arena.reopenAll();
@@ -141,6 +151,7 @@ export class NodeDefragmenter {
     const from = firstByte(handle);
     arena.bytes[handle >>> 17]!.copy(arena.bytes[moved >>> 17]!, firstByte(moved), from, from + bytes);
     arena.free(handle);
+    this.moves++;
     this.#bytesLeft -= bytes;
     return moved;
   }

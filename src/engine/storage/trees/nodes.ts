@@ -70,8 +70,14 @@ export class Nodes {
     if (this.#arena.residentBytes === 0) return false;
     if (!context.isUndoable && saver === undefined && !this.isHeld && this.#hasAmplePages)
       return this.#defragmenter.step();
-    if (saver !== undefined || !this.#hasAmplePages) this.#defragmenter.stop();
+    if (this.#hasAmplePages) this.#defragmenter.skipStep();
+    else this.#defragmenter.stop();
     return false;
+  }
+
+  /** How many nodes `defragment` has moved. */
+  get moves(): number {
+    return this.#defragmenter.moves;
   }
 
   /** Whether a node that has become smaller should move to a smaller slot. */

@@ -17,8 +17,8 @@ import { Tree } from "../../storage/trees/tree.ts";
 import { Elements } from "./elements.ts";
 
 /**
- * Iterates over the members of one set or sorted set in the order of their hashes. The set must not change meanwhile, but its record
- * may move.
+ * Iterates over the members of one set or sorted set in the order of their hashes. The set must not change meanwhile, and its tree
+ * nodes must not move. Its record may.
  */
 export class HashWalk {
   /** The index of the set among those being merged. */
