@@ -174,9 +174,9 @@ export class Transaction {
   denyOom = false;
   /** Whether the first command can finish a job: it is a script, or a write to a stream that needs no memory. */
   #beginsWithAcknowledgment = false;
-  /** The estimated bytes that the commands after IF add. It is Infinity if their requests do not bound that. */
-  branchGrowthBytes = 0;
-  /** Whether admission control has granted memory to the whole transaction, so that none of its scripts gets OOM. */
+  /** The estimated bytes that the commands after the acknowledgment add. It is Infinity if their requests do not bound that. */
+  growthBytes = 0;
+  /** Whether admission control has granted memory for `growthBytes`. */
   hasMemory = false;
   /** Whether any queued command concerns every shard, as DBSIZE does. */
   isShardWide = false;
@@ -203,9 +203,17 @@ export class Transaction {
     return this.#beginsWithAcknowledgment && this.branch !== "";
   }
 
+  /**
+   * Whether the scripts may add data to a full store. A finite `growthBytes` does not cover the first script, which is
+   * then limited like one outside a transaction.
+   */
+  get hasMemoryForScripts(): boolean {
+    return this.hasMemory && this.growthBytes === Number.POSITIVE_INFINITY;
+  }
+
   queue(command: Command, args: Arguments, mayWrite: boolean): void {
     if (this.count === 0) this.#beginsWithAcknowledgment = mayAcknowledge(command);
-    else if (this.mayDrain) this.branchGrowthBytes += growthOf(command, args);
+    else if (this.#beginsWithAcknowledgment) this.growthBytes += growthOf(command, args);
     addQueued(this.queued, this.db, args.bytes, args.from, args.to);
     this.count++;
     this.isShardWide ||= shardScopeOf(command, this.db) === "shards";
