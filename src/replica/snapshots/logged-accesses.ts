@@ -9,9 +9,12 @@ import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { numberedArguments } from "../../protocol/commands/families/session.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import { commandNamed, execCommand } from "../../protocol/commands/table.ts";
 import type { Entry, LogIndex } from "../../raft/types.ts";
+
+type Log = Pick<Wal, "firstIndex" | "read">;
 
 const accessReport = commandNamed("kvorum|used")!;
 
@@ -22,7 +25,7 @@ const accessReport = commandNamed("kvorum|used")!;
  */
 export async function loadLoggedAccesses(
   engine: Engine,
-  log: Wal,
+  log: Log,
   to: LogIndex,
   clock: Clock,
   onProgress: (fraction: number) => void,
@@ -62,6 +65,7 @@ function recorderOf(
     const keyspace = keyspaces[db];
     if (command === accessReport) accesses.heard(keyspaces, bytes.subarray(start[2], end[2]), reader.timeMs);
     else if (command === execCommand) forEachQueued(args, record);
+    else if (command.numbered !== undefined) record(command.numbered, numberedArguments(args), db);
     else if (keyspace !== undefined) {
       for (const spec of keySpecsOf(command))
         for (const at of keyPositions(spec, args, 0) ?? []) {
@@ -76,7 +80,7 @@ function recorderOf(
 }
 
 /** Resolves with no entries if they are unreadable. The log reports that, and the node can start without them. */
-function readIfIntact(log: Wal, from: LogIndex): Promise<Entry[]> {
+function readIfIntact(log: Log, from: LogIndex): Promise<Entry[]> {
   return log.read(from, limits.logReadBytes).catch((error: unknown) => {
     if (error instanceof DiskError || error instanceof KvorumError) return [];
     throw error;
