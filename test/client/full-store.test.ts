@@ -63,6 +63,25 @@ test("other transactions get OOM in a full store", async () => {
   }
 });
 
+for (const [position, before] of [
+  ["first", []],
+  ["second", [["XACK", "jobs", "g", "0-1"]]],
+] as const)
+  test(`a script that is the ${position} command before IF cannot grow a full store without bound`, async () => {
+    await using run = await fullStore("a");
+    for (const key of numbers(12)) {
+      const script = ["EVAL", store.source, 1, key, large];
+      const commands = [...before, script, ["IF", "jobs", "VERSION", ">", 0]].map((words) => ({
+        kind: "write" as const,
+        words,
+        convert: String,
+      }));
+      await run.core.runAll(commands, undefined).catch(({ message }) => assert.match(message, /OOM/));
+    }
+    const stored = Number(await run.call("DBSIZE")) - 1;
+    assert.ok(stored <= 4, `${stored} values`);
+  });
+
 const storing: Record<string, (key: string) => JobWrites<[unknown]>> = {
   command: (key) => (tx) => tx.set(key, large),
   script: (key) => (tx) => tx.add((keys) => keys.eval(store, [key], [large])),
@@ -237,4 +256,29 @@ test("after an outage longer than takeOver, a worker can renew its claim before 
   run.startWorker(undefined, options);
   await run.pass(6_000);
   assert.deepEqual([run.attempts, await run.jobs.size()], [["a#1 at 0"], 0]);
+});
+
+test("a worker whose done has waited for the end of an outage lets others renew their claims", async () => {
+  await using run = await VirtualJobs.start("a", "b");
+  const options = { takeOver: 900, onInterrupted: () => {} };
+  run.faults.renew = [(send) => run.pass(2_200 - run.nowMs).then(send)];
+  run.faults.EXEC = [(send) => run.pass(2_000 - run.nowMs).then(() => failWith("TIMEOUT", "")(send))];
+  run.startWorker(() => run.pass(5_000), options);
+  await run.pass(50);
+  run.startWorker((job) => job.done(counting.command), options);
+  await run.pass(6_000);
+  assert.deepEqual([run.attempts, await run.jobs.size()], [["a#1 at 0", "b#1 at 50"], 0]);
+});
+
+test("without onInterrupted, an outage is a warning only if it delays the end of a job", async () => {
+  await using run = await VirtualJobs.start("a");
+  run.faults.claimJobs = [failWith("TIMEOUT", "in a fetch")];
+  run.faults.EXEC = Array(2).fill(failWith("TIMEOUT", "in done"));
+  const warnings: string[] = [];
+  const onWarning = ({ message }: Error): number => warnings.push(message);
+  process.on("warning", onWarning);
+  run.startWorker((job) => job.done(counting.command));
+  await run.pass(1_000);
+  process.off("warning", onWarning);
+  assert.deepEqual(warnings, ['a consumer of the group "g" waits until the store is available: in done']);
 });

@@ -20,7 +20,7 @@ export interface MemberOptions {
   readonly signal?: AbortSignal;
   /**
    * Called once per interruption, when the cluster is unavailable or too full for the consumer to proceed. The consumer
-   * resumes automatically. By default, only a lack of memory or disk space is reported, as a process warning.
+   * resumes automatically. By default, a lack of space, or an outage that delays the end of a job, is a process warning.
    */
   readonly onInterrupted?: ((error: KvClientError) => void) | undefined;
 }
@@ -41,7 +41,7 @@ export class GroupMember {
   readonly name: string = systemRandom.bytes(8).toString("hex");
   readonly takeOverMs: number;
   readonly claims: Claims;
-  /** When `fetch` last resumed after an interruption long enough to prevent a renewal, in monotonic milliseconds. */
+  /** When a request last resumed after an interruption long enough to prevent a renewal, in monotonic milliseconds. */
   resumedMs: number = Number.NEGATIVE_INFINITY;
   readonly #client: Coordinator;
   readonly #stop: AbortSignal;
@@ -109,8 +109,7 @@ export class GroupMember {
           if (this.#lacksGroup) await this.#createGroup();
           if (this.#mayHaveUnseen) await this.release().catch(rethrowIfRetryable);
           this.#mayHaveUnseen = false;
-          if (isInterrupted && this.#client.monotonicMs() - startMs >= this.takeOverMs / 3)
-            this.resumedMs = this.#client.monotonicMs();
+          if (isInterrupted) this.#resume(startMs);
           return await request();
         } catch (error) {
           if (this.isStopped) break;
@@ -120,7 +119,7 @@ export class GroupMember {
           else throw error;
           const cause = lacksGroup ? this.#groupRefusal : error;
           isInterrupted ||= cause !== undefined;
-          if (cause !== undefined) this.#interruptions.report(request, cause as KvClientError);
+          if (cause !== undefined) this.#interruptions.reportFetch(request, cause as KvClientError);
           await pauseAfter(this.#client, failures, this.#stop);
         }
       }
@@ -135,8 +134,11 @@ export class GroupMember {
    * `request` can use its argument as `Command.extendsTimeout`.
    */
   async retry<T>(request: (continuesAfter: (error: KvClientError) => boolean) => Promise<T>): Promise<T> {
+    const startMs = this.#client.monotonicMs();
+    let hadOutage = false;
     const continuesAfter = (error: KvClientError): boolean => {
-      if (!this.isStopped) this.#interruptions.reportSafely(continuesAfter, error);
+      hadOutage ||= !lacksSpace(error);
+      if (!this.isStopped) this.#interruptions.reportOutcome(continuesAfter, error);
       return !this.isStopped;
     };
     try {
@@ -151,7 +153,14 @@ export class GroupMember {
       }
     } finally {
       this.#interruptions.end(continuesAfter);
+      if (hadOutage) this.#resume(startMs);
     }
+  }
+
+  /** Records the end of an interruption that has delayed a request since `startMs`. */
+  #resume(startMs: number): void {
+    const nowMs = this.#client.monotonicMs();
+    if (nowMs - startMs >= this.takeOverMs / 3) this.resumedMs = nowMs;
   }
 
   /** Blocks for up to `count` new entries on a dedicated connection, until `monotonicMs()` reaches `untilMs`. */

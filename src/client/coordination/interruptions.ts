@@ -9,38 +9,45 @@ type Listener = (error: KvClientError) => void;
  */
 export class Interruptions {
   readonly #listener: Listener;
+  readonly #hasListener: boolean;
   readonly #requests = new Set<object>();
   /** The values of `lacksSpace` that the current interruption has been reported for. */
   readonly #reported = new Set<boolean>();
 
-  /** Without a listener, a lack of space is a process warning, because it usually needs an operator. */
+  /** Without a listener, interruptions are process warnings. */
   constructor(group: string, listener: Listener | undefined) {
+    this.#hasListener = listener !== undefined;
     this.#listener =
       listener ??
       ((error): void => {
-        if (lacksSpace(error))
-          emitWarning(
-            `a consumer of the group "${group}" waits for free space in the store: ${error.message}`,
-          );
+        const awaited = lacksSpace(error) ? "for free space in the store" : "until the store is available";
+        emitWarning(`a consumer of the group "${group}" waits ${awaited}: ${error.message}`);
       });
   }
 
-  /** Records that a request has failed and will be retried. Throws if the listener does. */
-  report(request: object, error: KvClientError): void {
+  /**
+   * Records that a request for entries has failed and will be retried. Throws if the listener does. An outage is not
+   * worth a warning here, because every failover ends a blocked read.
+   */
+  reportFetch(request: object, error: KvClientError): void {
+    if (this.#hasListener || lacksSpace(error)) this.#report(request, error);
+  }
+
+  /** Records that a request that stores the outcome of an entry will be retried. The listener cannot fail it. */
+  reportOutcome(request: object, error: KvClientError): void {
+    try {
+      this.#report(request, error);
+    } catch (thrown) {
+      emitWarning(`onInterrupted threw: ${String(thrown)}`);
+    }
+  }
+
+  #report(request: object, error: KvClientError): void {
     this.#requests.add(request);
     const kind = lacksSpace(error);
     if (this.#reported.has(kind)) return;
     this.#reported.add(kind);
     this.#listener(error);
-  }
-
-  /** Like `report`, for a request that the listener must not fail. */
-  reportSafely(request: object, error: KvClientError): void {
-    try {
-      this.report(request, error);
-    } catch (thrown) {
-      emitWarning(`onInterrupted threw: ${String(thrown)}`);
-    }
   }
 
   /** Records that a request is not retried any more. */
