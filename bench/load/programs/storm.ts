@@ -9,9 +9,23 @@ const secureContext = tls.createSecureContext();
 const ping = encodeRequest(["PING"]);
 const open = new Set<net.Socket>();
 let retries = 0;
+const starting: (() => void)[] = [];
+/** Starting all TLS clients takes this process longer than their timeout, so it handles replies in between. */
+const startsPerIteration = 100;
+
+function nextStart(): Promise<void> {
+  if (starting.length === 0) setImmediate(startSome);
+  return new Promise((resolve) => starting.push(resolve));
+}
+
+function startSome(): void {
+  for (const start of starting.splice(0, startsPerIteration)) start();
+  if (starting.length > 0) setImmediate(startSome);
+}
 
 /** Resolves with a connection that has answered PING. Like a client library, it tries again after a timeout or a reset. */
-function connect(): Promise<net.Socket> {
+async function connect(): Promise<net.Socket> {
+  if (usesTls) await nextStart();
   return new Promise((resolve, reject) => {
     const tcp = net.connect({ port, host: "127.0.0.1", noDelay: true });
     const socket = usesTls ? tls.connect({ socket: tcp, secureContext, rejectUnauthorized: false }) : tcp;

@@ -63,3 +63,20 @@ test("few handshakes start per iteration, urgent ones first, and abandoned ones 
   assert.deepEqual(batches, [[], ["member", "a"], ["b", "c"], ["d"]]);
   assert.equal(arrivals.isDelaying, false);
 });
+
+test("handshakes wait while connections arrive, and the newest start first once the oldest may time out", () => {
+  const { arrivals, endIteration } = start();
+  const started: string[] = [];
+  for (const name of ["a", "b", "c", "d", "e", "member"]) {
+    arrivals.queueHandshake(() => started.push(name) > 0, name === "member");
+    arrivals.accepted();
+    endIteration();
+  }
+  arrivals.accepted();
+  endIteration();
+  assert.deepEqual(started.splice(0), ["member"]);
+  endIteration();
+  assert.deepEqual(started.splice(0), ["a", "b"]);
+  endIteration(limits.tlsQueueMsMax + 1);
+  assert.deepEqual(started, ["e", "d"]);
+});

@@ -15,7 +15,8 @@ export class Arrivals {
   readonly #delayed: (() => void)[] = [];
   /** The TLS handshakes that were requested in this iteration. */
   readonly #newHandshakes: { readonly start: () => boolean; readonly isUrgent: boolean }[] = [];
-  readonly #handshakes: (() => boolean)[] = [];
+  readonly #urgentHandshakes: (() => boolean)[] = [];
+  readonly #handshakes: { readonly start: () => boolean; readonly sinceMs: number }[] = [];
   #hasAccepted = false;
   #delayStartMs = 0;
   #iterationStartMs = 0;
@@ -57,9 +58,11 @@ export class Arrivals {
   }
 
   readonly #endIteration = (): void => {
-    const hasMore = this.#startHandshakes() || this.#hasAccepted;
+    const hasTime = this.#hasTime();
+    // Accepting comes first, because the kernel's queue cannot be reordered or skipped.
+    const hasMore = this.#startHandshakes(this.#hasAccepted && hasTime) || this.#hasAccepted;
     this.#hasAccepted = false;
-    if (hasMore && this.#hasTime()) {
+    if (hasMore && hasTime) {
       this.#clock.nextTurn(this.#endIteration);
       return;
     }
@@ -80,14 +83,22 @@ export class Arrivals {
   }
 
   /** Returns whether any handshakes are left in the queue. */
-  #startHandshakes(): boolean {
-    const queue = this.#handshakes;
-    for (let started = 0; started < limits.tlsHandshakesPerTurn && queue.length > 0; )
-      if (queue.shift()!()) started++;
-    for (const { start, isUrgent } of this.#newHandshakes.splice(0)) {
-      if (isUrgent) queue.unshift(start);
-      else queue.push(start);
+  #startHandshakes(isUrgentOnly: boolean): boolean {
+    const [urgent, queue] = [this.#urgentHandshakes, this.#handshakes];
+    const nowMs = this.#clock.monotonicMs();
+    for (
+      let started = 0;
+      started < limits.tlsHandshakesPerTurn && urgent.length + (isUrgentOnly ? 0 : queue.length) > 0;
+    ) {
+      // In a long queue, the oldest client is about to time out, so its handshake would be wasted.
+      const isLong = queue.length > 0 && nowMs - queue[0]!.sinceMs > limits.tlsQueueMsMax;
+      const start = urgent.shift() ?? (isLong ? queue.pop() : queue.shift())!.start;
+      if (start()) started++;
     }
-    return queue.length > 0;
+    for (const { start, isUrgent } of this.#newHandshakes.splice(0)) {
+      if (isUrgent) urgent.push(start);
+      else queue.push({ start, sinceMs: nowMs });
+    }
+    return urgent.length + queue.length > 0;
   }
 }
