@@ -486,7 +486,7 @@ export class Keyspace {
    */
   defragment(): number {
     if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerWrite);
-    this.store.trim();
+    if (this.context.isTight) this.store.trim();
     return this.store.defragmenter.step();
   }
 
@@ -504,10 +504,8 @@ export class Keyspace {
 
   /** The part of `maintain` that releases memory. */
   compact(): boolean {
-    if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerTick);
-    else if (this.store.defragmenter.isBusy) this.store.defragmenter.tick();
-    else return this.nodes.defragment() || this.order?.compact() === true;
-    return true;
+    const hadWork = this.nodes.compact(limits.nodesFreedPerTick);
+    return this.store.defragmenter.tick() || hadWork || this.order?.compact() === true;
   }
 
   #visitTrees(cursor: number, move: MoveNodes): number {

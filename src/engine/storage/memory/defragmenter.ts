@@ -34,11 +34,6 @@ export class Defragmenter {
     this.#relocate = relocate;
   }
 
-  /** Whether a page is being emptied, or enough memory is in free slots to start on one. */
-  get isBusy(): boolean {
-    return this.#page !== 0 || this.#waste.isHigh();
-  }
-
   /** Moves a few records, or looks for a sparse page. Returns the bytes that were moved. */
   step(): number {
     if (this.#page !== 0) return this.#empty();
@@ -60,9 +55,12 @@ export class Defragmenter {
     this.#waste.accept();
   }
 
-  tick(): void {
+  /** Does several steps. Returns false if no page is being emptied, and too little memory is in free slots to start on one. */
+  tick(): boolean {
+    if (this.#page === 0 && !this.#waste.isHigh()) return false;
     let moved = 0;
     for (let steps = 0; steps < stepsPerTick && moved < bytesPerTick; steps++) moved += this.step();
+    return true;
   }
 
   reset(): void {

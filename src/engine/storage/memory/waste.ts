@@ -30,8 +30,9 @@ export class Waste {
   isHigh(): boolean {
     const { residentBytes, usedBytes } = this.#arena;
     const bytes = residentBytes - usedBytes;
-    const thresholds = this.#thresholds;
     if (bytes < this.#remainingBytes) this.#remainingBytes = bytes;
+    if (bytes < tight.bytesMin) return false;
+    const thresholds = this.#thresholds;
     const newBytes = bytes - (thresholds === this.#remainingAt ? this.#remainingBytes : 0);
     return newBytes >= thresholds.bytesMin && bytes >= residentBytes * thresholds.fraction;
   }

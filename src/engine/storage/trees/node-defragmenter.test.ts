@@ -60,11 +60,11 @@ test("no node is moved while a snapshot is being taken", () => {
   const { engine } = sparseStore();
   const { nodes } = engine.keyspaces[0]!;
   engine.eviction.isTight = true;
-  assert.ok(nodes.defragment());
+  assert.ok(nodes.compact(1));
   const image = new SnapshotImage(engine);
-  assert.ok(!nodes.defragment());
+  assert.ok(!nodes.compact(1));
   image.close();
-  assert.ok(nodes.defragment());
+  assert.ok(nodes.compact(1));
 });
 
 test("a read that runs in slices returns the same while its nodes are moved", () => {

@@ -37,7 +37,7 @@ export class NodeDefragmenter {
   readonly #waste: Waste;
   readonly #visit: VisitTrees;
   /** The cursor of `VisitTrees`; -1 if no pass is running. */
-  #cursor = -1;
+  cursor = -1;
   /** The rank at which the next step continues, as if the trees at the cursor were one. */
   #rank = 0;
   #residentBefore = 0;
@@ -62,13 +62,13 @@ export class NodeDefragmenter {
   /** Does one step, and returns whether there was work. Nothing may refer to a node except its parent or `VisitTrees`. */
   step(): boolean {
     this.#skipped = 0;
-    if (this.#cursor < 0) return (this.#hasOversized || this.#waste.isHigh()) && this.#begin();
+    if (this.cursor < 0) return (this.#hasOversized || this.#waste.isHigh()) && this.#begin();
     this.#passed = 0;
     this.#bytesLeft = bytesPerStep;
     this.#isCutOff = false;
-    const next = this.#visit(this.#cursor, this.#moveTree);
+    const next = this.#visit(this.cursor, this.#moveTree);
     if (this.#isCutOff) return true;
-    this.#cursor = next;
+    this.cursor = next;
     this.#rank = 0;
     if (next >= 0) return true;
     this.#arena.reopenAll();
@@ -95,10 +95,10 @@ export class NodeDefragmenter {
 
   /** Abandons the pass. */
   stop(): void {
-    if (this.#cursor < 0) return;
+    if (this.cursor < 0) return;
     this.#arena.reopenAll();
     this.#hasOversized ||= this.#isTrimming;
-    this.#cursor = -1;
+    this.cursor = -1;
     this.#rank = 0;
   }
 
@@ -107,9 +107,9 @@ export class NodeDefragmenter {
     this.#usedBefore = this.#arena.usedBytes;
     [this.#isTrimming, this.#hasOversized] = [this.#hasOversized, false];
     if (this.#arena.drainSparsest(this.#waste.sparseFraction, newBytesMax) || this.#isTrimming)
-      this.#cursor = 0;
+      this.cursor = 0;
     else this.#waste.accept();
-    return this.#cursor === 0;
+    return this.cursor === 0;
   }
 
   readonly #moveTree: MoveNodes = (root, height, shape) =>

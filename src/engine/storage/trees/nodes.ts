@@ -2,7 +2,7 @@ import { assert } from "../../../base/assert.ts";
 import { emptied, emptyList } from "../../../base/emptied.ts";
 import { Arena } from "../memory/arena.ts";
 import { pagesAmple } from "../memory/demand.ts";
-import type { PagePool } from "../memory/pages.ts";
+import { type PagePool, pageBytes } from "../memory/pages.ts";
 import { firstByte } from "../memory/record.ts";
 import type { Pressure } from "../memory/waste.ts";
 import { HeldNodes, type Hold } from "./held-nodes.ts";
@@ -64,10 +64,18 @@ export class Nodes {
     this.#defragmenter = new NodeDefragmenter(this, this.#arena, pressure, visit);
   }
 
-  /** Does one step of `NodeDefragmenter`, unless something else refers to nodes. Returns whether there was work. */
-  defragment(): boolean {
+  /**
+   * Frees up to `limit` nodes of dropped trees, or else does one step of `NodeDefragmenter` if nothing else refers to nodes.
+   * Returns whether there was work.
+   */
+  compact(limit: number): boolean {
+    if (this.#garbage.length > 0) {
+      this.collectGarbage(limit);
+      return true;
+    }
+    // Every log entry gets here, and a single page is not worth defragmenting.
+    if (this.#arena.residentBytes <= pageBytes && this.#defragmenter.cursor < 0) return false;
     const { context, saver } = this.#readers;
-    if (this.#arena.residentBytes === 0) return false;
     if (!context.isUndoable && saver === undefined && !this.isHeld && this.#hasAmplePages)
       return this.#defragmenter.step();
     if (this.#hasAmplePages) this.#defragmenter.skipStep();
@@ -75,7 +83,7 @@ export class Nodes {
     return false;
   }
 
-  /** How many nodes `defragment` has moved. */
+  /** How many nodes `compact` has moved. */
   get moves(): number {
     return this.#defragmenter.moves;
   }

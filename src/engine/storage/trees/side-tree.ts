@@ -102,9 +102,7 @@ export class SideTree implements Readers {
 
   /** Frees a few nodes that are no longer needed, or defragments. Returns whether there was work. */
   compact(): boolean {
-    if (!this.#nodes.hasGarbage) return this.#nodes.defragment();
-    this.#nodes.collectGarbage(limits.nodesFreedPerWrite);
-    return true;
+    return this.#nodes.compact(limits.nodesFreedPerWrite);
   }
 
   clear(): void {
