@@ -62,7 +62,7 @@ export class MissingKeys {
     }
   }
 
-  /** This member will not see the changes of a key that moves to another shard. */
+  /** Invalidates the watches of keys that move to another shard, whose changes this member will not see. */
   #invalidateMoving(): void {
     const { shard } = this.#store;
     const { first, last, split } = shard.ownership;

@@ -5,7 +5,7 @@ type Listener = (error: KvClientError) => void;
 
 /**
  * Tells the application that a consumer cannot proceed. An interruption lasts while any request is being retried.
- * It is reported once, and once more if an outage turns into a lack of space or the reverse.
+ * Each interruption is reported once, and once more if an outage turns into a lack of space or the reverse.
  */
 export class Interruptions {
   readonly #listener: Listener;

@@ -7,7 +7,7 @@ import type { Chunk } from "./chunk-queue.ts";
 
 /**
  * The first byte of a chunk with LRU or LFU statistics. They differ between members, and are not part of the replicated state.
- * These chunks come last in a snapshot, when the loader has the keys and the stored eviction policy. Layout, little endian:
+ * Access chunks come last in a snapshot, when the loader has the keys and the stored eviction policy. Layout, little endian:
  *
  *     0  u8   kind
  *     1  u8   database

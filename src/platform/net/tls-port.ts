@@ -176,7 +176,7 @@ export class TlsPort {
     const onReadable = (): void => {
       const first = isQueued ? null : (socket.read() as Buffer | null);
       if (first === null || socket.writableEnded) return;
-      // This also caches the remote address for `addressOf`.
+      // `#mayBePlain` also caches the remote address for `addressOf`.
       const mayBePlain = this.#mayBePlain(socket);
       if (first[0] === handshakeByte) {
         timer.cancel();

@@ -20,7 +20,7 @@ export function keyBytesOf(place: Place): Buffer {
   return Buffer.from(place.slice(1), "latin1");
 }
 
-/** The same key in another database. */
+/** Returns the place of a key after it has moved to database `db`. */
 export function inDatabase(place: Place, db: number): Place {
   return String.fromCharCode(db) + place.slice(1);
 }

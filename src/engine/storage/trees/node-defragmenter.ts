@@ -31,6 +31,7 @@ const trimWasteFraction = 1 / 32;
  * A pass also moves the leaves to smaller slots for which `trims` has postponed that.
  */
 export class NodeDefragmenter {
+  /** How many nodes were moved so far. */
   moves = 0;
   readonly #nodes: NodeSource;
   readonly #arena: Arena;
@@ -79,7 +80,7 @@ export class NodeDefragmenter {
     return true;
   }
 
-  /** Whether a leaf should move to a smaller slot now. That leaves a free slot, so many moves wait until pages are released. */
+  /** Whether a leaf should move to a smaller slot now. Each move frees a slot, so moves are postponed while too many slots are free. */
   trims({ capacity, size }: Node): boolean {
     if (!isOversized(capacity, size)) return false;
     const { residentBytes, usedBytes } = this.#arena;

@@ -36,7 +36,7 @@ export interface Readers {
 export class Nodes {
   /** The memory of the replaced nodes that only long-running reads still need. */
   heldBytes = 0;
-  /** The same for the snapshot in progress. */
+  /** The memory of the replaced nodes that only the snapshot in progress still needs. */
   savedBytes = 0;
   readonly #arena: Arena;
   readonly #pages: PagePool;
