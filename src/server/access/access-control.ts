@@ -316,7 +316,7 @@ export class AccessControl {
         runsScript(command) &&
         command.isWrite &&
         this.#server.admission.isOverMemory(command, args) &&
-        !transaction?.hasMemoryForScripts;
+        !transaction?.hasMemory;
       const named = this.named(client.state, command, args, isFull);
       if (named !== args) admitted ??= queued.copyOfFirst(index);
       admitted?.add(named.bytes, named.from, named.to);

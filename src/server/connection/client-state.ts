@@ -7,6 +7,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { shardScopeOf } from "../../protocol/commands/sharding.ts";
+import { acknowledgeJobIfWritableSource, acknowledgeJobSource } from "../../protocol/job-scripts.ts";
 import type { Subscriptions } from "../../pubsub/subscriptions.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
 import type { EarlyLogin } from "../access/early-clients.ts";
@@ -172,11 +173,11 @@ export class Transaction {
   mayWrite = false;
   /** Whether any queued command has the denyoom flag. If so, EXEC is rejected above maxmemory. */
   denyOom = false;
-  /** Whether the first command can finish a job: it is a script, or a write to a stream that needs no memory. */
+  /** Whether the first command can finish a job: it is the script of `KvClient`, or a write to a stream that needs no memory. */
   #beginsWithAcknowledgment = false;
   /** The estimated bytes that the commands after the acknowledgment add. It is Infinity if their requests do not bound that. */
   growthBytes = 0;
-  /** Whether admission control has granted memory for `growthBytes`. */
+  /** Whether admission control has granted memory to the whole transaction, so that none of its scripts gets OOM. */
   hasMemory = false;
   /** Whether any queued command concerns every shard, as DBSIZE does. */
   isShardWide = false;
@@ -203,16 +204,8 @@ export class Transaction {
     return this.#beginsWithAcknowledgment && this.branch !== "";
   }
 
-  /**
-   * Whether the scripts may add data to a full store. A finite `growthBytes` does not cover the first script, which is
-   * then limited like one outside a transaction.
-   */
-  get hasMemoryForScripts(): boolean {
-    return this.hasMemory && this.growthBytes === Number.POSITIVE_INFINITY;
-  }
-
   queue(command: Command, args: Arguments, mayWrite: boolean): void {
-    if (this.count === 0) this.#beginsWithAcknowledgment = mayAcknowledge(command);
+    if (this.count === 0) this.#beginsWithAcknowledgment = mayAcknowledge(command, args);
     else if (this.#beginsWithAcknowledgment) this.growthBytes += growthOf(command, args);
     addQueued(this.queued, this.db, args.bytes, args.from, args.to);
     this.count++;
@@ -237,9 +230,13 @@ export class Transaction {
   }
 }
 
-function mayAcknowledge({ inner: { isWrite, denyOom, script, group } }: Command): boolean {
-  return isWrite && !denyOom && (script !== undefined || group === "stream");
+/** Any other script could add data without bound, or get OOM while the rest of its transaction is executed. */
+function mayAcknowledge({ inner: { isWrite, denyOom, script, group } }: Command, args: Arguments): boolean {
+  if (script === undefined) return isWrite && !denyOom && group === "stream";
+  return jobScripts.some((source) => args.lengthOf(1) === source.length && args.text(1) === source);
 }
+
+const jobScripts: readonly string[] = [acknowledgeJobSource, acknowledgeJobIfWritableSource];
 
 function growthOf({ inner: { denyOom, script, growth } }: Command, args: Arguments): number {
   if (!denyOom && script === undefined) return 0;
