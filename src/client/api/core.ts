@@ -20,7 +20,7 @@ import { ask } from "../operations/ask.ts";
 import type { OperationKind } from "../operations/definitions.ts";
 import { Dispatcher } from "../operations/dispatcher.ts";
 import { commandError, forCommand, transactionError } from "../operations/failed-call.ts";
-import { Operation, TransactionOperation } from "../operations/operation.ts";
+import { Operation, ownerOf, TransactionOperation } from "../operations/operation.ts";
 import { type Opening, sessionTtlMs } from "../operations/session.ts";
 import { type KvClientStats, Telemetry } from "../operations/telemetry.ts";
 import { aborted, waitAwake, withTimeout } from "../operations/timeout.ts";
@@ -89,6 +89,10 @@ export class ClientCore implements Coordinator, Listening {
   get stats(): KvClientStats {
     const { operations, errors, retries } = this.#telemetry;
     return { operations, errors, retries, pending: this.#dispatcher.pending };
+  }
+
+  isOwnError(error: Error): boolean {
+    return ownerOf(error) === this.#dispatcher;
   }
 
   get leader(): string | undefined {

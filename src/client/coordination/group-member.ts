@@ -41,11 +41,11 @@ export class GroupMember {
   readonly name: string = systemRandom.bytes(8).toString("hex");
   readonly takeOverMs: number;
   readonly claims: Claims;
+  readonly interruptions: Interruptions;
   /** When a request last resumed after an interruption long enough to prevent a renewal, in monotonic milliseconds. */
   resumedMs: number = Number.NEGATIVE_INFINITY;
   readonly #client: Coordinator;
   readonly #stop: AbortSignal;
-  readonly #interruptions: Interruptions;
   /** Whether the group may still have to be created. */
   #lacksGroup = true;
   /** The error with which a full store has refused to create the group, which may exist anyway. */
@@ -58,7 +58,7 @@ export class GroupMember {
 
   constructor(client: Coordinator, stream: Key, group: string, options: MemberOptions) {
     const { takeOver = 60_000, signal, onInterrupted } = options;
-    this.#interruptions = new Interruptions(group, onInterrupted);
+    this.interruptions = new Interruptions(group, onInterrupted);
     this.#client = client;
     this.stream = prefixed(client.prefix, stream);
     this.group = group;
@@ -119,13 +119,13 @@ export class GroupMember {
           else throw error;
           const cause = lacksGroup ? this.#groupRefusal : error;
           isInterrupted ||= cause !== undefined;
-          if (cause !== undefined) this.#interruptions.reportFetch(request, cause as KvClientError);
+          if (cause !== undefined) this.interruptions.reportFetch(request, cause as KvClientError);
           await pauseAfter(this.#client, failures, this.#stop);
         }
       }
       return [];
     } finally {
-      this.#interruptions.end(request);
+      this.interruptions.end(request);
     }
   }
 
@@ -138,7 +138,7 @@ export class GroupMember {
     let hadOutage = false;
     const continuesAfter = (error: KvClientError): boolean => {
       hadOutage ||= !lacksSpace(error);
-      if (!this.isStopped) this.#interruptions.reportOutcome(continuesAfter, error);
+      if (!this.isStopped) this.interruptions.reportOutcome(continuesAfter, error);
       return !this.isStopped;
     };
     try {
@@ -152,7 +152,7 @@ export class GroupMember {
         }
       }
     } finally {
-      this.#interruptions.end(continuesAfter);
+      this.interruptions.end(continuesAfter);
       if (hadOutage) this.#resume(startMs);
     }
   }

@@ -1,9 +1,11 @@
+import { acknowledgeJobIfWritableSource, acknowledgeJobSource } from "../../protocol/job-scripts.ts";
 import { Script } from "../api/script.ts";
 
 // The Lua scripts of stream consumers. The group's pending entries list is the only record of who holds an
 // entry, and its delivery count is the number of the attempt. An entry that no worker holds belongs to one of
-// two reserved consumers: `kvorum:returned` if it can be delivered now, and `kvorum:delayed` if it waits for
-// the time that the group's schedule, a sorted set, has for it.
+// three reserved consumers: `kvorum:returned` if it can be delivered now, `kvorum:delayed` if it waits for the
+// time that the group's schedule, a sorted set, has for it, and `kvorum:refused` if it waits until the store
+// accepts writes.
 
 export const returnedConsumer = "kvorum:returned";
 
@@ -72,7 +74,7 @@ return entries`);
 
 /** The beginning of the scripts for jobs, whose further keys are the schedule and the dead-letter stream. */
 const worker = `${member}
-local schedule, deadLetters = KEYS[2], KEYS[3]
+local schedule, deadLetters, refused = KEYS[2], KEYS[3], 'kvorum:refused'
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local function field(entry, name)
@@ -99,12 +101,13 @@ export type Delivery = readonly [id: string, attempt: number, payload: string | 
 /**
  * Claims jobs in this order: overdue, returned, due and new ones. It moves new jobs with a delay to the
  * schedule, and examines a bounded number of entries, fewer if they are large. The result is the jobs, the
- * milliseconds until it should be executed again, and whether more jobs may be overdue.
+ * milliseconds until it should be executed again, whether more jobs may be overdue, and whether any are refused.
  *
  * The arguments are the number of jobs wanted, the number of attempts allowed, whether to look for overdue jobs,
  * whether the worker accepts the last attempt of one, and the IDs of the worker's running jobs.
  */
-export const claimJobs: Script<[jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1]> = new Script(`${worker}
+export const claimJobs: Script<[jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1, hasRefused?: 1]> =
+  new Script(`${worker}
 local wanted, attemptsMax = tonumber(ARGV[4]), tonumber(ARGV[5])
 local seeksOverdue, acceptsLast, running = ARGV[6] == '1', ARGV[7] == '1', argumentSet(8)
 local jobs, budget, hasOverdue = {}, 1000, false
@@ -141,7 +144,7 @@ pendingOf(me, 1)
 for _, consumer in ipairs(seeksOverdue and redis.call('XINFO', 'CONSUMERS', stream, group) or {}) do
   local name, count, idle = consumer[2], consumer[4], consumer[6]
   if count == 0 and idle > takeOver then removeIfEmpty(name)
-  elseif count > 0 and name ~= delayed and name ~= returned then takeOverFrom(name) end
+  elseif count > 0 and name ~= delayed and name ~= returned and name ~= refused then takeOverFrom(name) end
 end
 hasOverdue = hasOverdue or room() == 0
 for _, pending in ipairs(pendingOf(returned, room())) do claim(pending[1], pending[4]) end
@@ -156,7 +159,7 @@ while room() > 0 do
   for _, entry in ipairs(read[1][2]) do deliver(entry, 1) end
 end
 local due = room() == 0 and now or redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2] or math.huge
-return { jobs, math.min(math.max(due - now, 0), takeOver / 2), hasOverdue and 1 or 0 }`);
+return { jobs, math.min(math.max(due - now, 0), takeOver / 2), hasOverdue and 1 or 0, pendingOf(refused, 1)[1] and 1 }`);
 
 /**
  * Records a failed attempt, unless another worker has taken the job over. The arguments are the job's ID, the
@@ -167,6 +170,18 @@ local id, attempt, backoff = ARGV[4], tonumber(ARGV[5]), tonumber(ARGV[6])
 if deliveriesOf(me, id) ~= attempt then return end
 if backoff < 0 then deadLetter(id, attempt, ARGV[7]) else postpone(id, attempt, now + backoff) end`);
 
+/** Makes the job ARGV[4] wait until the store accepts writes, and does not count its attempt, ARGV[5]. */
+export const suspendJob: Script<unknown> = new Script(`${worker}
+local id, attempt = ARGV[4], tonumber(ARGV[5])
+if deliveriesOf(me, id) == attempt then assign(refused, id, attempt - 1) end`);
+
+/** Returns to the group up to ARGV[4] jobs that `suspendJob` has suspended at least ARGV[5] milliseconds ago. */
+export const resumeJobs: Script<unknown> = new Script(`${worker}
+for _, pending in ipairs(pendingOf(refused, ARGV[4])) do
+  if pending[3] >= tonumber(ARGV[5]) then assign(returned, pending[1], pending[4]) end
+end
+removeIfEmpty(refused)`);
+
 /**
  * Adds a dead letter for a job whose finishing transaction was executed with an error, unless the job is still
  * pending. The arguments are the job's ID, its payload, the attempt and the error.
@@ -175,18 +190,5 @@ export const reportFailedWrite: Script<unknown> = new Script(`#!lua flags=allow-
 local id = ARGV[4]
 if #redis.call('XPENDING', stream, group, id, id, 1) == 0 then addDeadLetter(id, ARGV[5], ARGV[6], ARGV[7]) end`);
 
-/**
- * Acknowledges the job ARGV[2] in the group ARGV[1], and sets KEYS[2] if it was still pending. IF can test that
- * key, but not a reply. If SET failed after the acknowledgment, the job would be finished without its writes.
- */
-export const acknowledgeJob: Script<unknown> = new Script(`
-if not redis.acl_check_cmd('SET', KEYS[2], '1') then
-  return redis.error_reply('NOPERM finishing a job in a transaction needs the permission for SET')
-end
-if redis.call('XACKDEL', KEYS[1], ARGV[1], 'ACKED', 'IDS', 1, ARGV[2])[1] > 0 then redis.call('SET', KEYS[2], 1) end`);
-
-/**
- * `acknowledgeJob` for a transaction with further scripts. Above maxmemory, those could fail with OOM after the
- * acknowledgment. The first line makes the server reject this script in that case, so that the job stays pending.
- */
-export const acknowledgeJobIfWritable: Script<unknown> = new Script(`#!lua${acknowledgeJob.source}`);
+export const acknowledgeJob: Script<unknown> = new Script(acknowledgeJobSource);
+export const acknowledgeJobIfWritable: Script<unknown> = new Script(acknowledgeJobIfWritableSource);

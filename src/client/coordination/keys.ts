@@ -24,6 +24,8 @@ export interface Coordinator extends Runner {
   /** Resolves when `monotonicMs()` reaches `timeMs` or the signal aborts. Does not keep the process alive. */
   until(timeMs: number, signal: AbortSignal): Promise<void>;
   monotonicMs(): number;
+  /** Whether an operation of this client has failed with `error`. */
+  isOwnError(error: Error): boolean;
 }
 
 /** Returns a coordinator that shares the connections of `client`, but has a different prefix. */
@@ -38,6 +40,7 @@ export function withPrefix(client: Coordinator, prefix: Prefix): Coordinator {
     pause: client.pause.bind(client),
     until: client.until.bind(client),
     monotonicMs: client.monotonicMs.bind(client),
+    isOwnError: client.isOwnError.bind(client),
   };
 }
 

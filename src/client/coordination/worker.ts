@@ -13,6 +13,7 @@ import { claimJobs, type Delivery, failJob, renew, reportFailedWrite } from "./g
 import { isFailedCommand, isRetryable } from "./interruptions.ts";
 import { type Job, JobFinisher, type JobWrites } from "./job.ts";
 import { type Coordinator, either } from "./keys.ts";
+import { RefusedJobs } from "./refused-jobs.ts";
 
 /** Processes one job. Returning finishes the job, and throwing fails the attempt. */
 export type JobHandler<T> = (job: Job<T>) => unknown;
@@ -44,6 +45,7 @@ export class Worker<T> {
   readonly #client: Coordinator;
   readonly #member: GroupMember;
   readonly #finisher: JobFinisher;
+  readonly #refused: RefusedJobs;
   /** The group's schedule and the dead-letter stream. */
   readonly #keys: readonly Key[];
   readonly #handler: JobHandler<T>;
@@ -78,6 +80,7 @@ export class Worker<T> {
     this.#member = new GroupMember(client, stream, group, { ...options, signal: stop });
     this.#finisher = new JobFinisher(client, stream, group);
     this.#keys = [siblingKey(this.#member.stream, `delayed:${group}`), deadLetterKey(this.#member.stream)];
+    this.#refused = new RefusedJobs(client, this.#member, this.#keys);
     this.#handler = handler;
     this.#onError = onError;
     this.#concurrency = concurrency;
@@ -123,6 +126,7 @@ export class Worker<T> {
   async #poll(wanted: number): Promise<readonly Delivery[]> {
     const member = this.#member;
     const attemptsMax = this.#backoff.length + 1;
+    if (this.#refused.exist) await this.#refused.resume(wanted);
     // No worker can renew its claims during an outage, so the others get time for that afterwards.
     const scanMs = Math.max(this.#nextScanMs, member.resumedMs + member.takeOverMs / 2);
     const seeksOverdue = this.#client.monotonicMs() >= scanMs;
@@ -130,7 +134,8 @@ export class Worker<T> {
     const acceptsLast = ![...this.#running].some(([, attempt]) => attempt >= attemptsMax);
     const args = [wanted, attemptsMax, Number(seeksOverdue), Number(acceptsLast), ...member.claims.running];
     this.#nextPollMs = this.#client.monotonicMs() + pollMs;
-    const [jobs, waitMs, hasOverdue] = await member.evaluate(claimJobs, this.#keys, args);
+    const [jobs, waitMs, hasOverdue, hasRefused] = await member.evaluate(claimJobs, this.#keys, args);
+    this.#refused.update(hasRefused === 1);
     this.#pollWithin(waitMs);
     if (seeksOverdue && !hasOverdue) this.#nextScanMs = this.#client.monotonicMs() + member.takeOverMs / 2;
     return jobs;
@@ -165,8 +170,8 @@ export class Worker<T> {
     if (this.#running.delete(delivery)) this.#onVacancy?.();
   }
 
-  /** Calls the handler and stores the outcome. */
-  async #attempt(delivery: Delivery, claim: Claim): Promise<void> {
+  /** Calls the handler and stores the outcome. `isRepeated`: the previous call has failed for an unknown cause. */
+  async #attempt(delivery: Delivery, claim: Claim, isRepeated = false): Promise<void> {
     const [id, attempt, text] = delivery;
     const payload = payloadOf(text) as T | undefined;
     if (payload === undefined) return this.#fail(claim, attempt, undefined, invalidPayload);
@@ -197,7 +202,17 @@ export class Worker<T> {
         this.#member.claims.finish(claim);
         return void (await this.#member.release());
       }
-      const failing = this.#fail(claim, attempt, this.#backoff[attempt - 1], describe(error));
+      const cause = finishing === undefined ? await this.#refused.causeOf(error) : undefined;
+      const mayRepeat = cause === "unknown" && !isRepeated;
+      if (mayRepeat && !this.#member.isStopped && !claim.signal.aborted) {
+        this.#onError?.(error, job);
+        return this.#attempt(delivery, claim, true);
+      }
+      const refusal = cause === "unknown" ? undefined : cause;
+      const failing =
+        refusal !== undefined || mayRepeat
+          ? this.#refused.suspend(id, attempt, refusal).then(() => this.#member.claims.finish(claim))
+          : this.#fail(claim, attempt, this.#backoff[attempt - 1], describe(error));
       return failing.finally(() => this.#onError?.(error, job));
     }
     // The next job is fetched while this one is acknowledged.

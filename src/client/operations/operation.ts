@@ -21,6 +21,13 @@ export interface Owner {
   over(operation: Operation): void;
 }
 
+/** Returns the dispatcher whose operation has failed with `error`, if any. */
+export function ownerOf(error: Error): Owner | undefined {
+  return owners.get(error);
+}
+
+const owners = new WeakMap<Error, Owner>();
+
 /**
  * One call of a client method: a command, its retry state, and the caller's promise. It is in one place at a
  * time (the queue for a sequence number, a connection, or the retry queue) and finishes exactly once, in
@@ -203,6 +210,7 @@ export class Operation extends Expirable implements PendingRequest, NumberedWrit
       ? new KvClientError(error.code, error.message, "no", { cause: error.cause })
       : error;
     const reported = this.isInternal ? unnamed : this.named(unnamed);
+    if (reported instanceof KvClientError) owners.set(reported, this.#owner);
     this.#end(reported);
     if (this.isInternal) this.#reject(reported);
     else this.#resolve(rejectAtCaller(reported));
