@@ -1,3 +1,4 @@
+import { bytesOfTargets } from "../engine/scripts/added-bytes.ts";
 import type { Engine } from "../engine/engine.ts";
 import { Growth } from "../engine/executor/growth.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
@@ -68,6 +69,11 @@ export class EngineStore implements Store {
 
   hasKey(db: number, key: Buffer): boolean {
     return this.#engine.revisionOf(db, key) !== 0;
+  }
+
+  bytesOfTargets(db: number, command: Command, args: Arguments): number {
+    const keyspace = this.#engine.keyspaces[db];
+    return keyspace === undefined ? 0 : bytesOfTargets(keyspace, command, args);
   }
 
   keyspace(db: number): KeyspaceView {

@@ -1,36 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { evaluate } from "../../src/client/api/commands.ts";
-import { Script } from "../../src/client/api/script.ts";
 import { Consumer } from "../../src/client/coordination/consumer.ts";
 import type { JobWrites } from "../../src/client/coordination/job.ts";
+import type { JobHandler } from "../../src/client/coordination/worker.ts";
 import { KvClientError } from "../../src/client/errors.ts";
+import { counting, fullStore, interruptions, store, transaction } from "./full-store.ts";
 import { type Fault, failWith, VirtualJobs } from "./virtual-jobs.ts";
 
 /** Workers in a store that is full or unavailable. */
-const increment = new Script("return redis.call('INCR', KEYS[1])");
-const store = new Script("return redis.call('SET', KEYS[1], ARGV[1])");
-const large = "x".repeat(200_000);
-const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
-
-async function fullStore(...payloads: readonly unknown[]): Promise<VirtualJobs> {
-  const run = await VirtualJobs.start(...payloads);
-  await run.call("CONFIG SET maxmemory 1");
-  return run;
-}
-
-function interruptions(): { codes: string[]; onInterrupted(error: KvClientError): void } {
-  const codes: string[] = [];
-  return {
-    codes,
-    onInterrupted: ({ message }) => codes.push(/OOM|[A-Z_]{4,}(?= injected)|timed out/.exec(message)![0]),
-  };
-}
-
-const counting: Record<string, JobWrites<[unknown]>> = {
-  command: (tx) => tx.increment("sent"),
-  script: (tx) => tx.add((keys) => keys.eval(increment, ["sent"])),
-};
+/** Workers in a store that is full or unavailable. */
 for (const policy of ["noeviction", "volatile-lru"])
   for (const [name, writes] of Object.entries(counting))
     test(`a new group drains a full store with ${policy} and a ${name} in done`, async () => {
@@ -63,73 +41,85 @@ test("other transactions get OOM in a full store", async () => {
   }
 });
 
-for (const [position, before] of [
-  ["first", []],
-  ["second", [["XACK", "jobs", "g", "0-1"]]],
-] as const)
-  test(`a script that is the ${position} command before IF cannot grow a full store without bound`, async () => {
-    await using run = await fullStore("a");
-    for (const key of numbers(12)) {
-      const script = ["EVAL", store.source, 1, key, large];
-      const commands = [...before, script, ["IF", "jobs", "VERSION", ">", 0]].map((words) => ({
-        kind: "write" as const,
-        words,
-        convert: String,
-      }));
-      await run.core.runAll(commands, undefined).catch(({ message }) => assert.match(message, /OOM/));
-    }
-    const stored = Number(await run.call("DBSIZE")) - 1;
-    assert.ok(stored <= 4, `${stored} values`);
-  });
+test("a full store discards the whole of a transaction that begins with an application's script", async () => {
+  await using run = await fullStore("a");
+  const script = ["EVAL", store.source, 1, "key", 1];
+  const discarded = transaction(run, script, ["IF", "jobs", "VERSION", ">", 0], ["INCR", "count"]);
+  await assert.rejects(discarded, { code: "OOM", applied: "no" });
+  assert.equal(await run.call("EXISTS key count"), 0);
+});
 
-const storing: Record<string, (key: string) => JobWrites<[unknown]>> = {
-  command: (key) => (tx) => tx.set(key, large),
-  script: (key) => (tx) => tx.add((keys) => keys.eval(store, [key], [large])),
-};
-for (const [name, writes] of Object.entries(storing))
-  test(`a ${name} in done adds a bounded amount to a full store, and then waits for space`, async () => {
-    await using run = await fullStore(...numbers(30));
-    const { codes, onInterrupted } = interruptions();
-    const options = { concurrency: 3, takeOver: 600, backoff: [], onInterrupted };
-    for (const _ of [1, 2]) run.startWorker((job) => job.done(writes(job.id)), options);
-    await run.pass(5_000);
-    const stored = 30 - (await run.jobs.size());
-    assert.ok(stored >= 2 && stored <= 6, `${stored} values`);
-    assert.deepEqual([run.attempts.length, codes], [stored + 6, ["OOM", "OOM"]]);
-    await run.call("CONFIG SET maxmemory 0");
-    await run.pass(2_500);
-    assert.deepEqual(
-      [run.attempts.length, await run.call("DBSIZE"), await run.jobs.size(), run.errors],
-      [30, 31, 0, []],
-    );
-  });
+const write = (run: VirtualJobs, timeout?: number): Promise<unknown> =>
+  run.core.run(
+    { kind: "write", words: ["INCR", "sent"], convert: String },
+    timeout ? { timeout } : undefined,
+  );
 
-test("large writes in done that have reached their limit do not stop small ones", async () => {
-  await using run = await fullStore(...numbers(10));
+test("a job whose handler gets OOM waits for space without using an attempt or delaying other jobs", async () => {
+  await using run = await fullStore("writes", "wraps", "other", "bad");
   const { codes, onInterrupted } = interruptions();
-  run.startWorker((job) => job.done(storing.command!(job.id)), { onInterrupted });
-  await run.pass(1_000);
-  run.startWorker((job) => job.done(counting.command));
-  await run.pass(1_000);
-  assert.deepEqual([codes, await run.jobs.size()], [["OOM"], 1]);
-});
-
-test("done is not limited while it frees more than it adds", async () => {
-  await using run = await fullStore(...Array<string>(10).fill(large.repeat(2)));
-  run.startWorker((job) => job.done((tx) => tx.set(job.id, large)));
+  const handler: JobHandler<unknown> = async ({ payload }) => {
+    if (payload === "bad") throw new Error("no");
+    if (payload === "writes") await write(run);
+    if (payload === "wraps")
+      await write(run).catch((cause) => Promise.reject(new Error("failed", { cause })));
+  };
+  const options = { backoff: [], takeOver: 900, onInterrupted };
+  const first = run.startWorker(handler, options);
   await run.pass(3_000);
-  assert.equal(await run.jobs.size(), 0);
+  first.stop();
+  run.startWorker(handler, options);
+  await run.pass(3_000);
+  assert.deepEqual([run.attempts.length, await run.jobs.size(), codes], [4, 2, ["OOM", "OOM"]]);
+  await run.call("CONFIG SET maxmemory 0");
+  await run.pass(2_000);
+  assert.deepEqual(
+    [
+      run.attempts.slice(4).map((text) => text.split(" ")[0]),
+      await run.call("GET sent"),
+      await run.deadLetters(),
+    ],
+    [["writes#1", "wraps#1"], "2", ['"bad"#1 Error: no']],
+  );
 });
 
-test("data that other commands add to a full store does not stop small writes in done", async () => {
-  await using run = await fullStore("a", "b");
-  const grow = new Script("#!lua flags=allow-oom\nreturn redis.call('SET', KEYS[1], string.rep('x', 2e6))");
-  run.startWorker(async (job) => {
-    await run.core.run(evaluate(grow, [job.id], []), undefined);
-    await job.done(counting.command);
+test("a handler's OOM uses no attempt if there is space again at once, and is not repeated in a loop", async () => {
+  await using run = await VirtualJobs.start("a");
+  const handler = async (): Promise<void> => {
+    await run.call("CONFIG SET maxmemory 1");
+    await write(run).finally(() => run.call("CONFIG SET maxmemory 0"));
+  };
+  run.startWorker(handler, { backoff: [], onInterrupted: () => {} });
+  await run.pass(4_500);
+  assert.ok(run.attempts.length >= 2 && run.attempts.length <= 5, String(run.attempts));
+  assert.deepEqual(await run.deadLetters(), []);
+});
+
+for (const pauseMs of [600, 5_000])
+  test(`a handler's timeout in an outage of ${pauseMs} ms uses no attempt`, async () => {
+    await using run = await VirtualJobs.start("a");
+    const handler = async (): Promise<void> => {
+      if (run.attempts.length === 1) await run.call(`CLIENT PAUSE ${pauseMs} WRITE`);
+      await write(run, 500);
+    };
+    run.startWorker(handler, { backoff: [], onInterrupted: () => {} });
+    await run.pass(9_000);
+    assert.deepEqual([run.attempts.length, await run.jobs.size(), await run.deadLetters()], [2, 0, []]);
   });
-  await run.pass(1_000);
-  assert.equal(await run.call("GET sent"), "2");
+
+test("the errors of another store, and timeouts that only the job has, use its attempts", async () => {
+  await using run = await VirtualJobs.start("other", "slow");
+  const handler: JobHandler<unknown> = async ({ payload }) => {
+    if (payload === "other") throw new KvClientError("OOM", "another store");
+    await run.call("CLIENT PAUSE 200 WRITE");
+    await write(run, 50);
+  };
+  run.startWorker(handler, { backoff: [100], onInterrupted: assert.ifError });
+  await run.pass(5_000);
+  assert.deepEqual(
+    [run.attempts.map((text) => text.split(" ")[0]).sort(), (await run.deadLetters()).length],
+    [["other#1", "other#2", "slow#1", "slow#1", "slow#2", "slow#2"], 2],
+  );
 });
 
 test("a worker that is stopped while done waits returns the job without using an attempt", async () => {

@@ -223,9 +223,13 @@ export class MemoryBudget {
    * evicted for them.
    */
   get overdueBytes(): number {
+    return Math.max(0, this.countedHistoryBytes - this.#historyBytesMax);
+  }
+
+  /** The size of the history, except for that of a database that is reserved for etcd clients. */
+  get countedHistoryBytes(): number {
     const { history, etcdDatabase } = this.#replica.store;
-    const countedBytes = history.bytes - (etcdDatabase === 0 ? 0 : history.bytesOf(etcdDatabase));
-    return Math.max(0, countedBytes - this.#historyBytesMax);
+    return history.bytes - (etcdDatabase === 0 ? 0 : history.bytesOf(etcdDatabase));
   }
 
   /** Returns, for each database whose history exceeds its size or age limit, the revision to trim it to. */

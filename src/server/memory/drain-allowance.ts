@@ -1,9 +1,21 @@
+import { Arguments } from "../../protocol/arguments.ts";
+import type { BulkList } from "../../protocol/bulk-list.ts";
+import { commandOf } from "../../protocol/commands/table.ts";
+import { readWholeCommand } from "../../protocol/whole-command.ts";
+import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { drainMarginShare, type MemoryBudget } from "./budget.ts";
 
+/** The queued commands of a transaction, and the bytes that they add according to their requests. */
+interface Transaction {
+  readonly queued: BulkList;
+  readonly growthBytes: number;
+}
+
 interface Parts {
+  readonly replica: Pick<Replica, "store">;
   readonly settings: Pick<Settings, "maxmemoryBytes">;
-  readonly budget: Pick<MemoryBudget, "freeBytes" | "isExhausted">;
+  readonly budget: Pick<MemoryBudget, "freeBytes" | "isExhausted" | "countedHistoryBytes">;
 }
 
 /**
@@ -15,34 +27,75 @@ export class DrainAllowance {
   readonly #parts: Parts;
   /** The maxmemory to which `#lowestBytes` refers. */
   #limitBytes = 0;
-  /** The least number of bytes by which the store was found above maxmemory. */
+  /** The least number of bytes by which the store was found above maxmemory, without the history, which has a limit of its own. */
   #lowestBytes: number = Number.POSITIVE_INFINITY;
   /**
    * The estimated growth from the transactions that were admitted since then. Small ones have an allowance of their own,
    * so that workers that store large results do not stop those that only count their jobs.
    */
   #addedBytes = { small: 0, large: 0 };
+  /** The largest value and the largest request so far of the first keys that those transactions wrote. */
+  readonly #written = new Map<string, { valueBytes: number; requestBytes: number }>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
   }
 
-  /** Whether a transaction that adds about `bytes` may be executed in a full store. If so, counts it. */
-  admits(bytes: number): boolean {
+  /** Whether a transaction may be executed in a full store. If so, counts it. */
+  admits(transaction: Transaction): boolean {
     const { settings, budget } = this.#parts;
     if (budget.isExhausted) return false;
-    const excessBytes = -budget.freeBytes();
+    const excessBytes = -budget.freeBytes() - budget.countedHistoryBytes;
     if (excessBytes <= this.#lowestBytes || settings.maxmemoryBytes !== this.#limitBytes) {
       this.#limitBytes = settings.maxmemoryBytes;
       this.#lowestBytes = excessBytes;
       this.#addedBytes = { small: 0, large: 0 };
+      this.#written.clear();
     }
-    const size = bytes <= smallBytesMax ? "small" : "large";
-    // The estimate includes overwritten data, and the measurement includes other writes, such as dead letters.
+    const size = transaction.growthBytes <= smallBytesMax ? "small" : "large";
+    // The estimate can include overwritten data, and the measurement includes other writes, such as dead letters.
     const grownBytes = Math.min(this.#addedBytes[size], excessBytes - this.#lowestBytes);
     if (grownBytes > Math.max(this.#limitBytes * allowanceShare, allowanceBytesMin)) return false;
-    this.#addedBytes[size] += bytes;
+    this.#addedBytes[size] += this.#growthOf(transaction);
     return true;
+  }
+
+  /** Estimates the growth from a transaction. A key that was written before counts with its measured growth since then. */
+  #growthOf({ queued, growthBytes }: Transaction): number {
+    if (growthBytes === Number.POSITIVE_INFINITY) return growthBytes;
+    const args = new Arguments();
+    let growth = growthBytes;
+    let db = 0;
+    queued.scan((bytes, from, to, index) => {
+      // Databases and commands alternate.
+      if (index % 2 === 0) db = Number(bytes.toString("latin1", from, to));
+      else {
+        readWholeCommand(bytes, from, args);
+        growth += this.#correctionFor(db, args);
+      }
+      return true;
+    });
+    return growth;
+  }
+
+  /** Returns the difference between the growth that is counted for a command and the size of its request. */
+  #correctionFor(db: number, args: Arguments): number {
+    const command = commandOf(args);
+    const { denyOom, firstKey, lastKey } = command;
+    if (!denyOom || firstKey === 0 || firstKey !== lastKey || args.lengthOf(firstKey) > keyBytesMax) return 0;
+    const name = `${db} ${args.text(firstKey)}`;
+    const valueBytes = this.#parts.replica.store.bytesOfTargets(db, command, args);
+    if (valueBytes === 0) return 0;
+    const requestBytes = args.to - args.from;
+    const most = this.#written.get(name);
+    if (most === undefined) {
+      if (this.#written.size < keysMax) this.#written.set(name, { valueBytes, requestBytes });
+      return 0;
+    }
+    const before = most.valueBytes + most.requestBytes;
+    most.valueBytes = Math.max(most.valueBytes, valueBytes);
+    most.requestBytes = Math.max(most.requestBytes, requestBytes);
+    return most.valueBytes + most.requestBytes - before - requestBytes;
   }
 
   /** Must be called when such a transaction finds that the store is not full. */
@@ -56,3 +109,6 @@ const allowanceShare = drainMarginShare / 4;
 /** Lets a small store allocate a few pages. */
 const allowanceBytesMin = 512 * 1024;
 const smallBytesMax = 512;
+/** How many keys are tracked, and their maximum length. Each write to another key counts as growth. */
+const keysMax = 1_024;
+const keyBytesMax = 256;
