@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { KvClient } from "../../src/client/index.ts";
 import { Cluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 
@@ -82,4 +83,26 @@ test("the default evicts nothing from a store that already exceeds it, but keeps
   await cluster.logs("n1", /the data exceeds the default maxmemory/);
   assert.equal(await limitOf(cluster, "n1"), 128);
   assert.equal(await cluster.call("n1", "DBSIZE"), count);
+});
+
+test("workers drain a store that was restarted in a smaller container, where it can grow only a little", async () => {
+  await using cluster = await Cluster.startWith([], "n1");
+  await using client = new KvClient(cluster.clientsOf("n1"));
+  const jobs = client.jobs("jobs");
+  for (let i = 0; i < 10; i++) await jobs.add(i);
+  assert.equal(await write(cluster, "old", 100), 0);
+  await restart(cluster, "n1", ...container(256));
+  await cluster.logs("n1", /the data exceeds the default maxmemory/);
+  const used = /used_memory:(\d+)/.exec(String(await cluster.call("n1", "INFO", "memory")))![1];
+  assert.ok(Number(used) > 1.15 * 128 * MiB, used);
+  const grow = "#!lua flags=allow-oom\nreturn redis.call('SETRANGE', KEYS[1], 1000000, 'x')";
+  const keys = Array.from({ length: 12 }, (_, i) => `grown:${i}`);
+  for (const key of keys) await cluster.call("n1", "EVAL", grow, "1", key);
+  assert.ok(Number(await cluster.call("n1", "DEL", ...keys)) <= 6);
+  const stop = new AbortController();
+  const options = { signal: stop.signal };
+  const worker = client.consume("jobs", "g", (job) => job.done((tx) => tx.increment("sent")), options);
+  await until(async () => (await client.get("sent")) === "10", 50);
+  stop.abort();
+  await worker;
 });

@@ -4,6 +4,7 @@ import type { Settings } from "../../settings/settings.ts";
 import { type Compaction, overdueChanges, RecentRevisions } from "../../watches/history-limit.ts";
 import type { Stats } from "../stats/stats.ts";
 import { countedBaseline, smallestCacheBytes } from "./baseline.ts";
+import { DrainMargin } from "./drain-margin.ts";
 import { SplitSurplus } from "./split-surplus.ts";
 
 /**
@@ -19,6 +20,7 @@ export class MemoryBudget {
   readonly #settings: Settings;
   readonly #stats: Stats;
   readonly #surplus: SplitSurplus;
+  readonly #drainMargin = new DrainMargin();
 
   constructor(replica: Replica, settings: Settings, stats: Stats) {
     this.#replica = replica;
@@ -30,7 +32,15 @@ export class MemoryBudget {
   tick(): void {
     if (this.#settings.hasDefaultLimit) this.#surplus.tick();
     this.updatePressure();
+    const { hasDefaultLimit, maxmemoryBytes } = this.#settings;
+    const isLoading = !this.#replica.availability.hasData || this.#replica.isCatchingUp === true;
+    if (hasDefaultLimit) this.#drainMargin.update(maxmemoryBytes, -this.availableBytes, isLoading);
     this.wasExhausted = this.isExhausted;
+  }
+
+  /** See `DrainMargin`. */
+  get drainMarginBytes(): number {
+    return this.#drainMargin.bytesAbove(this.#settings.maxmemoryBytes);
   }
 
   /** Makes the engine release the memory of deleted data sooner, from when the store is nearly full until it is half empty. */
@@ -150,8 +160,7 @@ export class MemoryBudget {
 
   /** Whether the data is so far above the default maxmemory that no command or script may add to it. */
   get isExhausted(): boolean {
-    const { hasDefaultLimit, maxmemoryBytes } = this.#settings;
-    return hasDefaultLimit && this.freeBytes() < -maxmemoryBytes * drainMarginShare;
+    return this.#settings.hasDefaultLimit && this.freeBytes() < -this.drainMarginBytes;
   }
 
   /**
@@ -275,5 +284,3 @@ const unevictableShare = 0.25;
  * still write when Redis clients have reached it.
  */
 const etcdMarginShare = 0.05;
-/** The fraction by which the consumers of a queue or stream may exceed the default maxmemory, to drain it. */
-export const drainMarginShare = 0.125;

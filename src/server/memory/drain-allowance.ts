@@ -4,7 +4,8 @@ import { commandOf } from "../../protocol/commands/table.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
-import { drainMarginShare, type MemoryBudget } from "./budget.ts";
+import type { MemoryBudget } from "./budget.ts";
+import { drainMarginShare } from "./drain-margin.ts";
 
 /** The queued commands of a transaction, and the bytes that they add according to their requests. */
 interface Transaction {

@@ -4,14 +4,15 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Replica, Request, ScriptMemory } from "../../replica/contract.ts";
 import { WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
-import { drainMarginShare, type MemoryBudget } from "./budget.ts";
+import type { MemoryBudget } from "./budget.ts";
+import { drainMarginShare } from "./drain-margin.ts";
 import type { Evictor } from "./evictor.ts";
 
 interface Parts {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
-  readonly budget: Pick<MemoryBudget, "freeBytes" | "availableBytes" | "isExhausted">;
+  readonly budget: Pick<MemoryBudget, "freeBytes" | "availableBytes" | "isExhausted" | "drainMarginBytes">;
   readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
 }
 
@@ -76,7 +77,7 @@ export class Reservations implements ScriptMemory {
     if (evictor.isOn || evictor.awaitsLeader)
       return [unlimited, Math.max(freeBytes, 0) + Math.max(marginBytes, cacheMarginBytesMin)];
     const softBytes = Math.max(freeBytes, 0) + maxmemoryBytes * limits.pendingWritesShare;
-    return [softBytes, hasDefaultLimit ? freeBytes + marginBytes : unlimited];
+    return [softBytes, hasDefaultLimit ? freeBytes + this.#parts.budget.drainMarginBytes : unlimited];
   }
 
   /** Whether a write that may allocate memory has to wait for the pending ones. A full store admits one that `mayDrain`. */
