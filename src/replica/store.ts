@@ -1,7 +1,7 @@
-import { bytesOfTargets } from "../engine/scripts/added-bytes.ts";
 import type { Engine } from "../engine/engine.ts";
 import { Growth } from "../engine/executor/growth.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
+import { bytesOfTargets } from "../engine/scripts/added-bytes.ts";
 import { isReadOnlyScript } from "../engine/scripts/route.ts";
 import { ShardExport } from "../engine/snapshot/merge/export.ts";
 import { RdbExport } from "../engine/snapshot/rdb/export.ts";

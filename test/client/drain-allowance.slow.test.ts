@@ -95,4 +95,3 @@ test("overwrites in done use no allowance while other writes fill the store, but
   assert.ok(appended >= 1 && appended <= 4, `${appended} elements`);
   assert.deepEqual(codes, ["OOM"]);
 });
-

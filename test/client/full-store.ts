@@ -30,4 +30,3 @@ export function transaction(run: VirtualJobs, ...commands: (string | number)[][]
     undefined,
   );
 }
-

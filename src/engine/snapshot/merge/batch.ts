@@ -11,7 +11,10 @@ import type { SlotRange } from "../../state/shard/session-slots.ts";
  * and sessions have the format of snapshots (../chunk.ts), and all times are in the target's cluster time.
  */
 export const operations = {
-  /** A record that replaces its key. A large collection starts empty. */
+  /**
+   * A record that replaces its key. A large collection starts empty. Under an LRU or LFU policy, a u8 (1 for LFU) and a u32
+   * follow: the key's counter, or its idle time in units of `idleUnitMs`. Releases up to 0.4.0 ignore them.
+   */
   put: 1,
   /** The record of a large collection that keeps its items. */
   update: 2,
@@ -30,6 +33,8 @@ export const operations = {
 export const batchHeaderBytes = 8;
 export const operationHeaderBytes = 5;
 export const spliceHeaderBytes = 16;
+export const accessBytes = 5;
+export const idleUnitMs = 16;
 
 /** The state of the frozen source. */
 export interface FinalState {

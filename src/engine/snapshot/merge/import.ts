@@ -11,8 +11,10 @@ import { restoreTree } from "../../structures/collections/load.ts";
 import { TreeEditor } from "../../structures/collections/tree-editor.ts";
 import { parseRecord } from "../chunk.ts";
 import {
+  accessBytes,
   batchHeaderBytes,
   type FinalState,
+  idleUnitMs,
   operationHeaderBytes,
   operations,
   spliceHeaderBytes,
@@ -35,7 +37,7 @@ export function importBatch(state: State, batch: Buffer): boolean {
       to = from + readU32(batch, at + 1);
       const apply = handlers[batch[at]!];
       if (!(to <= batch.length)) return false;
-      if (batch[at] === operations.put) put(state, batch, from, revision);
+      if (batch[at] === operations.put) put(state, batch, from, to, revision);
       else if (apply === undefined) return false;
       else apply(state, batch.subarray(from, to), revision);
     }
@@ -72,7 +74,7 @@ function remove(state: State, key: Buffer): void {
   keyspace.defragment();
 }
 
-function put(state: State, batch: Buffer, at: number, revision: number): void {
+function put(state: State, batch: Buffer, at: number, end: number, revision: number): void {
   const keyspace = state.keyspaces[0]!;
   const { metadata, location } = parseRecord(batch, at, revision);
   const { keyFrom, keyTo, valueTo } = location;
@@ -80,11 +82,15 @@ function put(state: State, batch: Buffer, at: number, revision: number): void {
   remove(state, key);
   if (metadata.flags === collectionFlag && (batch[keyTo]! & treeBit) !== 0) {
     restoreTree(keyspace, metadata, key, batch.subarray(keyTo, valueTo));
-    return;
+  } else {
+    const handle = keyspace.restore(metadata, batch, keyFrom, keyTo, valueTo);
+    for (let from = keyFrom + limits.copyBytesPerStep; from < valueTo; from += limits.copyBytesPerStep)
+      keyspace.store.fill(handle, batch, keyFrom, from, valueTo);
   }
-  const handle = keyspace.restore(metadata, batch, keyFrom, keyTo, valueTo);
-  for (let from = keyFrom + limits.copyBytesPerStep; from < valueTo; from += limits.copyBytesPerStep)
-    keyspace.store.fill(handle, batch, keyFrom, from, valueTo);
+  if (end - valueTo !== accessBytes) return;
+  const value = readU32(batch, valueTo + 1);
+  const [idleMs, frequency] = batch[valueTo] === 1 ? [-1, value & 255] : [value * idleUnitMs, -1];
+  state.accesses.brought(keyspace, keyspace.hashElement(key, 0, key.length), idleMs, frequency, state.now);
 }
 
 function update(state: State, body: Buffer, revision: number): void {

@@ -16,7 +16,7 @@ import type { Hold } from "../../storage/trees/held-nodes.ts";
 import type { Shape } from "../../storage/trees/item.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 import { headBytesMax, savedLength, writeHead } from "../chunk.ts";
-import { type BatchWriter, operations, spliceHeaderBytes } from "./batch.ts";
+import { accessBytes, type BatchWriter, idleUnitMs, operations, spliceHeaderBytes } from "./batch.ts";
 import { rebaseDeadline, rebaseItems } from "./rebase.ts";
 import { diffLeaves, type Leaves, leavesOf, type Run } from "./tree-diff.ts";
 
@@ -75,6 +75,20 @@ export class KeyExporter {
     batch.append(bytesOf(arena, handle), keyStart(arena, handle), valueStart(arena, handle) + length);
     if (mayHaveFieldTtls(arena, handle) && !isTree(arena, handle))
       this.#rebaseFrom(batch.end - length + smallHeadBytes, smallShapes[kinds.hash]!);
+    if (operation === operations.put) this.#writeAccess(handle);
+  }
+
+  #writeAccess(handle: number): void {
+    const { accesses, now } = this.#state;
+    if (accesses.kind === undefined) return;
+    const hash = this.#keyspace.hashOf(handle);
+    const isLfu = accesses.kind === "lfu";
+    const value = isLfu
+      ? accesses.frequency(this.#keyspace, hash, now)
+      : Math.max(0, accesses.idleMs(this.#keyspace, hash, now)) / idleUnitMs;
+    const at = this.#batch.extend(accessBytes);
+    this.#batch.bytes[at] = Number(isLfu);
+    writeU32(this.#batch.bytes, at + 1, value);
   }
 
   *#writeTree(key: Buffer, handle: number): Generator<void, void> {
