@@ -34,6 +34,8 @@ export const clientLimits = {
   acceptDelayMsMax: 500,
   /** Maximum number of TLS handshakes started per event loop iteration. Each takes 1 to 2 ms, and one connection arrives per iteration. */
   tlsHandshakesPerTurn: 2,
+  /** While connections arrive, handshakes start in one of this many iterations. They then get about half of the CPU time. */
+  acceptsPerHandshakeTurn: 12,
   /** While a TLS handshake has waited longer than this, the newest ones start first. It is well below a usual connect timeout. */
   tlsQueueMsMax: 1_000,
   /** Maximum bytes per socket read. All connections share one receive buffer of this size. */

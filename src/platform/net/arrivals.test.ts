@@ -80,3 +80,15 @@ test("handshakes wait while connections arrive, and the newest start first once 
   endIteration(limits.tlsQueueMsMax + 1);
   assert.deepEqual(started, ["e", "d"]);
 });
+
+test("handshakes get a share while connections never stop arriving", () => {
+  const { arrivals, endIteration } = start();
+  const turns = 5;
+  let started = 0;
+  for (let i = 0; i < turns * limits.acceptsPerHandshakeTurn; i++) {
+    arrivals.accepted();
+    arrivals.queueHandshake(() => ++started > 0, false);
+    endIteration(i === 0 ? 100 : 0.125);
+  }
+  assert.equal(started, turns * limits.tlsHandshakesPerTurn);
+});

@@ -59,8 +59,10 @@ export class Arrivals {
 
   readonly #endIteration = (): void => {
     const hasTime = this.#hasTime();
-    // Accepting comes first, because the kernel's queue cannot be reordered or skipped.
-    const hasMore = this.#startHandshakes(this.#hasAccepted && hasTime) || this.#hasAccepted;
+    // Accepting comes first, because the kernel's queue cannot be reordered or skipped. Handshakes still get a share,
+    // or a slow node would only accept the retries of clients that it never serves.
+    const isHandshakeDue = !hasTime || this.#iterations % limits.acceptsPerHandshakeTurn === 0;
+    const hasMore = this.#startHandshakes(this.#hasAccepted && !isHandshakeDue) || this.#hasAccepted;
     this.#hasAccepted = false;
     if (hasMore && hasTime) {
       this.#clock.nextTurn(this.#endIteration);
