@@ -269,7 +269,9 @@ export class EtcdServer implements CallHost {
       stream,
       gate: this.#gate,
       choose: (isHttp2) =>
-        isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
+        isHttp2
+          ? this.#acceptGrpc(stream, client)
+          : this.#gateway.accept(stream, client, this.#server.parts.net.arrivals),
       closed,
     });
     this.#open.set(stream, detector);

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
 import { Bridge } from "../../platform/net/bridge.ts";
-import type { Stream, StreamHandler } from "../../platform/net/net.ts";
+import type { Net, Stream, StreamHandler } from "../../platform/net/net.ts";
 import type { CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { CallCredentials } from "../calls/credentials.ts";
@@ -43,9 +43,9 @@ export class Gateway {
   }
 
   /** Hands an accepted connection to the HTTP server. */
-  accept(stream: Stream, client: Client): StreamHandler {
+  accept(stream: Stream, client: Client, arrivals: Net["arrivals"]): StreamHandler {
     client.usesGateway = true;
-    const bridge = new Bridge(stream);
+    const bridge = new Bridge(stream, arrivals);
     this.#clients.set(bridge.duplex, client);
     this.#http.emit("connection", bridge.duplex);
     return bridge;

@@ -1,16 +1,24 @@
 import { Duplex } from "node:stream";
-import type { Idleness, Stream, StreamHandler } from "./net.ts";
+import type { Idleness, Net, Stream, StreamHandler } from "./net.ts";
 
 /** Adapts a connection to the Duplex stream that the Node.js HTTP server expects. */
 export class Bridge implements StreamHandler {
   readonly duplex: Duplex;
+  readonly #stream: Stream;
+  readonly #arrivals: Net["arrivals"];
   #sent: (() => void) | undefined;
   #hasResponded = false;
+  #isDelayed = false;
 
-  constructor(stream: Stream) {
+  /** With `arrivals`, the client's next request is not read while connections are arriving. */
+  constructor(stream: Stream, arrivals?: Net["arrivals"]) {
+    this.#stream = stream;
+    this.#arrivals = arrivals;
     this.duplex = new Duplex({
       allowHalfOpen: true,
-      read: () => stream.resume(),
+      read: () => {
+        if (!this.#isDelayed) stream.resume();
+      },
       write: (bytes: Buffer, _encoding, done) => {
         this.#hasResponded = true;
         // Node.js ends each HTTP response with an empty write, which would cost a system call.
@@ -36,7 +44,12 @@ export class Bridge implements StreamHandler {
   }
 
   received(buffer: Buffer, length: number): boolean {
-    return this.duplex.push(Buffer.from(buffer.subarray(0, length)));
+    this.#isDelayed ||=
+      this.#arrivals?.delay(() => {
+        this.#isDelayed = false;
+        if (this.duplex.readableLength < this.duplex.readableHighWaterMark) this.#stream.resume();
+      }) === true;
+    return this.duplex.push(Buffer.from(buffer.subarray(0, length))) && !this.#isDelayed;
   }
 
   drained(): void {
