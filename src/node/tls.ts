@@ -7,9 +7,11 @@ import { type CertificateFiles, Certificates } from "../platform/net/certificate
 import { MemberDialer, type MemberTlsMode, memberVerification } from "../platform/net/member-dialer.ts";
 import { MemberNames } from "../platform/net/member-names.ts";
 import type { Net } from "../platform/net/net.ts";
-import type { TlsInfo, TlsPortOptions } from "../platform/net/tls-port.ts";
+import type { OpeningStage, TlsInfo, TlsPortOptions } from "../platform/net/tls-port.ts";
 import type { Platform } from "../platform/platform.ts";
+import { systemProcess } from "../platform/process.ts";
 import { SummedLogger } from "../platform/summed-logger.ts";
+import { ConnectionRoom } from "../server/access/connection-room.ts";
 import type { ServerSettings, Settings } from "../settings/settings.ts";
 import type { SettingValues } from "../settings/table.ts";
 
@@ -124,6 +126,8 @@ export class NodeTls {
   readonly #logger: Logger;
   /** The settings that the client ports consult for each new connection. */
   #settings: Pick<SettingValues, "tlsAuthClients" | "loginMsMax" | "maxclientsPerAddress">;
+  /** Limits unfinished handshakes while memory is short. Undefined until `follow` is called. */
+  #rooms: Record<OpeningStage, ConnectionRoom> | undefined;
   /** Members reconnect every second, so repeated rejections are summarized. */
   readonly #rejections: SummedLogger;
 
@@ -162,6 +166,7 @@ export class NodeTls {
       get openingPerHostMax() {
         return current().maxclientsPerAddress;
       },
+      hasRoom: (stage, count) => this.#rooms?.[stage].admits(count, Number.POSITIVE_INFINITY) ?? true,
     });
     const names = new MemberNames(peerCertificates, memberNames);
     if (cluster !== "no") names.check();
@@ -200,6 +205,8 @@ export class NodeTls {
    */
   follow(settings: Settings, network: Pick<PeerNetwork, "reconnect"> | undefined): void {
     this.#settings = settings;
+    const newRoom = (): ConnectionRoom => new ConnectionRoom({ settings, parts: { process: systemProcess } });
+    this.#rooms = { accepted: newRoom(), handshake: newRoom() };
     settings.onChange(({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCluster }) => {
       const config = { ...this.#config, files: filesOf(settings), cluster: settings.tlsCluster };
       if ((tlsCertFile ?? tlsKeyFile ?? tlsCaCertFile) !== undefined)

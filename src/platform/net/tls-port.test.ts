@@ -15,9 +15,10 @@ import { Certificates } from "./certificates.ts";
 import { memberVerification } from "./member-dialer.ts";
 import { MemberNames } from "./member-names.ts";
 import { systemNet } from "./net-system.ts";
+import type { TlsPortOptions } from "./tls-port.ts";
 
 /** Opens a peer port with TLS. Returns its log, a connection to it, and a ClientHello. */
-async function start(t: TestContext) {
+async function start(t: TestContext, changes: Partial<TlsPortOptions> = {}) {
   using folder = new TemporaryFolder();
   const [cert, key] = [join(folder.path, "cert"), join(folder.path, "key")];
   writeFileSync(cert, certificate);
@@ -35,6 +36,7 @@ async function start(t: TestContext) {
       plain: "no",
       handshakeMsMax: 600_000,
       openingPerHostMax: 0,
+      ...changes,
     },
     accept: () => assert.fail("no handshake is completed"),
   });
@@ -66,4 +68,24 @@ for (const [peerGreetingMsMax, cause] of [
     await until(() => lines.length > 0);
     assert.match(lines[0]!, /with 127\.0\.0\.1:\d+ failed/);
     assert.match(lines[0]!, cause);
+  });
+
+for (const full of ["accepted", "handshake"] as const)
+  test(`without room in the stage "${full}", a new connection is closed until an earlier one has gone`, async (t) => {
+    const { lines, hello, socket } = await start(t, {
+      hasRoom: (stage, count) => stage !== full || count < 1,
+    });
+    socket.write(hello);
+    await once(socket, "data");
+    const port = socket.remotePort!;
+    const isAnswered = (): Promise<boolean> =>
+      new Promise((resolve) => {
+        const other = net.connect(port, "127.0.0.1").on("error", () => {});
+        other.on("data", () => other.destroy()).on("close", () => resolve(other.bytesRead > 0));
+        other.write(hello);
+      });
+    assert.equal(await isAnswered(), false);
+    assert.deepEqual(lines, []);
+    socket.destroy();
+    await until(isAnswered);
   });

@@ -12,6 +12,9 @@ import type { Arrivals } from "./arrivals.ts";
 import { verificationFailure } from "./certificate-checks.ts";
 import type { Certificates } from "./certificates.ts";
 
+/** A new connection is "accepted" until it is served, and also in "handshake" once that has started, which takes far more memory. */
+export type OpeningStage = "accepted" | "handshake";
+
 /** TLS settings of a listening port. */
 export interface TlsPortOptions {
   readonly certificates: Certificates;
@@ -30,6 +33,8 @@ export interface TlsPortOptions {
    * Maximum connections per host that are still waiting for their first byte or handshake; 0 for no limit.
    */
   readonly openingPerHostMax: number;
+  /** Returns whether there is memory for another connection in `stage`, which has `count` connections. */
+  readonly hasRoom?: (stage: OpeningStage, count: number) => boolean;
   /** ALPN protocol names in order of preference. */
   readonly protocols?: readonly string[] | undefined;
   /** Extra checks for cluster members. Set only on the peer port, which sends a rejected peer the reason. */
@@ -79,6 +84,7 @@ export class TlsPort {
   #clients: TlsPortOptions["clients"];
   /** Remote ports of the connections still waiting for their first byte or handshake, by remote host. */
   readonly #opening = new Map<string, Set<number>>();
+  readonly #stages: Record<OpeningStage, Set<Socket>> = { accepted: new Set(), handshake: new Set() };
   /** The monotonic time at which each member's handshake started. */
   readonly #startMs = new WeakMap<Socket, number>();
   readonly #arrivals: Arrivals;
@@ -152,6 +158,7 @@ export class TlsPort {
       this.#refuse(socket, "address");
       return;
     }
+    if (!this.#enter("accepted", socket)) return;
     const isMember = this.#terms.members !== undefined;
     let isQueued = false;
     const release = (): void => void socket.off("readable", onReadable).off("error", drop).off("end", drop);
@@ -159,10 +166,11 @@ export class TlsPort {
       timer.cancel();
       release();
       this.#forget(socket);
+      this.#leaveStages(socket);
       this.#plain(socket, first);
     };
     const startHandshake = (first: Buffer): boolean => {
-      if (socket.destroyed) return false;
+      if (socket.destroyed || !this.#enter("handshake", socket)) return false;
       release();
       socket.unshift(first);
       if (isMember) {
@@ -191,11 +199,28 @@ export class TlsPort {
       this.#mayBePlain(socket) && !socket.destroyed ? servePlain(Buffer.alloc(0)) : drop(),
     );
     socket.on("error", drop).on("end", drop).on("readable", onReadable);
-    socket.once("close", () => timer.cancel());
+    socket.once("close", () => {
+      timer.cancel();
+      this.#leaveStages(socket);
+    });
   }
 
   close(): void {
     this.#stop();
+  }
+
+  /** Adds a connection to a stage, or closes it and returns false if there is no room. */
+  #enter(stage: OpeningStage, socket: Socket): boolean {
+    const sockets = this.#stages[stage];
+    const hasRoom = this.#terms.hasRoom?.(stage, sockets.size) ?? true;
+    if (hasRoom) sockets.add(socket);
+    else this.#refuse(socket, "handshake");
+    return hasRoom;
+  }
+
+  #leaveStages(socket: Socket): void {
+    this.#stages.accepted.delete(socket);
+    this.#stages.handshake.delete(socket);
   }
 
   #refuse(socket: Socket, reason: keyof TlsRefusals): void {
@@ -251,6 +276,7 @@ export class TlsPort {
       return;
     }
     this.#forget(socket);
+    this.#leaveStages(tcpSocketOf(socket));
     const { remoteAddress, remotePort, localAddress, localPort } = socket;
     const ends = `${formatSocketEnd(remoteAddress, remotePort)} ${formatSocketEnd(localAddress, localPort)}`;
     encrypted.add(ends);
