@@ -9,11 +9,17 @@ export interface Storm {
   readonly usesTls: boolean;
   /** The timeout for connecting, which includes the TLS handshake. */
   readonly connectMs: number;
+  /** The storm ends after this time, even if some clients have no reply. */
+  readonly stormMsMax: number;
 }
 
 export interface StormResult {
-  /** The time until the last client had its reply. */
-  readonly servedMs: number;
+  /** The time until the last client had its reply, or `stormMsMax`. */
+  readonly elapsedMs: number;
+  /** The number of clients without a reply at the end. */
+  readonly unserved: number;
+  /** The CPU time of the generator. */
+  readonly generatorMs: number;
   /** The number of attempts that timed out or were reset. */
   readonly retries: number;
 }

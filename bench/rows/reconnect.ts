@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { reservePort } from "../../test/support/ports.ts";
 import { until } from "../../test/support/until.ts";
 import { type Load, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
@@ -17,6 +18,9 @@ import type { Bench, Row } from "../row.ts";
 import { startCluster } from "./cluster-peers.ts";
 
 const connectMs = 5_000;
+/** A server that only ever accepts clients that have timed out would never finish. */
+const stormMsMax = 40_000;
+const warmUpMs = 1_000;
 const setMembers = 4_000;
 const endless = { keys: 100_000, valueBytes, requests: 2_000_000_000 };
 const writes: Load = { ...endless, command: "set", connections: 50, pipeline: 16 };
@@ -31,7 +35,7 @@ interface Ports {
 
 export const reconnect: Row = {
   name: "reconnect",
-  work: `5,000 clients with a connect timeout of ${connectMs / 1_000} s arrive at once, with and without TLS, while others send SET in pipelines of 16, or SINTERCARD of ${setMembers} members; one node in memory on one core, then the leader of three durable nodes`,
+  work: `5,000 clients with a connect timeout of ${connectMs / 1_000} s arrive at once, with and without TLS, while others send SET in pipelines of 16, or without TLS beside SINTERCARD of ${setMembers} members; one node in memory on one core, then the leader of three durable nodes`,
   peer: "Redis without persistence, with the same certificate",
   writesData: true,
   run: measure,
@@ -70,12 +74,14 @@ async function oneNode(bench: Bench, folder: string): Promise<Figure[]> {
   const ourPorts = { port: ours.port, tlsPort: ours.port };
   const peerPorts = { port: peer.port, tlsPort: baseline ? peer.port : tlsPort };
   const figures: Figure[] = [];
-  for (const [name, load] of Object.entries({ SET: writes, SINTERCARD: slowReads })) {
-    for (const usesTls of [false, true]) {
-      const label = `${usesTls ? "TLS" : "plaintext"}, beside ${name}`;
-      const storm = (ports: Ports) => () => stormUnder(bench, ports, load, usesTls, loadCore);
-      figures.push(...figuresOf(label, await bench.inPairs(label, storm(ourPorts), storm(peerPorts))));
-    }
+  for (const [name, load, usesTls] of [
+    ["SET", writes, false],
+    ["SET", writes, true],
+    ["SINTERCARD", slowReads, false],
+  ] as const) {
+    const label = `${usesTls ? "TLS" : "plaintext"}, beside ${name}`;
+    const storm = (ports: Ports) => () => stormUnder(bench, ports, load, usesTls, loadCore);
+    figures.push(...figuresOf(label, await bench.inPairs(label, storm(ourPorts), storm(peerPorts))));
   }
   return figures;
 }
@@ -117,8 +123,10 @@ async function stormUnder(
   const ended = once(generator, "close");
   try {
     await until(async () => (await connected()) > load.connections);
+    if (!bench.isQuick) await sleep(warmUpMs);
     const clients = bench.isQuick ? 200 : 5_000;
-    const result = await runStorm({ port: usesTls ? tlsPort : port, clients, usesTls, connectMs }, cores);
+    const storm = { port: usesTls ? tlsPort : port, clients, usesTls, connectMs, stormMsMax };
+    const result = await runStorm(storm, cores);
     if (generator.exitCode !== null) throw new Error("the load has ended during the storm");
     return result;
   } finally {
@@ -129,8 +137,21 @@ async function stormUnder(
 }
 
 function figuresOf(label: string, runs: Pairs<StormResult>): Figure[] {
+  const generatorShare = ({ generatorMs, elapsedMs }: StormResult): number => (100 * generatorMs) / elapsedMs;
   return [
-    { name: `${label}: all served`, unit: "ms", better: "lower", ...pick(runs, ({ servedMs }) => servedMs) },
+    {
+      name: `${label}: all served`,
+      unit: "ms",
+      better: "lower",
+      ...pick(runs, ({ elapsedMs }) => elapsedMs),
+    },
     { name: `${label}: retries`, unit: "errors", better: "lower", ...pick(runs, ({ retries }) => retries) },
+    {
+      name: `${label}: not served`,
+      unit: "errors",
+      better: "lower",
+      ...pick(runs, ({ unserved }) => unserved),
+    },
+    { name: `${label}: generator CPU`, unit: "%", better: "lower", ...pick(runs, generatorShare) },
   ];
 }
