@@ -74,7 +74,7 @@ export class Eviction {
     let { gapBytes } = this.#state;
     if (db !== 0) gapBytes -= etcdKeyspace.gapBytes + history.residentBytesOf(db) - history.bytesOf(db);
     for (const { db: each, nodes } of this.#state.keyspaces)
-      if (!this.#state.isReservedForEtcd(each)) gapBytes += nodes.heldBytes + nodes.savedBytes;
+      if (!this.#state.isReservedForEtcd(each)) gapBytes += nodes.looseBytes;
     return gapBytes + (image?.residentBytes ?? 0);
   }
 
@@ -111,9 +111,9 @@ export class Eviction {
 
   /** Does one step that releases memory, in any database that has such work. Returns false if there is none, or if a write is running. */
   compact(): boolean {
-    const { isWritingInSlices, isInTransaction, keyspaces, tables } = this.#state;
+    const { isWritingInSlices, isInTransaction, keyspaces, tables, history } = this.#state;
     if (isWritingInSlices || isInTransaction) return false;
-    return keyspaces.some((keyspace) => keyspace.compact()) || tables.compact();
+    return history.maintain() || keyspaces.some((keyspace) => keyspace.compact()) || tables.compact();
   }
 
   /** The bytes that `dropSpares` would release. */

@@ -412,13 +412,15 @@ export class History {
 
   /**
    * Frees a few compacted changes, and two more for each recent change, so that they are freed faster than
-   * new ones arrive. Returns whether more are left.
+   * new ones arrive. Then defragments the index of removals. Returns whether more work is left.
    */
   maintain(): boolean {
     const backlog = Math.min(this.#backlog, backlogPerStep);
     this.#backlog = this.#compacted.size === 0 ? 0 : this.#backlog - backlog;
     this.removeCompacted(freedPerStep + 2 * backlog);
-    return this.#compacted.size > 0;
+    if (this.#compacted.size > 0) return true;
+    for (const each of this.#used) if (each.removals.compact()) return true;
+    return false;
   }
 
   /** Frees compacted changes, including up to `limit` removals per database. Other changes cost far less. */

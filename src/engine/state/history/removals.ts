@@ -14,7 +14,7 @@ export class Removals {
   readonly #context: ApplyContext;
 
   constructor(pages: PagePool, context: ApplyContext) {
-    this.#side = new SideTree(pages, removalShape, { isTight: false });
+    this.#side = new SideTree(pages, removalShape, context);
     this.#context = context;
   }
 
@@ -58,6 +58,11 @@ export class Removals {
     if (!tree.settle()) return undefined;
     tree.leaf.readKey(tree.leaf.at, found);
     return readText(found, 0);
+  }
+
+  /** Does one step of defragmentation. Returns whether there was work. */
+  compact(): boolean {
+    return this.#side.compact();
   }
 
   commit(): void {

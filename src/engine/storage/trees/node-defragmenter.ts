@@ -1,10 +1,11 @@
 import type { Arena } from "../memory/arena.ts";
 import { firstByte } from "../memory/record.ts";
-import { isOversized } from "../memory/size-classes.ts";
+import { isOversized, slotBytes } from "../memory/size-classes.ts";
 import { type Pressure, Waste } from "../memory/waste.ts";
 import type { Shape } from "./item.ts";
 import { Node } from "./node.ts";
 import { innerShapes } from "./separator.ts";
+import { UnusedSpace } from "./unused-space.ts";
 
 /** Moves some nodes of a tree, and returns its root, which the caller must store. */
 export type MoveNodes = (root: number, height: number, shape: Shape) => number;
@@ -33,8 +34,11 @@ const trimWasteFraction = 1 / 32;
 export class NodeDefragmenter {
   /** How many nodes were moved so far. */
   moves = 0;
+  /** The space that the postponed moves of `trims` will free. */
+  readonly postponed: UnusedSpace = new UnusedSpace();
   readonly #nodes: NodeSource;
   readonly #arena: Arena;
+  readonly #pressure: Pressure;
   readonly #waste: Waste;
   readonly #visit: VisitTrees;
   /** The cursor of `VisitTrees`; -1 if no pass is running. */
@@ -56,6 +60,7 @@ export class NodeDefragmenter {
   constructor(nodes: NodeSource, arena: Arena, pressure: Pressure, visit: VisitTrees) {
     this.#nodes = nodes;
     this.#arena = arena;
+    this.#pressure = pressure;
     this.#waste = new Waste(arena, pressure);
     this.#visit = visit;
   }
@@ -63,7 +68,7 @@ export class NodeDefragmenter {
   /** Does one step, and returns whether there was work. Nothing may refer to a node except its parent or `VisitTrees`. */
   step(): boolean {
     this.#skipped = 0;
-    if (this.cursor < 0) return (this.#hasOversized || this.#waste.isHigh()) && this.#begin();
+    if (this.cursor < 0) return (this.#shouldTrim || this.#waste.isHigh()) && this.#begin();
     this.#passed = 0;
     this.#bytesLeft = bytesPerStep;
     this.#isCutOff = false;
@@ -73,20 +78,34 @@ export class NodeDefragmenter {
     this.#rank = 0;
     if (next >= 0) return true;
     this.#arena.reopenAll();
+    if (!this.#hasOversized) this.postponed.clear();
     if (this.#arena.residentBytes < this.#residentBefore || this.#arena.usedBytes < this.#usedBefore)
       return true;
     this.#waste.accept();
-    this.#hasOversized = false;
+    if (this.#isTrimming) {
+      this.#hasOversized = false;
+      this.postponed.clear();
+    }
     return true;
   }
 
-  /** Whether a leaf should move to a smaller slot now. Each move frees a slot, so moves are postponed while too many slots are free. */
-  trims({ capacity, size }: Node): boolean {
+  /**
+   * Whether a leaf should move to a smaller slot now. Moves are postponed until memory is tight, and also while too many
+   * slots are free, because each frees another one.
+   */
+  trims({ handle, capacity, size }: Node): boolean {
     if (!isOversized(capacity, size)) return false;
-    const { residentBytes, usedBytes } = this.#arena;
-    if (residentBytes - usedBytes < newBytesMax + residentBytes * trimWasteFraction) return true;
+    if (this.#pressure.isTight) {
+      const { residentBytes, usedBytes } = this.#arena;
+      if (residentBytes - usedBytes < newBytesMax + residentBytes * trimWasteFraction) return true;
+      this.postponed.set(handle, capacity, capacity - slotBytes(size));
+    }
     this.#hasOversized = true;
     return false;
+  }
+
+  get #shouldTrim(): boolean {
+    return this.#hasOversized && this.#pressure.isTight;
   }
 
   /** Called instead of `step` while nodes must not move. A long pause ends the pass, because its pages take no new nodes. */
@@ -106,7 +125,8 @@ export class NodeDefragmenter {
   #begin(): boolean {
     this.#residentBefore = this.#arena.residentBytes;
     this.#usedBefore = this.#arena.usedBytes;
-    [this.#isTrimming, this.#hasOversized] = [this.#hasOversized, false];
+    this.#isTrimming = this.#shouldTrim;
+    if (this.#isTrimming) this.#hasOversized = false;
     if (this.#arena.drainSparsest(this.#waste.sparseFraction, newBytesMax) || this.#isTrimming)
       this.cursor = 0;
     else this.#waste.accept();
@@ -151,6 +171,7 @@ export class NodeDefragmenter {
     if (moved === 0) return handle;
     const from = firstByte(handle);
     arena.bytes[handle >>> 17]!.copy(arena.bytes[moved >>> 17]!, firstByte(moved), from, from + bytes);
+    this.postponed.delete(handle);
     arena.free(handle);
     this.moves++;
     this.#bytesLeft -= bytes;

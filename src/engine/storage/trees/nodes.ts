@@ -41,7 +41,6 @@ export class Nodes {
   readonly #arena: Arena;
   readonly #pages: PagePool;
   readonly #readers: Readers;
-  readonly #pressure: Pressure;
   readonly #defragmenter: NodeDefragmenter;
   /** Nodes that the running transaction has written. */
   #made: Set<number> = new Set();
@@ -60,7 +59,6 @@ export class Nodes {
     this.#pages = pages;
     this.#arena = new Arena(pages);
     this.#readers = readers;
-    this.#pressure = pressure;
     this.#defragmenter = new NodeDefragmenter(this, this.#arena, pressure, visit);
   }
 
@@ -90,10 +88,12 @@ export class Nodes {
 
   /** Whether a node that has become smaller should move to a smaller slot. */
   isOversized(node: Node): boolean {
-    return (
-      node.size * 2 < node.capacity ||
-      (this.#pressure.isTight && this.#hasAmplePages && this.#defragmenter.trims(node))
-    );
+    return node.size * 2 < node.capacity || (this.#hasAmplePages && this.#defragmenter.trims(node));
+  }
+
+  /** The part of `usedBytes` that holds no current data: old nodes that are still being read, and space that `compact` will free. */
+  get looseBytes(): number {
+    return this.heldBytes + this.savedBytes + this.#defragmenter.postponed.bytes;
   }
 
   /** Whether pages are left beyond those that the commands in the Raft log may need. */
@@ -194,7 +194,10 @@ export class Nodes {
 
   /** Undoes the running transaction by freeing the nodes that it wrote. The older ones are unchanged. */
   undo(): void {
-    for (const handle of this.#made) this.#arena.free(handle);
+    for (const handle of this.#made) {
+      this.#defragmenter.postponed.delete(handle);
+      this.#arena.free(handle);
+    }
     this.#forgetTransaction();
   }
 
@@ -242,6 +245,7 @@ export class Nodes {
   /** Frees all memory. No tree is valid after this. */
   clear(): void {
     this.#defragmenter.stop();
+    this.#defragmenter.postponed.clear();
     this.#arena.clear();
     this.#forgetTransaction();
     this.#heldBySnapshot = [];
@@ -254,6 +258,7 @@ export class Nodes {
   /** Frees a node, unless a snapshot or (if `mayBeRead`) a long-running read still needs it. */
   #free(handle: number, mayBeRead: boolean = this.isHeld): void {
     const { saver } = this.#readers;
+    this.#defragmenter.postponed.delete(handle);
     if (saver !== undefined && this.revisionOf(handle) <= saver.revision) {
       this.savedBytes += this.#arena.capacityOf(handle);
       this.#heldBySnapshot.push(handle);
