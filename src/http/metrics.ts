@@ -163,7 +163,7 @@ function aboutData(text: MetricsText, server: ServerContext): void {
     .gauge(
       "kvorum_memory_used_bytes",
       "Memory used by the process baseline, the data and client buffers. Client buffers do not count toward maxmemory.",
-      [server.usedBytes() + store.eviction.looseBytes],
+      [server.usedBytes() + store.eviction.looseBytes + server.budget.uncountedHistoryBytes],
     )
     .gauge(
       "kvorum_memory_etcd_bytes",

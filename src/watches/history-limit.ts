@@ -5,8 +5,10 @@ import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 /** Retention limits for the change history. */
 export interface HistoryLimits {
   readonly bytesMax: number;
-  /** A lower limit for the histories that count toward maxmemory: all but that of a reserved etcd database. */
+  /** A lower limit for the histories that maxmemory restricts: all but that of a reserved etcd database. */
   readonly countedBytesMax?: number;
+  /** Whether current data needs the memory of those histories, so that they cannot keep a recent revision beyond the limit. */
+  readonly isShortOfMemory?: boolean;
   /** Maximum age of a change in ms; 0 for no limit. */
   readonly msMax: number;
   /** The number of revisions to keep; 0 for no limit. Recent ones are exempt, so that watches can read a burst. */
@@ -57,7 +59,14 @@ export function argumentsOf({ revision, isOfValues }: Compaction): string[] {
  */
 export function overdueChanges(
   changes: ChangeReader,
-  { bytesMax, countedBytesMax = bytesMax, msMax, revisionsMax = 0, recentAfter = 0 }: HistoryLimits,
+  {
+    bytesMax,
+    countedBytesMax = bytesMax,
+    isShortOfMemory,
+    msMax,
+    revisionsMax = 0,
+    recentAfter = 0,
+  }: HistoryLimits,
 ): Compaction[] {
   if (changes.bytes === 0) return [];
   const old = Math.max(
@@ -69,7 +78,8 @@ export function overdueChanges(
     const first = changes.firstKnown(db);
     // The newest revision to be compacted may by itself exceed the allowance. Keep it while it is recent, so
     // that watches can read it, unless maxmemory limits this history and writes may need the memory.
-    const maySpare = countedBytesMax >= bytesMax || (db !== 0 && db === changes.etcdDatabase);
+    const maySpare =
+      (countedBytesMax >= bytesMax && !isShortOfMemory) || (db !== 0 && db === changes.etcdDatabase);
     const sparing = (boundary: number): number =>
       maySpare && boundary > recentAfter ? boundary - 1 : boundary;
     const excessBytes = bytes > allowedBytes ? bytes - keptShare * allowedBytes : 0;

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
@@ -44,6 +45,10 @@ const stores: Record<string, readonly [write: (i: number) => Line, remove: (i: n
     (i) => ["ZADD", "k", ...elements(i * 14, 14).flatMap((member) => [i, member])],
     (i) => ["ZREM", "k", ...elements(i * 14, 2)],
   ],
+  "elements of one list": [
+    () => ["RPUSH", "k", ...Array.from({ length: 14 }, (_, j) => (j % 7) + value)],
+    (i) => i === 0 && ["LREM", "k", 0, `0${value}`],
+  ],
   "members of JSON documents": [
     (i) => [
       "JSON.SET",
@@ -67,6 +72,10 @@ async function fill(client: RawClient, write: (i: number) => Line): Promise<numb
   }
 }
 
+async function usedMemory(client: RawClient): Promise<number> {
+  return Number(/used_memory_dataset:(\d+)/.exec(String(await client.call("INFO", "memory")))![1]);
+}
+
 // No key has a TTL, so a volatile policy cannot evict either.
 for (const [maxmemoryPolicy, names] of [
   ["noeviction", Object.keys(stores)],
@@ -78,17 +87,12 @@ for (const [maxmemoryPolicy, names] of [
       await using live = await LiveServer.start({ maxmemoryBytes, maxmemoryPolicy, maxmemoryScope: "data" });
       live.server.settings.memoryBytes = 256 * MiB;
       const client = await RawClient.connect(live.port);
-      const usedMemory = async () =>
-        Number(/used_memory_dataset:(\d+)/.exec(String(await client.call("INFO", "memory")))![1]);
       const count = await fill(client, write);
-      const full = await usedMemory();
+      const full = await usedMemory(client);
       await client.pipeline(
         Array.from({ length: count }, (_, i) => remove(i)).filter((line) => line !== false),
       );
-      // After so many changes to one collection, its nodes move to smaller slots in the background.
-      if (name.includes(" of one "))
-        await until(async () => full - (await usedMemory()) > maxmemoryBytes / 10);
-      const freedBytes = full - (await usedMemory());
+      const freedBytes = full - (await usedMemory(client));
       assert.ok(freedBytes > maxmemoryBytes / 10, `used_memory fell by ${freedBytes} bytes`);
       const addedBytes = 16_000 * (await fill(client, (i) => ["SET", `new${i}`, "n".repeat(16_000)]));
       assert.ok(addedBytes > 0.9 * freedBytes, `${addedBytes} of ${freedBytes} bytes were written`);
@@ -121,3 +125,61 @@ for (const [name, maxmemoryPolicy] of [
     assert.ok(added * 16_000 > 0.6 * settings.maxmemoryBytes, `${added} values were written`);
     assert.ok(peakBytes < settings.maxmemoryBytes + 10 * MiB, `${peakBytes} bytes were resident`);
   });
+
+for (const [maxmemoryPolicy, period] of [
+  ["noeviction", 20],
+  ["noeviction", 2],
+  ["volatile-lru", 20],
+] as const)
+  test(`deleting one in ${period} watched keys makes room at once, with ${maxmemoryPolicy}`, async () => {
+    await using live = await LiveServer.start({
+      maxmemoryBytes: 4 * maxmemoryBytes,
+      maxmemoryPolicy,
+      maxmemoryScope: "data",
+    });
+    const { settings, replica } = live.server;
+    settings.memoryBytes = 256 * MiB;
+    using client = await RawClient.connect(live.port);
+    using watcher = await RawClient.connect(live.port);
+    const set = (key: string): Line => ["SET", key, "v".repeat(8_000)];
+    const count = await fill(client, (i) => set(`old${i}`));
+    await watcher.call("HELLO", 3);
+    await watcher.call("WATCHKEYS", "PREFIX", "old");
+    const full = await usedMemory(client);
+    const deleted = Math.floor(count / period);
+    await client.pipeline(Array.from({ length: deleted }, (_, i) => ["DEL", `old${i * period}`]));
+    const freedBytes = full - (await usedMemory(client));
+    assert.ok(freedBytes > 0.9 * 8_000 * deleted, `used_memory fell by ${freedBytes} bytes`);
+    const added = await fill(client, (i) => set(`new${i}`));
+    assert.ok(added > 0.9 * deleted, `${added} keys replaced ${deleted}`);
+    await until(() => replica.store.history.bytes <= 4 * MiB);
+    assert.ok(replica.store.history.bytes > MiB, "a full store keeps its latest changes");
+    for (let seen = 0; seen < deleted; ) {
+      const [kind, , , changes] = (await watcher.reply()) as [string, number, number, unknown[]];
+      assert.equal(kind, "changes");
+      seen += changes.length;
+    }
+  });
+
+test("members that were deleted long before the store became full make room", async () => {
+  await using live = await LiveServer.start({ maxmemoryScope: "data" });
+  using client = await RawClient.connect(live.port);
+  const [write, remove] = stores["members of one set"]!;
+  const parts = Array.from({ length: 5_000 }, (_, i) => i);
+  await client.pipeline(parts.map(write));
+  const before = await usedMemory(client);
+  await client.pipeline(parts.map((i) => remove(i) as Line));
+  await client.call("CONFIG", "SET", "maxmemory", before);
+  await until(async () => (await usedMemory(client)) < 0.9 * before);
+});
+
+test("writes wait for a snapshot that still needs the memory of deleted data", async () => {
+  const limit = ["--container-memory", "256mb", "--maxmemory", "64mb", "--maxmemory-scope", "data"];
+  await using cluster = await Cluster.startWith(limit, "n1");
+  using client = await cluster.client("n1");
+  await fill(client, (i) => ["RPUSH", i % 2, ...elements(i * 50, 50)]);
+  await client.call("BGSAVE");
+  await client.call("DEL", 0);
+  const addedBytes = 16_000 * (await fill(client, (i) => ["SET", `new${i}`, "n".repeat(16_000)]));
+  assert.ok(addedBytes > 28 * MiB, `${addedBytes} bytes were written`);
+});

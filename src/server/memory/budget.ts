@@ -8,8 +8,8 @@ import { DrainMargin } from "./drain-margin.ts";
 import { SplitSurplus } from "./split-surplus.ts";
 
 /**
- * Determines what counts towards maxmemory, and how much of it the change history (earlier values of keys,
- * kept for watches) may use. Client buffers and a database that is reserved for etcd clients have separate limits.
+ * Determines what counts towards maxmemory, and how much memory the change history (earlier values of keys, kept
+ * for watches) may use in addition. Client buffers and a database that is reserved for etcd clients have separate limits.
  * The default maxmemory of a container covers that database too, because it has to protect the whole process.
  */
 export class MemoryBudget {
@@ -79,31 +79,42 @@ export class MemoryBudget {
     return this.#residentBytes - Math.max(0, this.#replica.store.eviction.looseBytes - surplusBytes);
   }
 
-  /** The memory of the current data, whether or not it counts toward maxmemory. */
+  /** The memory of the current data, whether or not it counts toward maxmemory. Without maxmemory, it includes the history. */
   get dataBytes(): number {
     const { residentBytes, eviction } = this.#replica.store;
-    return residentBytes - eviction.looseBytes;
+    return residentBytes - eviction.looseBytes - this.uncountedHistoryBytes;
   }
 
-  /** `countedBytes`, and the memory of deleted data that is not released yet. */
+  /**
+   * The memory of the histories that give way to current data at maxmemory, so that deleting a key makes room although
+   * its value is kept. That of a reserved etcd database does not, as in etcd.
+   */
+  get uncountedHistoryBytes(): number {
+    if (this.#settings.maxmemoryBytes === 0) return 0;
+    const { history, etcdDatabase } = this.#replica.store;
+    return history.bytes - (etcdDatabase === 0 ? 0 : history.bytesOf(etcdDatabase));
+  }
+
+  /** `countedBytes`, and the memory of deleted data that only waits to be released. */
   get #residentBytes(): number {
-    const { residentBytes } = this.#replica.store;
-    return this.programBytes + residentBytes - this.etcdBytes - this.#excessBytes - this.#surplusBytes;
+    const uncountedBytes =
+      this.etcdBytes + this.uncountedHistoryBytes + this.#excessBytes + this.#surplusBytes;
+    return this.programBytes + this.#replica.store.residentBytes - uncountedBytes;
   }
 
   /** The bytes that can be added before the memory of deleted data has to be released, to protect the container or machine. */
   get headroomBytes(): number {
     const { maxmemoryBytes, memoryBytes } = this.#settings;
     return (
-      maxmemoryBytes +
-      Math.max(memoryBytes, limits.containerBytesSafe) * unreleasedShare -
-      this.#residentBytes
+      maxmemoryBytes + unreleasedBytesMax(memoryBytes) - this.#residentBytes - this.uncountedHistoryBytes
     );
   }
 
   /** Like `freeBytes`, but releases no memory, so it is allowed during a command. */
   get availableBytes(): number {
-    return Math.min(this.#settings.maxmemoryBytes - this.countedBytes, this.headroomBytes);
+    // A write does not wait for the log entry that trims a history of ordinary size.
+    const trimmedBytes = Math.min(this.overdueBytes, this.#historyBytesMax);
+    return Math.min(this.#settings.maxmemoryBytes - this.countedBytes, this.headroomBytes + trimmedBytes);
   }
 
   /** Whether leases have used up their share of maxmemory. */
@@ -227,26 +238,21 @@ export class MemoryBudget {
       if (!store.eviction.collectGarbage()) return;
   }
 
-  /**
-   * The bytes by which the history exceeds its limit. They are about to be trimmed, so no key has to be
-   * evicted for them.
-   */
+  /** The bytes by which `uncountedHistoryBytes` exceeds its limit. They are about to be trimmed. */
   get overdueBytes(): number {
-    return Math.max(0, this.countedHistoryBytes - this.#historyBytesMax);
-  }
-
-  /** The size of the history, except for that of a database that is reserved for etcd clients. */
-  get countedHistoryBytes(): number {
-    const { history, etcdDatabase } = this.#replica.store;
-    return history.bytes - (etcdDatabase === 0 ? 0 : history.bytesOf(etcdDatabase));
+    const bytes = this.uncountedHistoryBytes;
+    return bytes === 0 ? 0 : Math.max(0, bytes - Math.min(this.#historyBytesMax, this.#historyRoomBytes));
   }
 
   /** Returns, for each database whose history exceeds its size or age limit, the revision to trim it to. */
   overdueChanges(): Compaction[] {
     const { historyBytesMax, historyMsMax: msMax, hasDefaultLimit } = this.#settings;
+    const roomBytes = this.#historyRoomBytes;
+    const isShortOfMemory = this.uncountedHistoryBytes > roomBytes;
     const bounds = {
       bytesMax: hasDefaultLimit ? this.#historyBytesMax : historyBytesMax,
-      countedBytesMax: this.#historyBytesMax,
+      countedBytesMax: isShortOfMemory ? Math.min(this.#historyBytesMax, roomBytes) : this.#historyBytesMax,
+      isShortOfMemory,
       msMax,
       revisionsMax: this.#settings.historyRevisionsMax,
       recentAfter: this.recentRevisions.after,
@@ -254,7 +260,17 @@ export class MemoryBudget {
     return overdueChanges(this.#replica.store.history, bounds);
   }
 
-  /** The limit for the histories that count toward maxmemory. */
+  /**
+   * The memory that current data leaves for `uncountedHistoryBytes`. A full store leaves half of the margin for deleted
+   * data, so that its watches continue. The smallest member decides, because all keep the same history.
+   */
+  get #historyRoomBytes(): number {
+    const { maxmemoryBytes, memoryBytes } = this.#settings;
+    const smallestBytes = Math.min(memoryBytes, this.#replica.store.settings.smallest.processBytes);
+    return Math.max(0, maxmemoryBytes - this.countedBytes) + unreleasedBytesMax(smallestBytes) / 2;
+  }
+
+  /** The limit for the histories that maxmemory restricts. */
   get #historyBytesMax(): number {
     const { historyBytesMax, maxmemoryBytes } = this.#settings;
     if (maxmemoryBytes === 0) return historyBytesMax;
@@ -262,10 +278,13 @@ export class MemoryBudget {
   }
 }
 
-/** The fraction of the container or machine by which the memory of deleted data may exceed maxmemory. */
-const unreleasedShare = 1 / 32;
+/** The bytes by which the memory of deleted data may exceed maxmemory in a container or machine of `memoryBytes`. */
+function unreleasedBytesMax(memoryBytes: number): number {
+  return Math.max(memoryBytes, limits.containerBytesSafe) / 32;
+}
+
 /**
- * The steps of 5 to 30 µs for which one write may wait until that memory is released, and the excess that allows one more.
+ * The steps of 5 to 30 µs for which one write may wait until deleted data is released, and the excess that allows one more.
  * A step visits only a few keys, so large writes would otherwise outrun defragmentation.
  */
 const releaseStepsMin = 1_000;
@@ -275,9 +294,9 @@ const garbageStepsMax = 100;
 /** The fractions of maxmemory above which memory becomes tight, and below which that ends. */
 const tightShare = 0.9;
 const relaxedShare = 0.5;
-/** Maximum fraction of the memory available for data that the history may use. */
+/** Maximum size of the history, as a fraction of the memory available for data. */
 const historyShare = 0.1;
-/** The same for leases, and again for sessions and cached scripts together. Eviction cannot free any of them. */
+/** The fraction of the memory for data that is for leases, and again for sessions and cached scripts together. Eviction cannot free any of them. */
 const unevictableShare = 0.25;
 /**
  * The fraction by which a reserved etcd database may exceed the default maxmemory, so that etcd clients can

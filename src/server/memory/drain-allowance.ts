@@ -16,7 +16,7 @@ interface Transaction {
 interface Parts {
   readonly replica: Pick<Replica, "store">;
   readonly settings: Pick<Settings, "maxmemoryBytes">;
-  readonly budget: Pick<MemoryBudget, "freeBytes" | "isExhausted" | "countedHistoryBytes">;
+  readonly budget: Pick<MemoryBudget, "freeBytes" | "isExhausted">;
 }
 
 /**
@@ -28,7 +28,7 @@ export class DrainAllowance {
   readonly #parts: Parts;
   /** The maxmemory to which `#lowestBytes` refers. */
   #limitBytes = 0;
-  /** The least number of bytes by which the store was found above maxmemory, without the history, which has a limit of its own. */
+  /** The least number of bytes by which the store was found above maxmemory. */
   #lowestBytes: number = Number.POSITIVE_INFINITY;
   /**
    * The estimated growth from the transactions that were admitted since then. Small ones have an allowance of their own,
@@ -46,7 +46,7 @@ export class DrainAllowance {
   admits(transaction: Transaction): boolean {
     const { settings, budget } = this.#parts;
     if (budget.isExhausted) return false;
-    const excessBytes = -budget.freeBytes() - budget.countedHistoryBytes;
+    const excessBytes = -budget.freeBytes();
     if (excessBytes <= this.#lowestBytes || settings.maxmemoryBytes !== this.#limitBytes) {
       this.#limitBytes = settings.maxmemoryBytes;
       this.#lowestBytes = excessBytes;

@@ -250,10 +250,9 @@ export class Evictor {
     return replica.leads && (!this.isCatchingUp || replica.status?.configuration.members.length === 1);
   }
 
-  /** The bytes by which the data exceeds maxmemory. History that is about to be trimmed is excluded. */
+  /** The bytes by which the data exceeds maxmemory. */
   get #overBytes(): number {
-    const { countedBytes, overdueBytes } = this.#budget;
-    return countedBytes - overdueBytes - this.#settings.maxmemoryBytes;
+    return this.#budget.countedBytes - this.#settings.maxmemoryBytes;
   }
 
   get #windowBytes(): number {

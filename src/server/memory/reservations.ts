@@ -12,7 +12,10 @@ interface Parts {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
-  readonly budget: Pick<MemoryBudget, "freeBytes" | "availableBytes" | "isExhausted" | "drainMarginBytes">;
+  readonly budget: Pick<
+    MemoryBudget,
+    "freeBytes" | "availableBytes" | "countedBytes" | "isExhausted" | "drainMarginBytes"
+  >;
   readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
 }
 
@@ -23,7 +26,7 @@ interface Parts {
  */
 export class Reservations implements ScriptMemory {
   /**
-   * The clients whose writes wait for the pending ones. If those fail, these fail too, or each would add a write
+   * The clients whose writes wait for a snapshot or for the pending writes. If those fail, these fail too, or each would add a write
    * timeout to the wait of the next.
    */
   readonly held: WaitList;
@@ -36,6 +39,7 @@ export class Reservations implements ScriptMemory {
   #counted: { readonly revision: number; readonly bytes: number } | undefined;
   #members = 1;
   #isWaiting = false;
+  #awaitsSnapshot = false;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -83,6 +87,25 @@ export class Reservations implements ScriptMemory {
   /** Whether a write that may allocate memory has to wait for the pending ones. A full store admits one that `mayDrain`. */
   areExhausted(mayDrain: boolean = false): boolean {
     return this.#reservedBytes > this.#shareBytes && this.#check(mayDrain);
+  }
+
+  /**
+   * Whether a write has to wait for the running snapshot, which is then written at full speed. That is the case if the
+   * store has room, but the memory of deleted data cannot be released until the snapshot ends.
+   */
+  needsSnapshotMemory(): boolean {
+    const { replica, settings, budget, evictor } = this.#parts;
+    const { persistence } = replica;
+    if (!this.isLimited || persistence?.isSaving !== true || evictor.isOn) return false;
+    if (budget.freeBytes() >= 0 || budget.countedBytes > settings.maxmemoryBytes) return false;
+    if (this.#awaitsSnapshot) return true;
+    this.#awaitsSnapshot = true;
+    const release = (): void => {
+      this.#awaitsSnapshot = false;
+      this.held.release();
+    };
+    persistence.save(true).then(release, release);
+    return true;
   }
 
   /** Called at the end of an event loop iteration, since the memory in use may have changed. */
