@@ -48,6 +48,28 @@ for (const protocol of ["gRPC", "JSON"] as const)
     equal(stats.evictedClients, 1);
   });
 
+test("open gRPC calls count toward maxmemory-clients, except for the first few", async () => {
+  await using front = await Front.start(settings);
+  await using client = await GrpcClient.connect(front.port);
+  const { clientMemory, stats } = front.redis.server;
+  const open = async (count: number) => {
+    const calls = Array.from({ length: count }, () =>
+      client.open("Watch/Watch", "WatchRequest", "WatchResponse"),
+    );
+    for (const call of calls) call.send({ progress_request: {} });
+    await Promise.all(calls.map((call) => call.next()));
+    return calls;
+  };
+  await open(2);
+  equal(clientMemory.bytes, 0);
+  const calls = await open(500);
+  equal(clientMemory.bytes, 498 * 1_024);
+  for (const call of calls) call.cancel();
+  await until(() => clientMemory.bytes === 0);
+  await rejects(open(2_000));
+  equal(stats.evictedClients, 1);
+});
+
 test("completed requests no longer count toward maxmemory-clients", async () => {
   await using front = await Front.start(settings);
   await using client = await GrpcClient.connect(front.port);

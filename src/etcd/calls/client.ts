@@ -63,6 +63,8 @@ export class Client {
   verifiedUsers: unknown;
   /** Bytes of partially received requests. */
   partBytes = 0;
+  /** The number of gRPC calls that have not ended. */
+  openCalls = 0;
   readonly settings: Store["settings"];
   readonly memory: ConnectionMemory;
   readonly #writes: RequestLane;

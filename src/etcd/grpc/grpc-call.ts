@@ -35,6 +35,8 @@ export class GrpcCall implements StreamHandler, Call {
   readonly #startMs: number;
   /** The value of the grpc-timeout header. */
   #timeout: string | undefined;
+  /** The memory of this call that counts toward `maxmemory-clients`. */
+  #countedBytes = 0;
 
   constructor(stream: Http2Stream, client: Client, host: CallHost) {
     this.#stream = stream;
@@ -53,6 +55,10 @@ export class GrpcCall implements StreamHandler, Call {
 
   opened(): void {
     this.#isOpened = true;
+    if (++this.client.openCalls > exemptCalls) {
+      this.#countedBytes = callBytes + this.pass.token.length + (this.#timeout?.length ?? 0);
+      this.client.memory.add(this.#countedBytes);
+    }
     try {
       this.#method = this.#host.admit(this.client, this.pass, this.needsLeader);
       if (this.#method.streamsResponses || this.#method.isLong) this.#host.longCalls.add(this);
@@ -139,7 +145,11 @@ export class GrpcCall implements StreamHandler, Call {
   #close(code: number): void {
     this.isOver = true;
     // A header block that fails to decode aborts the call before it is counted as started.
-    if (this.#isOpened) this.#host.answered(this.pass, this.#method, this.#startMs, code);
+    if (this.#isOpened) {
+      this.#host.answered(this.pass, this.#method, this.#startMs, code);
+      this.client.openCalls--;
+      if (this.#countedBytes > 0) this.client.memory.subtract(this.#countedBytes);
+    }
     this.#parts.drop();
     this.#host.deadlines.remove(this);
     if (this.#method?.streamsResponses || this.#method?.isLong) this.#host.longCalls.delete(this);
@@ -189,6 +199,10 @@ function tooLarge(size: number, max: number): EtcdError {
 
 /** The length of the message prefix: a compression flag and a four-byte length. */
 const prefixBytes = 5;
+/** The approximate memory of an open call, without its header values. */
+const callBytes = 1_024;
+/** This many calls are part of an idle connection, which keeps a watch stream and a keep-alive stream open. */
+const exemptCalls = 4;
 const notOneMessage = new EtcdError(codes.internal, "grpc: expected one whole message");
 const compressed = new EtcdError(codes.unimplemented, "grpc: compressed messages are not understood here");
 const tooManyBytes = new EtcdError(

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import http2 from "node:http2";
+import type { Socket } from "node:net";
 import { ProtobufWriter } from "../../../src/base/protobuf.ts";
 import { decode, encode } from "../../../src/etcd/messages/codec.ts";
 import type { Draft, Message, MessageName } from "../../../src/etcd/messages/schema.ts";
@@ -38,6 +39,16 @@ export class GrpcClient implements AsyncDisposable {
     const session = http2.connect(`http://${host}:${port}`, { settings: { initialWindowSize } });
     await once(session, "connect");
     return new GrpcClient(session);
+  }
+
+  /** Like `connect`, on a connected socket. */
+  static over(socket: Socket, initialWindowSize: number = 65_535): GrpcClient {
+    const options = {
+      createConnection: () => socket,
+      settings: { initialWindowSize },
+      maxSessionMemory: 100,
+    };
+    return new GrpcClient(http2.connect("http://localhost", options));
   }
 
   /** Calls a method, such as KV/Put, with one request and one response. Rejects with GrpcError. */
@@ -97,6 +108,8 @@ export class GrpcCall<Request extends MessageName, Response extends MessageName>
     };
     stream.on("response", note);
     stream.on("trailers", note);
+    // `next` throws the error, unless the call was abandoned.
+    stream.on("error", () => {});
     this.#messages = this.#read(response);
   }
 
