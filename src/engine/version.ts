@@ -184,6 +184,8 @@ const replayRules = {
   guardedReturns: 11,
   /** Snapshots include the LRU or LFU statistics of the member that writes them. */
   savedAccesses: 11,
+  /** Deleting a stream entry frees its fields, unless it is in the last block. */
+  emptiedEntries: 11,
 } as const;
 
 /**

@@ -29,6 +29,10 @@ const stores: Record<string, readonly [write: (i: number) => Line, remove: (i: n
     (i) => ["XADD", i % 70, "*", "f", value.repeat(10)],
     (i) => i < 70 && i % 7 === 0 && ["XTRIM", i, "MAXLEN", 0],
   ],
+  "entries of one stream": [
+    (i) => ["XADD", "k", `${i}-1`, "f", value.repeat(10)],
+    (i) => i % 7 === 0 && ["XDEL", "k", `${i}-1`],
+  ],
   "fields of one hash": [
     (i) => ["HSET", "k", ...fields(i * 70, 70).flatMap((field) => [field, "v".repeat(40)])],
     (i) => ["HDEL", "k", ...fields(i * 70, 10)],

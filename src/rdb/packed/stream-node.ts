@@ -66,6 +66,15 @@ export function writeHead(into: ListpackWriter, { texts, first, fields }: NewEnt
   into.number(0);
 }
 
+/** Appends a deleted entry without fields to a node whose first ID is `nodeId`. */
+export function writeDeletedEntry(into: ListpackWriter, id: StreamId, nodeId: StreamId): void {
+  into.number(entryFlags.deleted);
+  into.number(id.timeSince(nodeId));
+  into.number(id.sequenceSince(nodeId));
+  into.number(0);
+  into.number(4);
+}
+
 /** Appends an entry to a node whose first ID is `nodeId`. */
 export function writeEntry(
   into: ListpackWriter,

@@ -149,7 +149,7 @@ export class Tree {
     leaf.writeHeader();
     this.#addToCounts(-1);
     this.insert(item);
-    if (this.leaf.size * 2 < this.leaf.capacity) this.#move(0, this.leaf.size);
+    if (this.#nodes.isOversized(this.leaf)) this.#move(0, this.leaf.size);
   }
 
   /**

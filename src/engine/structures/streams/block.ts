@@ -99,12 +99,22 @@ export class Block implements Scratch {
     this.#read(this.from + offset);
   }
 
-  /** Moves to the next entry, which may be deleted. Returns false after the last one. */
-  next(): boolean {
+  /** The offset after the current entry. */
+  get after(): number {
     let at = this.#textAt;
     for (let left = this.#textsLeft; left > 0; left--) at = partAfter(this.#view, at);
     // Skip the entry's trailing count of listpack elements (Redis' lp-count).
-    at = partAfter(this.#view, at);
+    return partAfter(this.#view, at);
+  }
+
+  /** The number of listpack elements of the current entry. */
+  get parts(): number {
+    return this.#hasSharedFields ? this.fields + 4 : 2 * this.fields + 5;
+  }
+
+  /** Moves to the next entry, which may be deleted. Returns false after the last one. */
+  next(): boolean {
+    const at = this.after;
     if (at === this.#end) return false;
     this.#read(at);
     return true;

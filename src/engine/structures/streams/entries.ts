@@ -1,7 +1,13 @@
 import type { StreamId } from "../../../base/stream-id.ts";
 import { copyRange, viewOf } from "../../../base/words.ts";
 import { listpackEnd, listpackHeadBytes } from "../../../rdb/packed/listpack.ts";
-import { entryFlags, type NewEntry, writeEntry, writeNode } from "../../../rdb/packed/stream-node.ts";
+import {
+  entryFlags,
+  type NewEntry,
+  writeDeletedEntry,
+  writeEntry,
+  writeNode,
+} from "../../../rdb/packed/stream-node.ts";
 import { ListpackWriter } from "../../../rdb/packed/write-listpack.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { EncodingSizes } from "../encoding-sizes.ts";
@@ -77,12 +83,40 @@ export function deleteEntry(stream: Stream, id: StreamId, isResumed: boolean = f
   metadata.length--;
   if (id.compare(metadata.deletedId) > 0) metadata.deletedId.assign(id);
   if (walk.block.count === 1) tree.remove();
+  // The size of the last block decides where the next one starts, which has to be where Redis starts it.
+  else if (stream.rules.emptiedEntries && tree.rank < tree.count - 1) emptyEntry(stream, walk.block);
   else {
     const at = walk.block.at - walk.block.from;
     tree.edit();
     markDeleted(tree.leaf, at);
   }
   return true;
+}
+
+/**
+ * Replaces the current entry with a deleted one that has the same ID and no fields. The block has several entries, so it
+ * is small.
+ */
+function emptyEntry(
+  { tree, row }: Stream,
+  { id, firstId, from, at, count, deleted, parts, after }: Block,
+): void {
+  const { leaf } = tree;
+  leaf.readValue(leaf.at, value);
+  const { bytes, view, to } = value;
+  packed.out.end = 0;
+  packed.count = 0;
+  packed.out.raw(bytes, from, at);
+  writeDeletedEntry(packed, id, firstId);
+  packed.count += view.getUint16(from + 4, true) - parts;
+  packed.out.raw(bytes, after, to - 1);
+  packed.finish();
+  packed.out.bytes[countAt] = count - 1;
+  packed.out.bytes[countAt + 2] = deleted + 1;
+  row.high = blocksPart;
+  row.key.assign(idKey.of(firstId));
+  row.value.set(packed.out.bytes, 0, packed.out.end);
+  tree.replace(row);
 }
 
 /** Marks the entry at offset `at` in the current block as deleted. */

@@ -19,7 +19,7 @@ export class EntryWalk {
    * Moves to the first entry with an ID of at least `from`. Returns false if there is none.
    *
    * `isResumed` states that the walk's last search was in the same stream and command. The search then continues
-   * from that position if it can, since an entry keeps its offset in its block even when others are deleted.
+   * from that position if it can, since an entry keeps its offset in its block when it or a later one is deleted.
    */
   seek(stream: Stream, from: StreamId, isResumed: boolean = false): boolean {
     this.#stream = stream;

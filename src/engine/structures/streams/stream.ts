@@ -6,6 +6,7 @@ import { kinds, savedTreeBytes, treeBit, treeHeadBytes, treeShapes } from "../..
 import { Item, Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import { Tree } from "../../storage/trees/tree.ts";
+import type { EngineRules } from "../../version.ts";
 import type { CommandContext } from "../command-context.ts";
 import { StreamMetadata } from "./metadata.ts";
 import { blocksPart, IdKey, noKey } from "./rows.ts";
@@ -26,7 +27,7 @@ export class Stream {
   /** The row to search for or to write. */
   readonly row: Item = new Item();
   keyspace!: Keyspace;
-  #x!: Pick<CommandContext, "args" | "changed">;
+  #x!: Pick<CommandContext, "args" | "changed" | "state">;
   /** The handle of the key's record; 0 if the key does not exist. */
   #handle = 0;
   /** Index of the argument that names the key. */
@@ -34,6 +35,11 @@ export class Stream {
   #isTouched = false;
   /** The deadline to set if the key is created; 0 for none. */
   #deadline = 0;
+
+  /** The rules of the command that has opened the stream. */
+  get rules(): EngineRules {
+    return this.#x.state.rules;
+  }
 
   /** Opens the stream named by the argument at index `key`. Returns false if the key has another type. */
   open(x: CommandContext, key: number): boolean {
