@@ -61,7 +61,7 @@ export class EntryCache {
     let bytes = 0;
     for (let at = this.#head + from - this.firstIndex; at < this.#entries.length; at++) {
       const entry = this.#entries[at]!;
-      bytes += costOf(entry);
+      bytes += recordBytes(entry.payload.length);
       if (found.length > 0 && bytes > bytesMax) break;
       found.push(entry);
     }
@@ -69,6 +69,10 @@ export class EntryCache {
   }
 }
 
+/** A short payload is part of a pooled buffer, all of which it keeps in memory. */
+const pooledBytes = 8_192;
+
+/** Returns the memory that an entry can take. */
 function costOf(entry: Entry): number {
-  return recordBytes(entry.payload.length);
+  return Math.max(recordBytes(entry.payload.length), pooledBytes);
 }

@@ -10,6 +10,7 @@ import {
   TestLog,
 } from "../../../test/support/log/harness.ts";
 import { entriesOf, hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 import type { Entry } from "../../raft/types.ts";
@@ -654,6 +655,15 @@ test("entries that are no longer requested are evicted from memory once they are
   assert.equal(log.wal.cached(15, 0), undefined);
   assert.deepEqual(log.wal.cached(16, 0), row(16, 16));
   assert.deepEqual(await allEntries(log.wal), row(1, 20), "from the disk");
+});
+
+test("the cache counts a short entry as the pooled buffer that it keeps in memory", async () => {
+  using _ = lowerLimits({ logCacheBytesMax: 65_536 });
+  const log = await TestLog.open(new SimDisk(), { segmentBytes: 65_536 });
+  log.append(...row(1, 20));
+  await log.settled();
+  assert.equal(log.wal.cached(12, 0), undefined);
+  assert.deepEqual(log.wal.cached(13, 1_000), row(13, 20));
 });
 
 test("a log is full while its pending data exceeds the limit", async () => {
