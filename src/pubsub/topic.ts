@@ -1,3 +1,4 @@
+import { copyToKeep } from "../base/memory/allocations.ts";
 import type { Subscriber, TopicKind } from "./contract.ts";
 import { NameMap } from "./name-map.ts";
 
@@ -56,7 +57,7 @@ export class Topics {
   obtain(name: string): Topic {
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
-    const topic = new Topic(this.#kind, Buffer.from(name, "latin1"));
+    const topic = new Topic(this.#kind, copyToKeep(name));
     this.#byName.set(name, topic);
     return topic;
   }

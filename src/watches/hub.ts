@@ -1,5 +1,6 @@
 import { emptied } from "../base/emptied.ts";
 import { limits } from "../base/limits.ts";
+import { copyToKeep } from "../base/memory/allocations.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Span } from "../engine/storage/trees/item.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -54,7 +55,8 @@ export class WatchHub implements Watches {
     return size;
   }
 
-  watch(range: KeyRange, fromRevision: number, watcher: Watcher): Watch {
+  watch({ db, from, to }: KeyRange, fromRevision: number, watcher: Watcher): Watch {
+    const range = { db, from: copyToKeep(from), to: to && copyToKeep(to) };
     let feed = this.#feeds.get(range.db);
     if (feed === undefined) {
       feed = new Feed(range.db, this.#parts);

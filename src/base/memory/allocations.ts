@@ -38,6 +38,17 @@ export function allocatePooled(bytes: number): Buffer {
   return bytes < 65_536 ? Buffer.allocUnsafe(bytes) : allocateBuffer(bytes);
 }
 
+/**
+ * Copies a few bytes, or latin1 text, that may be kept for a long time. A pooled copy would also keep the 8 KiB or more that
+ * it shares with short-lived buffers.
+ */
+export function copyToKeep(source: Uint8Array | string): Buffer {
+  const copy = Buffer.allocUnsafeSlow(source.length);
+  if (typeof source === "string") copy.write(source, 0, "latin1");
+  else copy.set(source);
+  return copy;
+}
+
 /** Copies bytes that may wait in a long queue, whose memory must return to the system afterwards. */
 export function copyForQueue(bytes: Buffer): Buffer {
   noteAllocation(bytes.length);

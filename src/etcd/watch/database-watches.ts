@@ -1,3 +1,4 @@
+import { copyToKeep } from "../../base/memory/allocations.ts";
 import type { ServerContext } from "../../server/context.ts";
 import { noHistoryInShards } from "../../server/history-maintenance.ts";
 import type {
@@ -70,7 +71,7 @@ class DatabaseWatch implements Watch, Watcher {
   ) {
     this.#server = server;
     this.#open = open;
-    this.#range = range;
+    this.#range = { db: range.db, from: copyToKeep(range.from), to: range.to && copyToKeep(range.to) };
     this.#fromRevision = fromRevision;
     this.#watcher = watcher;
   }

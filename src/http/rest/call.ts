@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { copyToKeep } from "../../base/memory/allocations.ts";
 import { Builder } from "../../json/builder.ts";
 import { Meter } from "../../json/meter.ts";
 import { countOf, endOf, payloadOf, tags, typeAt } from "../../json/node.ts";
@@ -36,7 +37,7 @@ export function callOf(server: ServerContext, { path, query }: Target, body: Buf
     else if (kind === "command") addPath(server, call, path, body, query);
     else addArrays(server, call, parseBody(body));
     if (kind === "transaction") writer.command(["EXEC"]);
-    call.bytes = Buffer.from(writer.written);
+    call.bytes = call.kind === "stream" ? copyToKeep(writer.written) : Buffer.from(writer.written);
     return call;
   } finally {
     writer.clear(false);

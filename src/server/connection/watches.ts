@@ -1,5 +1,6 @@
 import { emptied } from "../../base/emptied.ts";
 import { limits } from "../../base/limits.ts";
+import { copyToKeep } from "../../base/memory/allocations.ts";
 import type { Watched } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { type MissingKeys, nameOf, type WatchedKey } from "../missing-keys.ts";
@@ -78,7 +79,7 @@ export class Watches {
       if (args.lengthOf(i) > limits.keyBytesMax) continue;
       const name = `${db} ${args.text(i)}`;
       if (this.#keys.has(name) || added.has(name)) continue;
-      added.set(name, args.copyOf(i));
+      added.set(name, copyToKeep(args.bytes.subarray(args.start[i], args.end[i])));
       bytes += args.lengthOf(i);
       if (this.#keys.size + added.size > keysMax) return `TOO_LARGE a connection may watch ${keysMax} keys`;
       if (bytes > limits.watchedBytesMax)

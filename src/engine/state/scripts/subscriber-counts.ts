@@ -1,5 +1,6 @@
 import { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
+import { copyToKeep } from "../../../base/memory/allocations.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -140,7 +141,7 @@ export class CountView implements SubscriberCounts {
 
   #index(pattern: string, count: number): void {
     if (count === 0) this.#patterns?.delete(pattern);
-    else this.#patterns?.set(pattern, { glob: new Glob(Buffer.from(pattern, "latin1")), topic: { count } });
+    else this.#patterns?.set(pattern, { glob: new Glob(copyToKeep(pattern)), topic: { count } });
   }
 }
 

@@ -1,5 +1,6 @@
 import { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
+import { copyToKeep } from "../../../base/memory/allocations.ts";
 import { prefixEnd } from "../../../base/prefix-end.ts";
 import type { KeyRange } from "../history/key-range.ts";
 
@@ -21,11 +22,11 @@ export class KeyPatterns {
 
   constructor(accessByPattern: ReadonlyMap<string, number>) {
     this.#patterns = [...accessByPattern].map(([text, access]) => ({
-      glob: new Glob(Buffer.from(text, "latin1")),
+      glob: new Glob(copyToKeep(text)),
       access,
       // A star after "[" may be a member of a character class.
       isOpenEnded: /^(?:[^\\[]|\\.)*\*$/s.test(text),
-      prefix: /^[^\\[?*]*\*$/.test(text) ? Buffer.from(text.slice(0, -1), "latin1") : undefined,
+      prefix: /^[^\\[?*]*\*$/.test(text) ? copyToKeep(text.slice(0, -1)) : undefined,
     }));
   }
 

@@ -1,4 +1,5 @@
 import { Glob } from "../../../base/glob.ts";
+import { copyToKeep } from "../../../base/memory/allocations.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { categories, categoriesOf } from "../../../protocol/commands/categories.ts";
 import type { Command, KeyUse } from "../../../protocol/commands/definition.ts";
@@ -192,5 +193,5 @@ const singleKeyAccess: Int8Array = Int8Array.from(commands, (command) => {
 });
 
 function patternOf(text: string): Pattern {
-  return { glob: new Glob(Buffer.from(text, "latin1")), text };
+  return { glob: new Glob(copyToKeep(text)), text };
 }
