@@ -72,6 +72,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/sentinel/",
   ],
   cluster: ["test/chaos/", "test/cluster/", "test/essentials/", "test/soak/"],
+  endurance: ["test/endurance/"],
   engine: ["src/", "test/complexity.", "test/engine-memory.", "test/extremes/", "test/json/"],
   migration: ["test/migrate/", "test/rdb/"],
   operations: ["bench/", "test/cli/", "test/http/", "test/image/", "test/settings/"],

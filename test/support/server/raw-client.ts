@@ -21,7 +21,7 @@ export class RawClient {
   #isClosed = false;
   #wake: () => void = () => {};
 
-  private constructor(socket: net.Socket) {
+  constructor(socket: net.Socket) {
     this.socket = socket;
     socket.setNoDelay(true);
     socket.on("data", (chunk) => this.#receive(chunk));

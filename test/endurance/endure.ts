@@ -1,0 +1,149 @@
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { testSize } from "../support/test-size.ts";
+import { poll } from "../support/until.ts";
+import { Clients, times } from "./clients.ts";
+import { type LimitName, type Phase, type Sample, Site, type SiteOptions } from "./site.ts";
+
+/** A table, queue or budget that clients can fill. The case has to reach each of its `limits`. */
+export interface Case extends SiteOptions {
+  readonly name: string;
+  /** Limits that the case reaches at their defaults, or lowers through `args`. */
+  readonly reaches?: readonly LimitName[];
+  /** Starts the client that stays throughout. Returns a function that checks that its work continues. */
+  stay(clients: Clients): Promise<() => Promise<unknown>>;
+  /** Reaches the limit, and asserts that it has. The connections stay open until the memory is measured. */
+  fill(clients: Clients): Promise<Filled>;
+  /** Does the ordinary work of a short-lived client. Returns how much it used, in the unit of `Filled.amount`. */
+  visit(clients: Clients): Promise<number>;
+}
+
+export interface Filled {
+  /** How much fitted, in any unit. */
+  readonly amount: number;
+  /** The memory that the limit allows for, if INFO does not count it. */
+  readonly bytes?: number;
+  /** Whether `bytes` stay in use, as in a cache. */
+  readonly remains?: boolean;
+  /** Removes what outlives the connections of `fill`, which are already closed. */
+  release?(clients: Clients): Promise<unknown>;
+}
+
+type Samples = ReadonlyMap<number, Sample>;
+
+const kib = 1024;
+const visitsMin = testSize(2_000, 20_000);
+const concurrentVisits = 25;
+/** The growth in the second half of the traffic that is put down to V8. A closed connection that is kept adds several times as much. */
+const noiseBytes = 750 * kib;
+/** Memory that is not counted: what V8 and the modules of a feature allocate on first use. */
+const uncountedBytes = 3_072 * kib;
+
+/** Reaches the limit of a case, falls back, and checks that the cluster is as good as new after ten times the traffic. */
+export async function endure(one: Case, report: (line: string) => void): Promise<void> {
+  await using site = await Site.start(one);
+  using resident = new Clients(site);
+  const continues = await one.stay(resident);
+  const measure = async (phase: Phase, base?: Samples): Promise<Samples> => {
+    await continues();
+    const samples = await settled(site, phase);
+    if (base) report(`${phase}: ${growth(base, samples).map(format).join("; ")}`);
+    return samples;
+  };
+  await visit(site, one, concurrentVisits, 0);
+  const fresh = await measure("fresh");
+
+  const [filled, full] = await whileFilled(site, one, () => measure("full", fresh));
+  const real = Math.max(...growth(fresh, full).map(bytesOf));
+  const counted = Math.max(...growth(fresh, full).map((grown) => grown.countedBytes)) + (filled.bytes ?? 0);
+  report(`${filled.amount} fitted, counted as ${Math.round(counted / kib)} KiB`);
+  assert.ok(real <= 2 * counted + uncountedBytes, `at the limit, ${real} bytes are counted as ${counted}`);
+  assert.ok(counted <= 2 * real + uncountedBytes, `at the limit, ${counted} bytes are counted for ${real}`);
+
+  await visit(site, one, visitsMin / 2, 5 * filled.amount);
+  const half = await measure("half", fresh);
+  await visit(site, one, visitsMin / 2, 5 * filled.amount);
+  let problems: string[] = [];
+  await poll(
+    async () => {
+      const end = await measure("end", fresh);
+      problems = [...leaks(half, end), ...remnants(fresh, end, filled.remains ? filled.bytes! : 0)];
+      return problems.length === 0;
+    },
+    3_000,
+    40_000,
+  ).catch((cause: unknown) => assert.fail(problems.join("\n") || (cause as Error)));
+
+  const [again] = await whileFilled(site, one, continues);
+  assert.ok(again.amount >= filled.amount * 0.9, `first ${filled.amount} fitted, then ${again.amount}`);
+}
+
+async function whileFilled<T>(site: Site, one: Case, action: () => Promise<T>): Promise<[Filled, T]> {
+  let result: [Filled, T];
+  {
+    using greedy = new Clients(site);
+    result = [await one.fill(greedy), await action()];
+  }
+  using operator = new Clients(site);
+  await result[0].release?.(operator);
+  await settled(site, "released");
+  return result;
+}
+
+/** Runs at least `count` short-lived clients, and continues until they have used `amount` in total. */
+async function visit(site: Site, one: Case, count: number, amount: number): Promise<void> {
+  let [started, used] = [0, 0];
+  const repeat = async (): Promise<void> => {
+    while (started++ < count || used < amount) {
+      using clients = new Clients(site);
+      const more = await one.visit(clients);
+      used += more;
+    }
+  };
+  await Promise.all(times(concurrentVisits, repeat));
+}
+
+/** Measures until no process has freed memory or closed a file since the previous measurement. */
+async function settled(site: Site, phase: Phase): Promise<Samples> {
+  for (let before = await site.measure(phase); ; ) {
+    await sleep(300);
+    const now = await site.measure(phase);
+    if (growth(before, now).every((grown) => bytesOf(grown) > -noiseBytes / 2 && grown.files >= 0))
+      return now;
+    before = now;
+  }
+}
+
+function leaks(half: Samples, end: Samples): string[] {
+  return growth(half, end)
+    .filter((grown) => bytesOf(grown) > noiseBytes || grown.files > 4)
+    .map((grown) => `the second half of the traffic has added ${format(grown)}`);
+}
+
+function remnants(fresh: Samples, end: Samples, cachedBytes: number): string[] {
+  return growth(fresh, end)
+    .filter((grown) => bytesOf(grown) > 2 * (Math.max(0, grown.countedBytes) + cachedBytes) + uncountedBytes)
+    .map((grown) => `since the start, a process has kept ${format(grown)}`);
+}
+
+/** Returns the difference for each process. None may have been replaced. */
+function growth(before: Samples, after: Samples): Sample[] {
+  return [...before].map(([pid, was]) => {
+    const now = after.get(pid) ?? assert.fail(`process ${pid} has ended`);
+    return {
+      heapBytes: now.heapBytes - was.heapBytes,
+      externalBytes: now.externalBytes - was.externalBytes,
+      countedBytes: now.countedBytes - was.countedBytes,
+      files: now.files - was.files,
+    };
+  });
+}
+
+function bytesOf({ heapBytes, externalBytes }: Sample): number {
+  return heapBytes + externalBytes;
+}
+
+function format({ heapBytes, externalBytes, countedBytes, files }: Sample): string {
+  const [heap, external, counted] = [heapBytes, externalBytes, countedBytes].map((n) => Math.round(n / kib));
+  return `heap ${heap}, external ${external}, counted ${counted} KiB, ${files} files`;
+}

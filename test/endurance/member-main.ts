@@ -1,0 +1,81 @@
+import { readdirSync } from "node:fs";
+import net from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { getHeapCodeStatistics, setFlagsFromString, writeHeapSnapshot } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { limits } from "../../src/base/limits.ts";
+import type { Arena } from "../../src/engine/storage/memory/arena.ts";
+import type { Phase, Probe, Usage } from "./site.ts";
+
+/** `kvorum` with lowered limits. It reports its memory whenever the test writes to the probe's socket. */
+const probe: Probe = JSON.parse(process.env.ENDURANCE_PROBE!);
+Object.assign(limits, probe.limits);
+setFlagsFromString("--expose-gc");
+const collect: () => void = runInNewContext("gc");
+
+const { allocUnsafe, from } = Buffer;
+
+/**
+ * Makes every pooled buffer the only live one in its block of Node.js' pool, as it is on a node that fills a table over days
+ * amid other traffic. That is slow, so it is enabled only until a case first reaches its limit.
+ */
+function scatterPool(isOn: boolean): void {
+  const scattered =
+    (allocate: (...args: never[]) => Buffer) =>
+    (...args: never[]) => {
+      allocUnsafe(Buffer.poolSize / 2 - 8);
+      return allocate(...args);
+    };
+  Object.assign(
+    Buffer,
+    isOn ? { allocUnsafe: scattered(allocUnsafe), from: scattered(from) } : { allocUnsafe, from },
+  );
+}
+
+const { PagePool } = await import("../../src/engine/storage/memory/pages.ts");
+const arenas = new Set<WeakRef<Arena>>();
+const { join } = PagePool.prototype;
+PagePool.prototype.join = function (arena: Arena) {
+  if (![...arenas].some((known) => known.deref() === arena)) arenas.add(new WeakRef(arena));
+  join.call(this, arena);
+};
+
+/** The parts of the data pages that were never written and so take no memory, and the free slots that are too few to defragment. */
+function unusedPageBytes(): number {
+  let [unwritten, free] = [0, 0];
+  for (const reference of arenas) {
+    const arena = reference.deref();
+    if (arena === undefined) {
+      arenas.delete(reference);
+      continue;
+    }
+    unwritten += arena.bytes.reduce((sum, { length }) => sum + length, 0) - arena.residentBytes;
+    free += arena.residentBytes - arena.usedBytes;
+  }
+  return unwritten + Math.min(free, 8 * 2 ** 20);
+}
+
+async function usage(): Promise<Usage> {
+  // The memory of a buffer is released only after the collection that finds it unused.
+  for (let i = 0; i < 2; i++) {
+    collect();
+    await nextTurn();
+  }
+  const { heapUsed, external } = process.memoryUsage();
+  const code = getHeapCodeStatistics();
+  return {
+    heapBytes: heapUsed - code.code_and_metadata_size - code.bytecode_and_metadata_size,
+    externalBytes: external - unusedPageBytes(),
+    files: readdirSync("/proc/self/fd").length,
+  };
+}
+
+const socket = net.connect(probe.path).unref();
+socket.on("data", async (text) => {
+  const phase = String(text) as Phase;
+  scatterPool(phase === "fresh");
+  if (probe.snapshots) writeHeapSnapshot(`${probe.snapshots}/${process.pid}-${phase}.heapsnapshot`);
+  socket.write(JSON.stringify({ pid: process.pid, ...(await usage()) }));
+});
+// Some modules read limits while they load.
+await import("../../src/cli/main.ts");
