@@ -30,7 +30,7 @@ const unfillable: Readonly<Record<string, string>> = {
     sharedBatchMax`,
   "The valid range of a setting, or a reserve": `
     databasesMax evictionSamplesMax programBytesMax etcdRaisedRequestBytesMax etcdRaisedOperationsMax
-    clientsConfiguredMax intendedVotersMax filesKept connectionsKept`,
+    clientsConfiguredMax intendedVotersMax filesKept connectionsKept sparePagesMax`,
   "Filled by a slow disk, link or member. The simulator lowers these, and checks that they drain": `
     imagePendingBytesMax logUnstableBytesMax inflightMessagesMax inflightBytesMax uncommittedBytesMax peerGreetingsMax
     peerUrgentBytesMax peerBulkBytesMax commitTimesMax linkDialsMax`,

@@ -34,9 +34,11 @@ function scatterPool(isOn: boolean): void {
 
 const { PagePool } = await import("../../src/engine/storage/memory/pages.ts");
 const arenas = new Set<WeakRef<Arena>>();
+const pools = new Set<InstanceType<typeof PagePool>>();
 const { join } = PagePool.prototype;
 PagePool.prototype.join = function (arena: Arena) {
   if (![...arenas].some((known) => known.deref() === arena)) arenas.add(new WeakRef(arena));
+  pools.add(this);
   join.call(this, arena);
 };
 
@@ -56,6 +58,8 @@ function unusedPageBytes(): number {
 }
 
 async function usage(): Promise<Usage> {
+  // The node releases these only every 20 s.
+  for (const pool of pools) pool.dropSpares();
   // The memory of a buffer is released only after the collection that finds it unused.
   for (let i = 0; i < 2; i++) {
     collect();

@@ -61,7 +61,6 @@ export const poolLimits: Limits = {
   etcdSpareBytesMax: 65_536,
   spareReplyBytesMax: 65_536,
   httpSamplesMax: 2,
-  sparePagesMax: 0,
   spareSegmentsMax: 0,
 };
 
