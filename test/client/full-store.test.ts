@@ -8,7 +8,6 @@ import { counting, fullStore, interruptions, store, transaction } from "./full-s
 import { type Fault, failWith, VirtualJobs } from "./virtual-jobs.ts";
 
 /** Workers in a store that is full or unavailable. */
-/** Workers in a store that is full or unavailable. */
 for (const policy of ["noeviction", "volatile-lru"])
   for (const [name, writes] of Object.entries(counting))
     test(`a new group drains a full store with ${policy} and a ${name} in done`, async () => {
@@ -83,16 +82,28 @@ test("a job whose handler gets OOM waits for space without using an attempt or d
   );
 });
 
+test("a worker whose handler always gets OOM does not start the whole backlog", async () => {
+  await using run = await fullStore(...Array.from({ length: 50 }, (_, i) => i));
+  run.startWorker(() => write(run), { backoff: [], concurrency: 2, onInterrupted: () => {} });
+  await run.pass(5_000);
+  assert.ok(run.attempts.length <= 12, `${run.attempts.length} jobs were started`);
+  await run.call("CONFIG SET maxmemory 0");
+  await run.pass(8_000);
+  assert.deepEqual([await run.call("GET sent"), await run.jobs.size()], ["50", 0]);
+});
+
 test("a handler's OOM uses no attempt if there is space again at once, and is not repeated in a loop", async () => {
-  await using run = await VirtualJobs.start("a");
-  const handler = async (): Promise<void> => {
+  await using run = await VirtualJobs.start("always", "once");
+  const calls = (name: string): number => run.attempts.filter((text) => text.startsWith(name)).length;
+  const handler: JobHandler<unknown> = async ({ payload }) => {
+    if (payload === "once" && calls("once") > 1) return;
     await run.call("CONFIG SET maxmemory 1");
     await write(run).finally(() => run.call("CONFIG SET maxmemory 0"));
   };
   run.startWorker(handler, { backoff: [], onInterrupted: () => {} });
-  await run.pass(4_500);
-  assert.ok(run.attempts.length >= 2 && run.attempts.length <= 5, String(run.attempts));
-  assert.deepEqual(await run.deadLetters(), []);
+  await run.pass(20_000);
+  assert.ok(calls("always") >= 2 && calls("always") <= 5, String(run.attempts));
+  assert.deepEqual([calls("once"), await run.jobs.size(), await run.deadLetters()], [2, 1, []]);
 });
 
 for (const pauseMs of [600, 5_000])
@@ -118,7 +129,7 @@ test("the errors of another store, and timeouts that only the job has, use its a
   await run.pass(5_000);
   assert.deepEqual(
     [run.attempts.map((text) => text.split(" ")[0]).sort(), (await run.deadLetters()).length],
-    [["other#1", "other#2", "slow#1", "slow#1", "slow#2", "slow#2"], 2],
+    [["other#1", "other#2", "slow#1", "slow#1", "slow#2"], 2],
   );
 });
 

@@ -175,12 +175,12 @@ export const suspendJob: Script<unknown> = new Script(`${worker}
 local id, attempt = ARGV[4], tonumber(ARGV[5])
 if deliveriesOf(me, id) == attempt then assign(refused, id, attempt - 1) end`);
 
-/** Returns to the group up to ARGV[4] jobs that `suspendJob` has suspended at least ARGV[5] milliseconds ago. */
-export const resumeJobs: Script<unknown> = new Script(`${worker}
-for _, pending in ipairs(pendingOf(refused, ARGV[4])) do
-  if pending[3] >= tonumber(ARGV[5]) then assign(returned, pending[1], pending[4]) end
-end
-removeIfEmpty(refused)`);
+/** Returns to the group up to ARGV[4] jobs that `suspendJob` has suspended at least ARGV[5] milliseconds ago, and counts them. */
+export const resumeJobs: Script<number> = new Script(`${worker}
+local due = redis.call('XPENDING', stream, group, 'IDLE', ARGV[5], '-', '+', ARGV[4], refused)
+for _, pending in ipairs(due) do assign(returned, pending[1], pending[4]) end
+removeIfEmpty(refused)
+return #due`);
 
 /**
  * Adds a dead letter for a job whose finishing transaction was executed with an error, unless the job is still

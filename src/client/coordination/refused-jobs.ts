@@ -5,9 +5,11 @@ import { resumeJobs, suspendJob } from "./group-scripts.ts";
 import { isRetryable, lacksSpace } from "./interruptions.ts";
 import type { Coordinator } from "./keys.ts";
 
+const waitMsMax = 300_000;
+
 /**
  * Handles the jobs whose handlers have failed because the store was full or unavailable. They wait in the store,
- * so that the worker can finish other jobs, which frees memory. Any worker resumes them when writes succeed again.
+ * so that the worker can try other jobs, which frees memory. Any worker resumes them when writes succeed again.
  */
 export class RefusedJobs {
   /** Whether the group had refused jobs when the worker last checked. */
@@ -17,6 +19,11 @@ export class RefusedJobs {
   /** The group's schedule and the dead-letter stream. */
   readonly #keys: readonly Key[];
   #nextProbeMs = 0;
+  /** How long a job waits at least. It doubles while resumed jobs are refused although the probe is not, as in another shard. */
+  #waitMs: number = pollMs;
+  #hasResumed = false;
+  /** The number of jobs that were refused since a handler or the probe last succeeded. */
+  inSuccession = 0;
 
   constructor(client: Coordinator, member: GroupMember, keys: readonly Key[]) {
     this.#client = client;
@@ -38,6 +45,9 @@ export class RefusedJobs {
 
   async suspend(id: string, attempt: number, cause: KvClientError | undefined): Promise<void> {
     const member = this.#member;
+    if (this.#hasResumed) this.#waitMs = Math.min(2 * this.#waitMs, waitMsMax);
+    this.#hasResumed = false;
+    this.inSuccession++;
     if (cause !== undefined && !member.isStopped) member.interruptions.reportOutcome(this, cause);
     await member.retry(() => member.evaluate(suspendJob, this.#keys, [id, attempt]));
     this.exist = true;
@@ -53,8 +63,13 @@ export class RefusedJobs {
   async resume(count: number): Promise<void> {
     if (this.#client.monotonicMs() < this.#nextProbeMs) return;
     const refusal = await this.#probe();
-    if (refusal === undefined)
-      return void (await this.#member.evaluate(resumeJobs, this.#keys, [count, pollMs]));
+    if (refusal === undefined) {
+      this.inSuccession = 0;
+      const resumed = await this.#member.evaluate(resumeJobs, this.#keys, [count, this.#waitMs]);
+      this.#hasResumed ||= resumed > 0;
+      return;
+    }
+    this.#waitMs = pollMs;
     this.#nextProbeMs = this.#client.monotonicMs() + pollMs;
     this.#member.interruptions.reportOutcome(this, refusal);
   }

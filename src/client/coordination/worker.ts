@@ -37,6 +37,9 @@ export interface WorkerOptions<T = unknown> extends MemberOptions {
 
 const defaultBackoff: readonly number[] = [1_000, 5_000, 30_000, 120_000, 600_000];
 
+/** A worker takes new jobs until at least this many in succession were refused, because others may free memory. */
+const refusalsMin = 10;
+
 /**
  * Passes the jobs of a stream to a handler. See `KvClient.consume`. It fetches only as many jobs as it can start
  * immediately, so that each delivery is an attempt.
@@ -54,6 +57,7 @@ export class Worker<T> {
   readonly #backoff: readonly number[];
   /** Aborted with the first error that the worker cannot continue after. */
   readonly #failure = new AbortController();
+  readonly #stop: AbortSignal;
   /** The jobs that count toward `concurrency`. */
   readonly #running = new Set<Delivery>();
   /** The attempts whose outcome has not been stored yet. */
@@ -77,6 +81,7 @@ export class Worker<T> {
       throw wrongOption("backoff", "an array of milliseconds such as [1000, 5000]", backoff);
     const stop = either(signal, this.#failure.signal);
     this.#client = client;
+    this.#stop = stop;
     this.#member = new GroupMember(client, stream, group, { ...options, signal: stop });
     this.#finisher = new JobFinisher(client, stream, group);
     this.#keys = [siblingKey(this.#member.stream, `delayed:${group}`), deadLetterKey(this.#member.stream)];
@@ -114,6 +119,12 @@ export class Worker<T> {
 
   async #nextJobs(): Promise<readonly Delivery[]> {
     const wanted = this.#concurrency - this.#running.size;
+    if (this.#refused.inSuccession >= Math.max(this.#concurrency, refusalsMin)) {
+      // Further jobs would probably be refused too, and each would repeat its handler later.
+      await this.#client.pause(pollMs, this.#stop);
+      if (!this.#member.isStopped) await this.#refused.resume(wanted);
+      return [];
+    }
     if (this.#client.monotonicMs() >= this.#nextPollMs) return this.#poll(wanted);
     const entries = await this.#member.read<{ payload?: string; delay?: string }>(wanted, this.#nextPollMs);
     if (entries.every(({ fields }) => fields.delay === undefined))
@@ -193,6 +204,7 @@ export class Worker<T> {
     };
     try {
       await this.#handler(job);
+      this.#refused.inSuccession = 0;
       // An error of `done` fails the attempt, even if the handler has ignored the error.
       if (finishing !== undefined) return void (await finishing);
     } catch (error) {
@@ -203,7 +215,7 @@ export class Worker<T> {
         return void (await this.#member.release());
       }
       const cause = finishing === undefined ? await this.#refused.causeOf(error) : undefined;
-      const mayRepeat = cause === "unknown" && !isRepeated;
+      const mayRepeat = cause === "unknown" && attempt === 1 && !isRepeated;
       if (mayRepeat && !this.#member.isStopped && !claim.signal.aborted) {
         this.#onError?.(error, job);
         return this.#attempt(delivery, claim, true);
