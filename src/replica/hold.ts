@@ -22,6 +22,7 @@ export const holdReasons = {
   engineSettings: "duration",
   loading: "duration",
   movingSlots: "duration",
+  snapshotMemory: "duration",
   configuredUsers: "never",
   currentUsers: "never",
   forwarding: "never",

@@ -179,7 +179,7 @@ test("members that were deleted long before the store became full make room", as
 
 test("writes wait for a snapshot that still needs the memory of deleted data", async () => {
   const limit = ["--container-memory", "256mb", "--maxmemory", "64mb", "--maxmemory-scope", "data"];
-  await using cluster = await Cluster.startWith(limit, "n1");
+  await using cluster = await Cluster.startWith([...limit, "--write-timeout", "60000"], "n1");
   using client = await cluster.client("n1");
   await fill(client, (i) => ["RPUSH", i % 2, ...elements(i * 50, 50)]);
   await client.call("BGSAVE");

@@ -2,7 +2,7 @@
 export const drainMarginShare = 0.125;
 /** The fraction that they may add to a store that was further above the limit from the start. */
 const inheritedMarginShare = 1 / 32;
-/** No margin exceeds this fraction, which leaves a quarter of the container to the process. Restarts cannot raise it. */
+/** No margin exceeds this fraction, which leaves a quarter of the container to the process. Without it, each restart would add to the margin. */
 const marginShareMax = 0.5;
 
 /**

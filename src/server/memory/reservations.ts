@@ -8,10 +8,13 @@ import type { MemoryBudget } from "./budget.ts";
 import { drainMarginShare } from "./drain-margin.ts";
 import type { Evictor } from "./evictor.ts";
 
+const keptBySnapshot =
+  "OOM command not allowed when used memory > 'maxmemory'. A running snapshot still needs the deleted data: try again later";
+
 interface Parts {
   readonly replica: Replica;
   readonly clock: Clock;
-  readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
+  readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit" | "writeTimeoutMs">;
   readonly budget: Pick<
     MemoryBudget,
     "freeBytes" | "availableBytes" | "countedBytes" | "isExhausted" | "drainMarginBytes"
@@ -26,10 +29,12 @@ interface Parts {
  */
 export class Reservations implements ScriptMemory {
   /**
-   * The clients whose writes wait for a snapshot or for the pending writes. If those fail, these fail too, or each would add a write
+   * The clients whose writes wait for the pending writes. If those fail, these fail too, or each would add a write
    * timeout to the wait of the next.
    */
   readonly held: WaitList;
+  /** The clients whose writes wait for the reason that `needsSnapshotMemory` gives. */
+  readonly heldForSnapshot: WaitList;
   readonly #parts: Parts;
   /** The reservations since the last time at which no write was pending. */
   #reservedBytes = 0;
@@ -44,6 +49,9 @@ export class Reservations implements ScriptMemory {
   constructor(parts: Parts) {
     this.#parts = parts;
     this.held = new WaitList(parts.clock, "pendingWrites");
+    this.heldForSnapshot = new WaitList(parts.clock, "snapshotMemory", (sinceMs) =>
+      parts.clock.monotonicMs() - sinceMs < parts.settings.writeTimeoutMs ? undefined : keptBySnapshot,
+    );
   }
 
   /** Reserves memory for a write that the replica has accepted and answers later. */
@@ -102,7 +110,7 @@ export class Reservations implements ScriptMemory {
     this.#awaitsSnapshot = true;
     const release = (): void => {
       this.#awaitsSnapshot = false;
-      this.held.release();
+      this.heldForSnapshot.release();
     };
     persistence.save(true).then(release, release);
     return true;
