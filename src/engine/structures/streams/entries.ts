@@ -83,7 +83,7 @@ export function deleteEntry(stream: Stream, id: StreamId, isResumed: boolean = f
   metadata.length--;
   if (id.compare(metadata.deletedId) > 0) metadata.deletedId.assign(id);
   if (walk.block.count === 1) tree.remove();
-  // The size of the last block decides where the next one starts, which has to be where Redis starts it.
+  // The last block keeps its size, so that the next one starts where it does in Redis.
   else if (stream.rules.emptiedEntries && tree.rank < tree.count - 1) emptyEntry(stream, walk.block);
   else {
     const at = walk.block.at - walk.block.from;

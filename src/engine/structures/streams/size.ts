@@ -20,8 +20,21 @@ export function rowBytesOf(keyspace: Keyspace, handle: number, samples: number =
   if (blocks === 0) return others * bytesPerRow;
   const sampled = Math.min(blocks - 1, samples);
   let bytes = 0;
+  let isShortened = false;
   stream.firstBlock();
-  for (let left = sampled; left > 0; left--, tree.leaf.forward(), tree.settle()) bytes += blockBytes();
+  for (let left = sampled; left > 0; left--, tree.leaf.forward(), tree.settle()) {
+    bytes += blockBytes();
+    isShortened ||= hasEmptiedEntry();
+  }
+  // Consumers delete from the first blocks, which are then not typical. Earlier engine versions never shorten a block.
+  if (isShortened) {
+    bytes = 0;
+    for (let i = 0; i < sampled; i++) {
+      tree.seekRank(others + Math.floor(((i + 0.5) * (blocks - 1)) / sampled));
+      tree.settle();
+      bytes += blockBytes();
+    }
+  }
   const full = sampled === 0 ? 0 : Math.round((bytes / sampled) * (blocks - 1));
   stream.lastBlock();
   return full + blockBytes() + others * bytesPerRow;
@@ -41,6 +54,13 @@ export function undeliveredAt(keyspace: Keyspace, args: Arguments, keyAt: number
   // ENTRIESREAD can make the lag wrong.
   const lag = Number(group.lag(stream, readFirstId(stream, firstId)) ?? 0);
   return lag > 0 ? lag : length;
+}
+
+/** Whether the open block has a deleted entry whose fields were freed. */
+function hasEmptiedEntry(): boolean {
+  if (block.deleted === 0) return false;
+  for (block.first(); block.fields > 0; ) if (!block.next()) return false;
+  return true;
 }
 
 function blockBytes(): number {

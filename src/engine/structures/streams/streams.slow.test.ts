@@ -135,6 +135,14 @@ test("a long stream is trimmed and deleted immediately, and its memory is releas
   assert.equal(nodes.usedBytes, 0);
 });
 
+test("MEMORY USAGE is not misled by deletions from the first blocks", () => {
+  const client = new EngineClient();
+  for (let i = 1; i <= 4_000; i++) client.run("XADD", "s", `${i}-1`, "f", "v".repeat(400));
+  const before = Number(client.run("MEMORY", "USAGE", "s"));
+  for (let i = 1; i <= 60; i++) if (i % 9 !== 0) client.run("XDEL", "s", `${i}-1`);
+  assert.ok(Number(client.run("MEMORY", "USAGE", "s")) > 0.95 * before);
+});
+
 test("entries take no more memory than in Redis", () => {
   const client = new EngineClient();
   for (let i = 0; i < 10_000; i++) {
